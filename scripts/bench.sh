@@ -25,6 +25,8 @@
 #   cluster [--runs 3]     time from kubectl apply to Ready, compared with manual setup
 #   rolling [--runs 10]    write outage during each kind of rolling restart
 #   agent                  CPU and memory of idle agents
+#   sql [--runs 3] [--seconds 10] [--only REGEXP]
+#                          sysbench with our sizing, 696730c's, MOCO's and Percona's; 30 minutes
 #
 # The compared programs are built or installed into the cache once. All benchmarks need root on
 # Debian and an otherwise idle machine: a shared CPU distorts CPU times too.
@@ -111,12 +113,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | rolling | backup | operator | switchover | watch) ;;
+  agent | cluster | failover | handover | outage | rolling | sql | backup | operator | switchover | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | failover | handover | outage | rolling)
+  agent | cluster | failover | handover | outage | rolling | sql)
     on_cluster "$@"
     exit ;;
   backup) need_programs zstd:zstd ;;

@@ -76,6 +76,8 @@ export async function longFaults(): Promise<Count> {
       "long/alerts",
       "long/churn",
       "long/churn-archive",
+      "long/tuning",
+      "long/memory",
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));

@@ -107,6 +107,9 @@ spec:
                 - rule: "!has(self.initFrom) || has(self.volumeClaimTemplate)"
                   message: restoring a backup needs a persistent volume, and this Cluster has none; set volumeClaimTemplate
                   fieldPath: .initFrom
+                - rule: "!has(self.volumeAutoExpansion) || has(self.volumeClaimTemplate)"
+                  message: only a persistent volume can be expanded, and this Cluster has none; remove volumeAutoExpansion
+                  fieldPath: .volumeAutoExpansion
                 - rule: (self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) == (oldSelf.?multiPrimary.orValue(false) || oldSelf.?multiMaster.orValue(false))
                   message: a Cluster cannot switch between single-primary and multi-primary mode; revert the change, or create a new Cluster and copy the data
                   fieldPath: .multiPrimary
@@ -228,7 +231,7 @@ spec:
                           description: "Name of the volume, at most 63 characters. Its claims are named VOLUME-CLUSTER-ORDINAL. Default: data."
                           default: data
                           x-kubernetes-validations:
-                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
+                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files', 'mysql-slow-log'])"
                               message: this volume name is reserved for one of the operator's own volumes; use another name, such as data
                             - rule: self == oldSelf
                               message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
@@ -361,7 +364,7 @@ spec:
                           description: "Name of the volume, at most 63 characters. Its claims are named VOLUME-CLUSTER-ORDINAL. Default: backup."
                           default: backup
                           x-kubernetes-validations:
-                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
+                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files', 'mysql-slow-log'])"
                               message: this volume name is reserved for one of the operator's own volumes; use another name, such as backup
                             - rule: self == oldSelf
                               message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
@@ -484,7 +487,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 config:
                   type: object
-                  description: "ConfigMap with a \"my.cnf\" entry. That file overrides the operator's defaults, but not the settings that the operator enforces. The condition Applied lists ignored lines. A change causes a rolling restart. Default: none."
+                  description: "ConfigMap with a \"my.cnf\" entry. That file overrides the operator's defaults, but not the settings that the operator enforces. The condition Applied lists ignored lines. Dynamic variables change without a restart. Default: none."
                   required:
                     - name
                   properties:
@@ -684,7 +687,7 @@ spec:
                   description: "Whether all members accept writes. Conflicting transactions on different members fail at commit. Routing through a Service does not prevent such conflicts. Immutable. Default: false."
                 mysqld:
                   type: object
-                  description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. A change causes a rolling restart. Default: none.'
+                  description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. Dynamic variables change without a restart. Default: none.'
                   x-kubernetes-validations:
                     - rule: self.all(k, k.matches('^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$'))
                       message: a variable name is not in the form that SHOW VARIABLES prints; use lower case, digits and underscores, such as max_connections
@@ -1283,6 +1286,36 @@ spec:
                       type: boolean
                       description: "Creates a ServiceMonitor for Prometheus Operator. Default: false."
                       default: false
+                logs:
+                  type: object
+                  description: Additional logs.
+                  properties:
+                    slowQueries:
+                      type: object
+                      description: "Writes slow statements, including their data, to the agent's log. Default: off."
+                      properties:
+                        thresholdSeconds:
+                          type: number
+                          description: "Statements that run longer are logged. Default: 1."
+                          default: 1
+                          minimum: 0
+                          maximum: 86400
+                      nullable: true
+                  nullable: true
+                volumeAutoExpansion:
+                  type: object
+                  description: "Expands the data volumes before they fill up, without changing the spec. Default: off."
+                  required:
+                    - maxSize
+                  properties:
+                    maxSize:
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                      pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                      description: The largest size to expand a data volume to.
+                      anyOf:
+                        - type: integer
+                        - type: string
               default: {}
             status:
               type: object
@@ -1312,6 +1345,9 @@ spec:
                 image:
                   type: string
                   description: The desired server image.
+                volumeSize:
+                  type: string
+                  description: Size of the data volumes, if they have outgrown the spec.
                 labelSelector:
                   type: string
                   description: Label selector of the members' Pods, for the scale subresource.
@@ -1578,6 +1614,11 @@ spec:
                         type: integer
                         description: Restarts of mysqld within the Pod.
                         format: int64
+                      sizes:
+                        type: object
+                        description: The sized variables, as mysqld reports them.
+                        additionalProperties:
+                          type: string
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name

@@ -36,6 +36,17 @@ export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
  */
 export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
 /**
+ * On a Pod: hash of the Cluster spec fields that the Pod was created from, except `spec.mysqld`. If
+ * a spec change leaves this hash unchanged, the agent may be able to apply it without a restart.
+ */
+export const HASH_WITHOUT_MYSQLD_ANNOTATION = "mysql.oracle.com/hash-without-mysqld";
+/** On a Pod: hash of changed settings. Writing it makes the kubelet refresh the Pod's files. */
+export const ANNOUNCED_SETTINGS_ANNOTATION = "mysql.oracle.com/announced-settings";
+/** On a Pod: hash of the settings that its agent may apply without a restart. */
+export const APPLY_SETTINGS_ANNOTATION = "mysql.oracle.com/apply-settings";
+/** On a Pod: the bytes to which the operator is about to lower mysqld's memory. */
+export const MEMORY_TARGET_ANNOTATION = "mysql.oracle.com/memory-target";
+/**
  * On a Pod: the ID that the agent container had when the operator changed its image. Once the
  * container has a different ID, the kubelet has restarted it.
  */

@@ -47,6 +47,7 @@ export const RESERVED_VOLUME_NAMES = [
   "ssl",
   "api-token",
   "agent-files",
+  "mysql-slow-log",
 ] as const;
 
 export const statefulSetName = (clusterName: string): string => clusterName;

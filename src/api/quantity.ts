@@ -41,3 +41,11 @@ export function quantityValue(quantity: string | number): number | undefined {
   // rounding error, and "1100m" must equal "1.1" exactly.
   return Number(digits + (exponent === undefined ? suffix : `e${exponent}`));
 }
+
+/** Formats a number of bytes with the largest binary suffix that keeps it exact, such as 768Mi. */
+export function formatBinaryQuantity(bytes: number): string {
+  const power = BINARY.findLastIndex((_, index) =>
+    bytes >= 1024 ** index && bytes % 1024 ** index === 0
+  );
+  return power <= 0 ? String(bytes) : `${bytes / 1024 ** power}${BINARY[power]}`;
+}

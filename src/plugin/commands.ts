@@ -6,12 +6,12 @@ import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Event } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
-import { rootPasswordSecretName } from "../api/names.ts";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
-import { passwordFromSecret, renderOptionFile } from "../mysql/accounts/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
+import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus, renderRecoveryPlan } from "./status-text.ts";
+import { renderTop, TOP_SQL } from "./top.ts";
 
 export type PluginCommandOptions = {
   readonly replica: boolean;
@@ -37,6 +37,11 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
     names: "CLUSTER",
     summary: "open a mysql prompt on the primary, or on a secondary with --replica",
     run: connect,
+  },
+  "top": {
+    names: "CLUSTER",
+    summary: "show the costliest statements and the current lock waits",
+    run: top,
   },
   "primary": { names: "POD", summary: "make this Pod the primary (a switchover)", run: setPrimary },
   "plan approve": {
@@ -104,51 +109,29 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommand
   return { text: renderClusterStatus(cluster, { lag, events, missing }) };
 }
 
-/**
- * Two shell scripts that run in the Pod to open a mysql prompt. STORE_LOGIN_SCRIPT writes the MySQL
- * credentials to a private file. PROMPT_SCRIPT opens that file, deletes it, and passes the open
- * file descriptor to the mysql client. This keeps the password out of the command line, which every
- * process can read.
- */
-const STORE_LOGIN_SCRIPT =
-  "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
-const PROMPT_SCRIPT =
-  'exec 3<"$1"; rm "$1"; exec mysql --defaults-extra-file=/dev/fd/3 --host="$2"';
-
 function connect(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
   { replica }: PluginCommandOptions,
 ): PluginCommandResult {
-  const { spec, status } = getCluster(kubectl, name);
-  const pod = status?.instances?.find(({ state }) => state === "Online")?.name;
-  if (pod === undefined) {
-    return { text: `no member of ${name} is ONLINE; run kubectl mysql status ${name}\n`, code: 1 };
-  }
-  const secret = kubectl.get<{ data: Record<string, string> }>(
-    "secret",
-    rootPasswordSecretName(name, spec),
-  );
-  const password = passwordFromSecret(
-    Buffer.from(secret.data["password"] ?? "", "base64").toString(),
-  );
-  const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
-  const login = renderOptionFile({ user: "root", password });
-  const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
-  const host = `${name}-${replica ? "replicas" : "primary"}`;
-  const terminal = process.stdin.isTTY ? ["--tty"] : [];
-  const code = kubectl.runInteractive([
-    ...execInServer,
-    ...terminal,
-    "--",
-    "sh",
-    "-c",
-    PROMPT_SCRIPT,
-    "sh",
-    file,
-    host,
-  ]);
-  return { text: "", code };
+  const options = { replica, isTerminal: process.stdin.isTTY };
+  const args = prepareMysqlClient(kubectl, getCluster(kubectl, name), options);
+  if (args === undefined) return noMemberOnline(name);
+  return { text: "", code: kubectl.runInteractive(args) };
+}
+
+function top(
+  kubectl: Kubectl,
+  [name = ""]: readonly string[],
+  { replica }: PluginCommandOptions,
+): PluginCommandResult {
+  const args = prepareMysqlClient(kubectl, getCluster(kubectl, name), { replica });
+  if (args === undefined) return noMemberOnline(name);
+  return { text: renderTop(kubectl.run(args, TOP_SQL)) };
+}
+
+function noMemberOnline(name: string): PluginCommandResult {
+  return { text: `no member of ${name} is ONLINE; run kubectl mysql status ${name}\n`, code: 1 };
 }
 
 function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): PluginCommandResult {

@@ -84,7 +84,7 @@ export function renderRecoveryPlan(
 }
 
 /** Aligns rows in columns. The last column is not padded. */
-function columns(rows: readonly (readonly string[])[]): string {
+export function columns(rows: readonly (readonly string[])[]): string {
   const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   const line = (row: readonly string[]) =>
     row.map((cell, at) => at === row.length - 1 ? cell : cell.padEnd(widths?.[at] ?? 0))

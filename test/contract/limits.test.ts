@@ -5,7 +5,7 @@ import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
-import { CacheAndBinlogSizer } from "../../src/agent/tasks/limits/server-sizes.ts";
+import { ServerSizer } from "../../src/agent/tasks/sizing/server-sizer.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
 import { PeerAndArchiveGtidTracker } from "../../src/agent/tasks/limits/log-readers.ts";
@@ -60,6 +60,8 @@ await first.query("INSERT INTO app.t VALUES (1, 0, REPEAT('x', 530000))");
 const storage = { folder: t.testdir({}), isAway: false };
 const world = {
   memory: { limit: 1024 * MIB },
+  /** What each member's my.cnf sets. */
+  options: servers.map(() => "innodb_buffer_pool_size = 64M\nmax_connections = 100"),
   cluster: { bootstrap, groupReplication, paused: false } as ClusterFacts,
 };
 const agents = servers.map(agentOf);
@@ -95,9 +97,11 @@ function agentOf(server: Mysqld, ordinal: number) {
     reached: () => {},
   });
   const volume = new DataVolumeFiles(server.directory);
-  const resources = { poll: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
-  const parts = { ...base, resources, archive, local, volume };
-  const sizes = new CacheAndBinlogSizer(parts);
+  const poll = () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES });
+  const resources = { poll, hurry() {}, read: () => Promise.resolve(poll()) };
+  const readMyCnf = () => Promise.resolve(`[mysqld]\n${world.options[ordinal]}\n`);
+  const parts = { ...base, resources, archive, local, volume, readMyCnf };
+  const sizes = new ServerSizer({ ...parts, runDirectory: server.directory });
   const rootLogin = () => Promise.resolve(root);
   const purger = new BinaryLogPurger({
     ...parts,
@@ -162,7 +166,7 @@ await t.test("caches follow the memory limit, unless the user has set them", asy
   t.equal(await variable(first, "temptable_max_ram"), 56 * MIB);
   world.memory = { limit: 2048 * MIB };
   await becomes(t, first, ["temptable_max_ram", 184 * MIB]);
-  await becomes(t, second, [CACHE, 368 * MIB]);
+  await becomes(t, second, [CACHE, 184 * MIB]);
   t.equal(await variable(second, "temptable_max_ram"), 5 * MIB, "persisted");
   t.equal(await variable(second, "replica_pending_jobs_size_max"), 99 * MIB, "set by hand");
   const { cluster } = world;
@@ -170,7 +174,7 @@ await t.test("caches follow the memory limit, unless the user has set them", asy
   world.cluster = { ...cluster, groupReplication: { ...groupReplication, messageCacheSize } };
   await becomes(t, first, [CACHE, messageCacheSize]);
   world.cluster = cluster;
-  await becomes(t, first, [CACHE, 368 * MIB]);
+  await becomes(t, first, [CACHE, 184 * MIB]);
 });
 
 await t.test("the relay log of a server without max_relay_log_size is rotated", async (t) => {
@@ -237,8 +241,8 @@ await t.test("an absent member's logs stay until the volume is at risk", async (
   t.notMatch(primary.said(), "the archive");
 });
 
-await t.test("the user's retention wins", async (t) => {
-  await first.query("SET PERSIST binlog_expire_logs_seconds = 86400");
+await t.test("the user's retention wins, also if the agent has applied it", async (t) => {
+  world.options[0] += "\nbinlog_expire_logs_seconds = 86400";
   await churn(36);
   await says(primary, /BinaryLogsRetained: .*binlog_expire_logs_seconds is set/);
   t.ok(await primary.logMebibytes() > 48);
@@ -255,13 +259,14 @@ await t.test("the transaction size limit follows the spec, and back", async (t) 
   t.strictSame(await set(0), ["transactionSizeLimit"]);
   await second.query("SET PERSIST group_replication_start_on_boot = OFF");
   await second.stop();
+  world.options[1] += "\nmax_binlog_size = 3M";
   await second.start({ options: { "max-binlog-size": "3M" } });
   t.equal(await variable(second, LIMIT), 0, "it outlasts a restart");
   t.strictSame(await set(), ["transactionSizeLimit"]);
   t.equal(await variable(second, LIMIT), 150_000_000);
   t.strictSame(await set(), []);
 
-  await becomes(t, second, [CACHE, 368 * MIB]);
+  await becomes(t, second, [CACHE, 184 * MIB]);
   t.equal(await variable(second, "max_binlog_size"), 3 * MIB, "an option file wins");
   t.equal(await variable(second, "temptable_max_ram"), 5 * MIB, "and so does a persisted value");
 });

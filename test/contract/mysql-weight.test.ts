@@ -1,5 +1,5 @@
 // Who is elected when the primary is lost: nobody whose agent has taken its weight away (src/agent/tasks/election-weight.ts). And the
-// settings that an agent changes at a member that runs (src/agent/tasks/group-settings.ts).
+// settings that an agent changes at a member that runs (src/agent/tasks/settings/group-settings.ts).
 
 import t from "tap";
 import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";

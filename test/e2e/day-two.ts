@@ -32,8 +32,8 @@ export const ROLLED = {
     };
   },
   "my.cnf": async (database, turn) => {
-    await writeMyCnf(database, `net_retry_count = ${100 + turn}`);
-    return everyServerSays(database, "@@global.net_retry_count", 100 + turn);
+    await writeMyCnf(database, `performance_schema_max_file_classes = ${100 + turn}`);
+    return everyServerSays(database, "@@global.performance_schema_max_file_classes", 100 + turn);
   },
   "spec.mysqld": async (database, turn) => {
     await patchSpec(database, { mysqld: { back_log: 100 + turn } });
@@ -94,6 +94,7 @@ export function untilApplied(database: Database, limitMs: number, ...changes: Ar
   return waitFor(`${database.name} as its spec says`, limitMs, async () => {
     const object = await getCluster(database);
     const applied = condition(object, "Applied");
+    if (object.status?.observedGeneration !== object.metadata.generation) return "an older status";
     if (applied?.status !== "True") return `Applied: ${applied?.message}`;
     for (const arrived of [...changes, () => isRight(database, Number(object.spec["members"]))]) {
       const seen = await arrived();

@@ -56,6 +56,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   ],
   [/^SHOW GLOBAL STATUS WHERE Variable_name REGEXP '\^Com_/, (_, answer) => answer([])],
   [/^SELECT COUNT\(\*\) objects/, (_, answer) => answer([{ objects: 0, digest: 0 }])],
+  [/^SELECT VARIABLE_NAME status/, (_, answer) => answer([])],
   [/^SELECT v\.VARIABLE_NAME name/, (_, answer) => answer([])],
   [
     /@@server_uuid uuid, @@version/,

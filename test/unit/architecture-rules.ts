@@ -36,6 +36,7 @@ const CASE_TABLE = /^test\/.*\/(table-[\w-]+|[\w-]+-cases)\.ts$/;
 /** The operator never connects to MySQL, so it may import only these files of src/mysql. */
 const PURE_MYSQL = [
   "config/my-cnf.ts",
+  "config/sizing.ts",
   "replication/gtid.ts",
   "shell/group-view.ts",
   "replication/view-id.ts",

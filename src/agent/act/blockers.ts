@@ -7,6 +7,8 @@
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
+import { readBufferPoolActivity } from "../../mysql/buffer-pool.ts";
+import { WARM_UP_MINUTES } from "../../mysql/config/sizing.ts";
 import {
   addModifiedRowCounts,
   ER_KILL_DENIED,
@@ -59,6 +61,10 @@ export class SwitchoverBlockerKiller {
   async findBlockingReason(target: ViewMember): Promise<string | undefined> {
     const blockers = await this.#find();
     if (blockers.length > 0) return describeBlockers(blockers, this.#nameOf(this.#primary));
+    if ((await readBufferPoolActivity(await this.#session(target))).isWarmingUp) {
+      return `the switchover waits for ${this.#nameOf(target)} to reload its buffer pool, ` +
+        `at most until ${WARM_UP_MINUTES} minutes after that member's start`;
+    }
     if (await this.#waitForCatchUp(target)) return undefined;
     const lockHolders = await this.#findApplierBlockers(target);
     if (lockHolders.length > 0) return describeBlockers(lockHolders, this.#nameOf(target));

@@ -1,6 +1,8 @@
 // Chooses the member that becomes the primary when the user has not named one.
 
+import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { pods } from "../../api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import type { ContextFields } from "../context.ts";
 import { type LocalServerState, ownMemberRow } from "../decide/facts.ts";
@@ -15,17 +17,24 @@ export function switchoverCandidates(local: LocalServerState): readonly ViewMemb
     .toSorted((a, b) => a.queued - b.queued);
 }
 
-/** Returns the first candidate whose Pod exists and is not being deleted. */
+/**
+ * Returns the first candidate whose Pod exists and is not being deleted. A member that is still
+ * reloading its buffer pool is chosen only if there is no other.
+ */
 export async function chooseSwitchoverTarget(
   { client, identity }: ContextFields<"client" | "identity">,
   candidates: readonly ViewMember[],
   signal: AbortSignal,
 ): Promise<ViewMember | undefined> {
+  let cold: ViewMember | undefined;
   for (const candidate of candidates) {
     const name = podNameOfMember(identity, candidate);
     if (name === undefined) return candidate;
     const pod = await client.of(pods).get({ namespace: identity.namespace, name }, signal);
-    if (pod !== undefined && pod.metadata.deletionTimestamp === undefined) return candidate;
+    if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
+    const report = parseInstanceReport(pod.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    if (report?.warmingUp !== true) return candidate;
+    cold ??= candidate;
   }
-  return undefined;
+  return cold;
 }

@@ -63,6 +63,8 @@ export type ClusterFacts = {
   readonly createdAt: string;
   readonly members: number;
   readonly recovery: ClusterSpec["recovery"];
+  /** The whole spec, for background tasks. Undefined if the spec is invalid. */
+  readonly spec?: ClusterSpec | undefined;
   /** The Cluster's spec.groupReplication. Undefined if the spec is invalid. */
   readonly groupReplication?: ClusterSpec["groupReplication"] | undefined;
   /** Hash of the recovery plan that the user approved. */

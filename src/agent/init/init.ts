@@ -26,6 +26,7 @@ import {
   dataDirectoryPath,
   renderDataDirectoryInitScript,
   renderMysqldWrapperScript,
+  START_OPTIONS_FILE,
   STARTUP_SQL_FILE,
 } from "./scripts.ts";
 import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
@@ -102,6 +103,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     ["initialize.cnf", (await renderMyCnfFromMountedFiles(options, true)).text, 0o644],
     ["initialize.sh", renderDataDirectoryInitScript(options, owner), 0o755],
     ["mysqld.sh", renderMysqldWrapperScript(options), 0o755],
+    [START_OPTIONS_FILE, "", 0o644],
     [INIT_SQL_FILE, renderInitSql(accounts), 0o600],
     [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
     [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],

@@ -48,6 +48,11 @@ export type VolumeOwner = {
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
 
+/** Sizes for mysqld's command line, one "NAME VALUE" a line (see tasks/sizing/start-options.ts). */
+export const START_OPTIONS_FILE = "sizes";
+/** While this file exists, mysqld.sh keeps releasing the page cache of mysqld's files. */
+export const DROP_PAGE_CACHE_FILE = "drop-page-cache";
+
 /** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
 export const OOM_RESTART_CAUSE = "out-of-memory";
 
@@ -229,6 +234,7 @@ sync
 
 export function renderMysqldWrapperScript(places: StartupScriptPaths): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
+  const data = dataDirectoryPath(places);
   return `${SCRIPT_HEADER}
 restarts=${run}/restarts
 running=${run}/mysqld.running
@@ -264,6 +270,15 @@ oom_kills() {
   sed -n 's/^oom_kill //p' ${cgroup}/memory.events ${cgroup}/memory/memory.oom_control 2>/dev/null
 }
 
+# The kubelet refuses to lower a memory limit below the current usage, which includes the page cache.
+# This runs here because the agent's image has no dd.
+while sleep 5 && kill -0 $$; do
+  [ -f ${run}/${DROP_PAGE_CACHE_FILE} ] || continue
+  for file in ${data}/* ${data}/*/*; do
+    [ -f "$file" ] && dd if="$file" iflag=nocache count=0
+  done
+done > /dev/null 2>&1 &
+
 while [ -z "$stopping" ]; do
   kills=$(oom_kills)
   : > "$running"
@@ -271,6 +286,9 @@ while [ -z "$stopping" ]; do
   [ -f ${run}/${STARTUP_SQL_FILE} ] && set -- --init-file=${run}/${STARTUP_SQL_FILE}
   # For an agent that starts while every connection is taken. The user's own settings win.
   grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
+  [ -f ${run}/${START_OPTIONS_FILE} ] && while read -r name value; do
+    grep -Eqs "^(loose_)?$name( |$)" ${run}/my.cnf || set -- "$@" "--$name=$value"
+  done < ${run}/${START_OPTIONS_FILE}
   mysqld --defaults-file=${run}/my.cnf "$@" &
   child=$!
   [ -n "$stopping" ] && kill -TERM "$child" 2>/dev/null

@@ -188,6 +188,7 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     // An invalid spec is treated as paused. The operator reports the validation error.
     members: parsed.ok ? parsed.spec.members : 0,
     recovery: parsed.ok ? parsed.spec.recovery : { completeOutage: "Manual", diverged: "Report" },
+    spec: parsed.ok ? parsed.spec : undefined,
     groupReplication: parsed.ok ? parsed.spec.groupReplication : undefined,
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],

@@ -1,6 +1,5 @@
-// Finds the changed mysqld settings that need a Pod restart. my.cnf is written only once, when the
-// Pod is created. Later changes reach only the mounted ConfigMap, which Kubernetes updates within
-// two minutes. So this file compares my.cnf with the mounted configuration.
+// Finds the changed mysqld settings that are not in effect yet. A change reaches the Pod through a
+// mounted ConfigMap, so this file compares the Pod's my.cnf with the mounted configuration.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -20,7 +19,7 @@ export type MyCnfFile = {
   readonly own?: string | undefined;
 };
 /**
- * Returns two versions of my.cnf. `written` is the file that was written when the Pod started.
+ * Returns two versions of my.cnf. `written` is the file that the server runs with.
  * `wanted` is rendered from the current configuration.
  */
 export type MyCnfFilesReader = () => Promise<{
@@ -32,14 +31,23 @@ export type MyCnfFilesReader = () => Promise<{
   readonly user?: UserMysqldSettings;
 }>;
 
+export type PendingSettings = {
+  /** The names of the changed settings. Only these are reported, because values may be secret. */
+  readonly names: readonly string[];
+  /** Hash of the configuration inputs that were compared. */
+  readonly by: string;
+  /** The texts of the two option files. */
+  readonly written: string;
+  readonly wanted: string;
+};
+
 const CHECK_INTERVAL_MS = 15_000;
 
 export class PendingRestartChecker {
   readonly #files: MyCnfFilesReader;
   readonly #log: Logger;
   readonly #rounds: PeriodicRunner;
-  #names: readonly string[] = [];
-  #inputHash = "";
+  #pending: PendingSettings | undefined;
 
   constructor(
     { serverFiles, clock, log }: { serverFiles: MyCnfFilesReader; clock: Clock; log: Logger },
@@ -49,25 +57,22 @@ export class PendingRestartChecker {
     this.#rounds = new PeriodicRunner(clock);
   }
 
-  /**
-   * Returns the names of the settings that need a restart, as last checked, and starts a new check
-   * if one is due. Values are left out because they may be secret.
-   */
-  poll(): readonly string[] {
+  /** Returns the result of the last completed check, and starts a new check if one is due. */
+  poll(): PendingSettings | undefined {
     this.#rounds.startIfDue(() => this.#read());
-    return this.#names;
+    return this.#pending;
   }
 
-  /** Hash of the configuration inputs that the last completed check used. */
-  get inputHash(): string {
-    return this.#inputHash;
+  /** Makes the next check due at once. */
+  hurry(): void {
+    this.#rounds.hurry();
   }
 
   async #read(): Promise<number> {
     try {
       const { by, written, wanted } = await this.#files();
-      this.#names = changedSettingNames(written, wanted);
-      this.#inputHash = by;
+      const names = changedSettingNames(written, wanted);
+      this.#pending = { names, by, written: written.text, wanted: wanted.text };
     } catch (error) {
       // A mounted file may be in the middle of an update. Keep the last result.
       this.#log.debug("cannot check whether changed mysqld settings need a restart", {

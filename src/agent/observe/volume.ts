@@ -23,6 +23,9 @@ export type VolumeUsage = {
 };
 
 const RELAY_LOG_INDEX_FILE = "relay-bin-group_replication_applier.index";
+const REDO_LOG_DIRECTORY = "#innodb_redo";
+/** A file system whose size differs from its claim's by more than this share is shared. */
+const SIZE_TOLERANCE = 0.15;
 
 export class DataVolumeFiles {
   readonly #directory: string;
@@ -64,6 +67,28 @@ export class DataVolumeFiles {
   async relayLogBytes(): Promise<number> {
     const name = (await this.#namesIn(RELAY_LOG_INDEX_FILE)).at(-1);
     return name === undefined ? 0 : await this.#sizeOf(name);
+  }
+
+  /**
+   * The bytes in use on a claim of this capacity, and the part of them that is not a log. If the
+   * claim is a folder on a shared disk, this is slow, because it visits every file.
+   */
+  async usage(capacity: number): Promise<{ used: number; data: number }> {
+    const { free, total } = await this.space();
+    const sum = (sizes: readonly number[]): number => sizes.reduce((a, b) => a + b, 0);
+    const isShared = Math.abs(total / capacity - 1) > SIZE_TOLERANCE;
+    const files = isShared ? await this.contents() : undefined;
+    const used = files === undefined
+      ? total - free
+      : sum([files.data, files.binaryLogs, files.relayLogs, files.kept]);
+    const redoLogs = await readdir(this.#pathOf(REDO_LOG_DIRECTORY)).catch(ignoreNotFound) ?? [];
+    const others = [
+      ...redoLogs.map((name) => `${REDO_LOG_DIRECTORY}/${name}`),
+      ...await this.#namesIn(RELAY_LOG_INDEX_FILE),
+    ];
+    const logs = sum(await Promise.all(others.map((name) => this.#sizeOf(name)))) +
+      sum((await this.binaryLogs()).map(({ bytes }) => bytes));
+    return { used, data: used - logs };
   }
 
   /** Adds up the space used by each kind of file. This is slow, because it visits every file. */

@@ -28,6 +28,10 @@ export type InstanceReportTaskFields = {
   readonly pending?: readonly string[];
   /** A hash of the mysqld configuration from which the agent computed the `pending` list. */
   readonly pendingBy?: string;
+  readonly liveSettings?: InstanceReport["liveSettings"];
+  readonly sizing?: InstanceReport["sizing"];
+  readonly warmingUp?: boolean;
+  readonly neededVolumeBytes?: number | undefined;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: RebootAndUpgradeObstacles;
   readonly schemasEqual?: boolean;
@@ -74,6 +78,7 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.progress === undefined ? {} : { progress: input.progress }),
     ...(input.pending?.length ? { pending: [...input.pending] } : {}),
     ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
+    ...tuningFields(input),
     ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
     ...(input.schemasEqual && { schemasEqual: true }),
@@ -84,6 +89,16 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.archived && { archived: input.archived }),
     ...(waiting === undefined ? {} : { waiting: withStartTime(waiting, input) }),
     ...recoveryPlanField(input),
+  };
+}
+
+function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> {
+  const { liveSettings, neededVolumeBytes, sizing, warmingUp } = input;
+  return {
+    ...(liveSettings !== undefined && { liveSettings }),
+    ...(sizing !== undefined && { sizing }),
+    ...(warmingUp && { warmingUp }),
+    ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
   };
 }
 

@@ -1,5 +1,7 @@
 // Creates the agent's background tasks, in the order in which the agent's main loop polls them.
 
+import { readFile } from "node:fs/promises";
+import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { Secret } from "../../base/secret.ts";
 import type { readAccounts } from "../../mysql/accounts/stored-accounts.ts";
 import type { Login, Session } from "../../mysql/session.ts";
@@ -28,14 +30,18 @@ import { VariableOverrideObserver } from "./drift/overrides.ts";
 import { SchemaDriftDetector } from "./drift/schemas.ts";
 import { ElectionWeightAdjuster } from "./election-weight.ts";
 import { EventSchedulerSuspender } from "./event-scheduler.ts";
-import { GroupSettingsSync } from "./group-settings.ts";
 import { MemoryAndVolumeLimitsObserver } from "./limits/granted-resources.ts";
 import { BinaryLogPurger } from "./limits/log-purger.ts";
 import { PeerAndArchiveGtidTracker } from "./limits/log-readers.ts";
 import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
-import { CacheAndBinlogSizer } from "./limits/server-sizes.ts";
 import { PrimaryServiceReadinessTask } from "./primary-endpoint.ts";
 import { ScheduledEventEnabler } from "./scheduled-events.ts";
+import { GroupSettingsSync } from "./settings/group-settings.ts";
+import { LiveSettingsApplier } from "./settings/live-settings.ts";
+import { SlowQueryLogger } from "./settings/slow-queries.ts";
+import { ServerSizer } from "./sizing/server-sizer.ts";
+import { VolumeGrowthObserver } from "./sizing/volume-growth.ts";
+import { WarmUpObserver } from "./sizing/warm-up.ts";
 import { SwitchoverBlockerCheck } from "./switchover-check.ts";
 import type { TaskList } from "./task-runner.ts";
 import type { Task, TaskInput } from "./task.ts";
@@ -91,9 +97,10 @@ export function createBackgroundTasks(
       readAccounts,
       onHealthy: () => root.forgetRefusal(),
     });
-  const pending = new PendingRestartChecker({ ...context, serverFiles });
+  const tuning = createTuningTasks(context, deps);
   const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   return {
+    prepare: tuning.prepare,
     early: [
       new CertificateReloader({
         ...context,
@@ -103,12 +110,9 @@ export function createBackgroundTasks(
       }),
       new ElectionWeightAdjuster({ ...context, local }),
       new GroupSettingsSync({ ...context, local }),
+      new WarmUpObserver(local),
     ],
     regular: [
-      reportingTask(
-        "pending-settings",
-        () => ({ pending: pending.poll(), pendingBy: pending.inputHash }),
-      ),
       reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
       // rootRotation must come before ScheduledEventEnabler, which logs in as root. On a new
       // primary, that login may work only after root's password has been rotated.
@@ -117,7 +121,7 @@ export function createBackgroundTasks(
       exporter,
       archive,
       new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),
-      ...createResourceLimitTasks(context, deps),
+      ...tuning.regular,
       new SwitchoverBlockerCheck({ ...context, rootAccount, observer, actor, drainer }),
       new ConnectionLimitRaiser({ ...context, local, runDirectory }),
       actionFindingsTask(actor, drainer),
@@ -133,27 +137,34 @@ export function createBackgroundTasks(
   };
 }
 
-/** Creates the tasks that limit mysqld's memory use and the disk space of its binary logs. */
-function createResourceLimitTasks(
+/** Creates the tasks that apply changed settings and fit mysqld to its memory and its volume. */
+function createTuningTasks(
   context: ContextWithoutLeaseOrShell,
   deps: TaskDependencies,
-): Task[] {
-  const { local, rootAccount, runDirectory, volume } = deps;
-  if (volume === undefined) return [];
+): Pick<TaskList, "prepare" | "regular"> {
+  const { local, rootAccount, runDirectory, serverFiles, volume } = deps;
+  if (volume === undefined) return { regular: [] };
   const resources = new MemoryAndVolumeLimitsObserver(context);
-  return [
-    new CacheAndBinlogSizer({ ...context, local, resources, volume }),
-    new BinaryLogPurger({
-      ...context,
-      local,
-      resources,
-      volume,
-      readers: new PeerAndArchiveGtidTracker(context),
-      archive: context.archive === undefined ? undefined : deps.archive,
-      rootLogin: rootAccount.login,
-    }),
-    new OutOfMemoryObserver(runDirectory, context.clock),
-  ];
+  const readMyCnf = (): Promise<string> => readFile(`${runDirectory}/my.cnf`, "utf8");
+  const parts = { ...context, local, readMyCnf, resources, runDirectory, volume };
+  const sizer = new ServerSizer(parts);
+  const pending = new PendingRestartChecker({ ...context, serverFiles });
+  return {
+    prepare: () => sizer.prepareFirstStart(),
+    regular: [
+      new LiveSettingsApplier({ ...parts, pending, sizer }),
+      sizer,
+      new BinaryLogPurger({
+        ...parts,
+        readers: new PeerAndArchiveGtidTracker(context),
+        archive: context.archive === undefined ? undefined : deps.archive,
+        rootLogin: rootAccount.login,
+      }),
+      new OutOfMemoryObserver(runDirectory, context.clock),
+      new VolumeGrowthObserver(parts),
+      new SlowQueryLogger({ ...parts, directory: POD_PATHS.slowLog }),
+    ],
+  };
 }
 
 /**

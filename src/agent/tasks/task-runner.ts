@@ -10,6 +10,8 @@ import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { LocalStateTaskInput, Task, TaskInput, TaskScheduler } from "./task.ts";
 
 export type TaskList = {
+  /** Work that must be done before mysqld starts. It never throws. */
+  readonly prepare?: (() => Promise<void>) | undefined;
   /**
    * Tasks that are polled before the agent contacts its peers, so that an unreachable peer cannot
    * delay them.

@@ -27,6 +27,10 @@ export const FINDING_REASONS = {
     "binary logs use too much of the data volume; they are not purged, because they are not " +
     "archived yet or an absent member needs them",
   VolumeSpaceLow: "a member's data volume has little free space, even after purging binary logs",
+  VolumeAtMaximum: "a data volume is filling up and has reached spec.volumeAutoExpansion.maxSize",
+  MemoryOvercommitted: "sizes that the user has set do not fit the memory limit",
+  SizingPending: "mysqld gets its automatic sizes only after a restart or a running resize",
+  SlowLogUnavailable: "spec.logs.slowQueries cannot take effect on a member",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
   RootAccountUnusable:
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
@@ -60,6 +64,10 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   BinaryLogsPurged: "warning",
   BinaryLogsRetained: "warning",
   VolumeSpaceLow: "warning",
+  VolumeAtMaximum: "warning",
+  MemoryOvercommitted: "warning",
+  SizingPending: "warning",
+  SlowLogUnavailable: "unapplied",
   OutOfMemory: "warning",
   RootAccountUnusable: "warning",
   DrainRefused: "warning",

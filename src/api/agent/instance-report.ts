@@ -23,6 +23,7 @@ import { parseJson, sameJson } from "../../base/json.ts";
 import { WAIT_REASONS, type WaitReason } from "../conditions.ts";
 import { findingSchema } from "./findings.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
+import { sizingReportSchema } from "./sizing.ts";
 import { recoveryWindowSchema } from "../backup/recovery-point.ts";
 
 export type { WaitReason } from "../conditions.ts";
@@ -81,6 +82,12 @@ const instanceReportSchema = z.object({
   // Hash of the configuration from which the agent computed `pending`. The operator uses the hash
   // to detect that `pending` is out of date; see hashConfigTexts().
   pendingBy: z.string().optional(),
+  // Whether the agent can apply all `pending` settings without a restart. Older agents cannot, and
+  // leave this field out.
+  liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
+  sizing: sizingReportSchema.optional(),
+  warmingUp: z.boolean().optional(), // true while mysqld reloads its buffer pool after a restart
+  neededVolumeBytes: z.number().optional(), // set when spec.volumeAutoExpansion should expand
   // Problems that would make dba.rebootClusterFromCompleteOutage() fail after a future outage. Each
   // entry includes the remedy.
   obstacles: z.array(z.string()).optional(),

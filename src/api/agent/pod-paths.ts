@@ -8,6 +8,8 @@ export const POD_PATHS = {
   run: "/run/mysql-operator",
   /** A memory-backed volume that is mounted only in containers that run the operator's image. */
   agent: "/run/mysql-agent",
+  /** A small memory-backed volume for the slow query log, shared by mysqld and the agent. */
+  slowLog: "/run/mysql-slow-log",
   config: "/etc/mysql-operator/config",
   userConfig: "/etc/mysql-operator/user",
   rootPassword: "/etc/mysql-operator/root",

@@ -61,6 +61,6 @@ export const mysqldVariablesSchema = withValidationRules(
 ).describe(
   "MySQL server variables, which override the my.cnf in spec.config. Each value is a " +
     'number or one line of text. Quote words such as "ON", which YAML reads as booleans. ' +
-    "Variables that the operator manages are rejected. A change causes a rolling restart. " +
-    "Default: none.",
+    "Variables that the operator manages are rejected. Dynamic variables change without a " +
+    "restart. Default: none.",
 );

@@ -18,6 +18,7 @@ import {
 import { binlogArchiveSchema, initFromSchema } from "./backup-fields.ts";
 import { groupReplicationSchema, recoveryPolicySchema } from "./group-fields.ts";
 import { ipAllowlistSchema, servicesSchema } from "./network-fields.ts";
+import { logsSchema, volumeAutoExpansionSchema } from "./tuning-fields.ts";
 import {
   DEFAULT_MYSQL_VERSION,
   isSupportedVersion,
@@ -118,7 +119,7 @@ const fields = {
   config: pod.localObjectReferenceSchema(
     'ConfigMap with a "my.cnf" entry. That file overrides the operator\'s defaults, but ' +
       "not the settings that the operator enforces. The condition Applied lists ignored " +
-      "lines. A change causes a rolling restart. Default: none.",
+      "lines. Dynamic variables change without a restart. Default: none.",
   ).optional(),
   sslSecret: pod.localObjectReferenceSchema(
     "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded " +
@@ -162,6 +163,8 @@ const fields = {
   initFrom: initFromSchema.optional(),
   archive: binlogArchiveSchema.optional(),
   metrics: metricsSchema.optional(),
+  logs: logsSchema.optional(),
+  volumeAutoExpansion: volumeAutoExpansionSchema.optional(),
 };
 
 type Fields = z.output<z.ZodObject<typeof fields>>;
@@ -194,6 +197,13 @@ const rules: ValidationRule<Fields>[] = [{
   at: "initFrom",
   message: "restoring a backup needs a persistent volume, and this Cluster has none",
   remedy: "set volumeClaimTemplate",
+}, {
+  cel: "!has(self.volumeAutoExpansion) || has(self.volumeClaimTemplate)",
+  check: ({ volumeAutoExpansion, volumeClaimTemplate }) =>
+    volumeAutoExpansion === undefined || volumeClaimTemplate !== undefined,
+  at: "volumeAutoExpansion",
+  message: "only a persistent volume can be expanded, and this Cluster has none",
+  remedy: "remove volumeAutoExpansion",
 }];
 
 const isMulti = (self: string): string =>

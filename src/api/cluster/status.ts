@@ -88,6 +88,8 @@ const instanceSchema = z.object({
       "leave the member out only if this is set.",
   ).optional(),
   restarts: z.int().describe("Restarts of mysqld within the Pod.").optional(),
+  sizes: z.record(z.string(), z.string()).describe("The sized variables, as mysqld reports them.")
+    .optional(),
 }).describe("One instance: mysqld in one Pod.");
 
 const preflightStatusSchema = z.object({
@@ -130,6 +132,8 @@ export const clusterStatusSchema = z.object({
     .optional(),
   version: z.string().describe('The running MySQL version, or "mixed".').optional(),
   image: z.string().describe("The desired server image.").optional(),
+  volumeSize: z.string().describe("Size of the data volumes, if they have outgrown the spec.")
+    .optional(),
   labelSelector: z.string().describe(
     "Label selector of the members' Pods, for the scale subresource.",
   ).optional(),

@@ -13,20 +13,20 @@ import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/appl
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import type { EffectiveSpec } from "./operations/effective-spec.ts";
 import {
-  desiredSizesOfClaimsToExpand,
   pendingVolumeExpansions,
   planVolumeClaimExpansion,
-} from "./operations/expand-volumes.ts";
+} from "./operations/in-place/expand-volumes.ts";
+import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
+import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
 import { planRestartPreflightCheck } from "./operations/preflight.ts";
 import {
   findStuckOutdatedPods,
   type OutdatedPod,
   planStuckPodEviction,
 } from "./operations/replace-stuck-pods.ts";
-import { pendingResizes, planNextPodResize } from "./operations/resize-resources.ts";
+import { pendingResizes, planNextPodResize } from "./operations/in-place/resize-resources.ts";
 import { planRestoreAnnotationRemoval } from "./operations/restore/in-place.ts";
 import {
-  planMissingPodSpecHashPatches,
   planNextMemberRestart,
   planRollingRestart,
   type Rollout,
@@ -125,6 +125,14 @@ const OPERATIONS: readonly Operation[] = [
     }),
   },
   {
+    name: "change server variables without a restart",
+    isDisruptive: true,
+    plan: ({ snapshot, instances, rollout }) => {
+      const actions = planLiveSettings(snapshot, instances, rollout);
+      return { actions, isInProgress: actions.length > 0 };
+    },
+  },
+  {
     name: "rolling restart",
     isDisruptive: true,
     plan: ({ rollout, hashBackfill }) => ({
@@ -153,12 +161,7 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "expand volumes",
     plan: ({ snapshot, effective }) => {
-      const statefulSet = ownedStatefulSet(snapshot);
-      if (statefulSet === undefined) return { actions: [] };
-      const actions = planVolumeClaimExpansion(
-        snapshot,
-        desiredSizesOfClaimsToExpand(effective.context.spec, statefulSet),
-      );
+      const actions = planVolumeClaimExpansion(snapshot, effective.context.spec);
       return { actions, needsPolling: actions.length > 0 };
     },
   },

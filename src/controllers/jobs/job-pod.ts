@@ -68,9 +68,12 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
   const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
   const name = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const { accessModes, resources, storageClassName } = claim.spec;
+  const grown = cluster.status?.volumeSize;
   const spec = {
     accessModes,
-    resources,
+    resources: grown === undefined
+      ? resources
+      : { ...resources, requests: { ...resources.requests, storage: grown } },
     ...(storageClassName !== undefined && { storageClassName }),
   };
   return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];

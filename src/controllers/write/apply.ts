@@ -30,7 +30,7 @@ export type KubeWrite = {
   readonly object: KubeObject;
   readonly reason: string;
   /** If the write succeeds, a Kubernetes Event with this `reason` is emitted. */
-  readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
+  readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced" | "VolumeExpanding";
   /**
    * For `evict`: evicts the Pod even if its resourceVersion has changed. This avoids a version
    * conflict, which is costly: Kubernetes counts the failed eviction against the

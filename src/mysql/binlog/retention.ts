@@ -2,7 +2,7 @@
 // and the oldest are purged first. A log that the archive or another member needs is kept until the
 // volume runs low on space. deploy/docs/configure.md has the same rules for users.
 
-import { clampAndRoundToMiB } from "../config/cache-sizes.ts";
+import { clampAndRoundToMiB } from "../config/sizing.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;

@@ -64,6 +64,8 @@ export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
  */
 export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
+  // Save the list of all cached pages at shutdown, so that a restarted member reloads them all.
+  innodb_buffer_pool_dump_pct: "100",
   local_infile: "OFF",
   // Keep relay logs small to save disk space. The server cannot delete a relay log before the log
   // has reached this size, which is 1 GiB by default.

@@ -184,7 +184,8 @@ function modernVariableName(name: string): string {
   return name.replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
-function roundingStepOf(
+/** The multiple to which the server rounds the variable up, if it does. */
+export function roundingStepOf(
   { name }: VariableWithOrigin,
   variables: readonly VariableWithOrigin[],
 ): bigint | undefined {

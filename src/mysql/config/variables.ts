@@ -1,11 +1,16 @@
 // Reads and sets the global variables that the agent tunes. A value set by the user takes priority.
 
 import type { Session } from "../session.ts";
+import { canonicalVariableName } from "./enforced-settings.ts";
+import { parseOptionValues } from "./live-variables.ts";
 
 export type GlobalVariable = {
   readonly value: string;
-  /** True if the user set the variable in an option file, with SET PERSIST or with SET GLOBAL. */
-  readonly isUsers: boolean;
+  /**
+   * True if the user set the variable with SET PERSIST or with SET GLOBAL. Whether the spec sets it
+   * shows only in my.cnf, because the agent applies changes of the spec with SET GLOBAL too.
+   */
+  readonly isSetBySql: boolean;
 };
 
 /**
@@ -29,9 +34,24 @@ export async function readGlobalVariables(
     names,
   );
   return new Map(rows.map(({ isOwn, name, persisted, source, value }) => {
-    const isChosen = source !== "COMPILED" && !(source === "DYNAMIC" && Number(isOwn) === 1);
-    return [String(name), { value: String(value), isUsers: isChosen || persisted !== null }];
+    const isSetBySql = persisted !== null || source === "PERSISTED" ||
+      source === "DYNAMIC" && Number(isOwn) !== 1;
+    return [String(name), { value: String(value), isSetBySql }];
   }));
+}
+
+/** The values of those named variables that `myCnf` or the user's SQL sets. @throws SqlError */
+export async function readExplicitVariables(
+  session: Session,
+  names: readonly string[],
+  myCnf: string,
+): Promise<Map<string, string>> {
+  const options = new Set([...parseOptionValues(myCnf).keys()].map(canonicalVariableName));
+  const variables = [...await readGlobalVariables(session, names)];
+  return new Map(
+    variables.filter(([name, { isSetBySql }]) => isSetBySql || options.has(name))
+      .map(([name, { value }]) => [name, value]),
+  );
 }
 
 /**

@@ -58,6 +58,7 @@ t.test("writeMysqldStartupFiles() writes the instance's files, twice the same", 
     "my.cnf",
     "mysqld.sh",
     "own.cnf",
+    "sizes",
   ];
   t.same(readdirSync(join(root, "run")).sort(), [...names, "shell"].sort());
   t.match(read("my.cnf"), /^server_id = 1002$/m);

@@ -5,7 +5,6 @@ import t from "tap";
 import { diskProblemWaitAction } from "../../../src/agent/decide/disk.ts";
 import {
   MemoryAndVolumeLimitsObserver,
-  mysqldMemoryResources,
 } from "../../../src/agent/tasks/limits/granted-resources.ts";
 import {
   BINLOG_ARCHIVE_DISPLAY_NAME,
@@ -14,6 +13,7 @@ import {
 import { outOfMemoryWarnings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { DataVolumeFiles, describeVolumeUsage } from "../../../src/agent/observe/volume.ts";
 import { instanceIdentityOf } from "../../../src/agent/settings.ts";
+import { grantedServerMemory } from "../../../src/api/agent/sizing.ts";
 import type { Pod } from "../../../src/api/kinds.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
@@ -36,14 +36,14 @@ function pod(wanted: string, granted?: string): Pod {
   const container = (name: string, memory: string) => ({ name, resources: { limits: { memory } } });
   const containerStatuses = granted === undefined ? [] : [container("mysql", granted)];
   const containers = [container("proxy", "64Mi"), container("mysql", wanted)];
-  return { spec: { containers }, status: { containerStatuses } } as unknown as Pod;
+  return { metadata: {}, spec: { containers }, status: { containerStatuses } } as unknown as Pod;
 }
 
 t.test("the memory limit is that of mysqld's container, and the smaller one during a resize", (t) => {
-  t.strictSame(mysqldMemoryResources(pod("1Gi")), { limit: GIB, request: undefined });
-  t.equal(mysqldMemoryResources(pod("2Gi", "1Gi")).limit, GIB);
-  t.equal(mysqldMemoryResources(pod("1Gi", "2Gi")).limit, GIB);
-  t.equal(mysqldMemoryResources(pod("0")).limit, undefined);
+  t.strictSame(grantedServerMemory(pod("1Gi")), { limit: GIB, request: undefined });
+  t.equal(grantedServerMemory(pod("2Gi", "1Gi")).limit, GIB);
+  t.equal(grantedServerMemory(pod("1Gi", "2Gi")).limit, GIB);
+  t.equal(grantedServerMemory(pod("0")).limit, undefined);
   t.end();
 });
 
@@ -66,7 +66,7 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
     await settle();
     return observer.poll();
   };
-  t.strictSame(await later(), { memory: { limit: 0 }, volumeBytes: Infinity }, "not known yet");
+  t.strictSame(await later(), { memory: undefined, volumeBytes: Infinity }, "not known yet");
   objects.set("main-0", pod("1Gi"));
   objects.set("data-main-0", {
     spec: { resources: { requests: { storage: "5Gi" } } },

@@ -61,7 +61,7 @@ t.test("PendingRestartChecker looks again after a while, and keeps what it knows
   const poll = async () => {
     pending.poll();
     await settle();
-    return pending.poll();
+    return pending.poll()?.names;
   };
   t.strictSame(await poll(), []);
   wanted = "a = 2";

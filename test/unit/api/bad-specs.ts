@@ -57,6 +57,7 @@ function render(steps: Steps): string {
 
 const WRONG_TYPE: Record<string, unknown> = {
   string: [],
+  number: "1",
   integer: "many",
   boolean: "yes",
   object: "x",

@@ -1,7 +1,6 @@
 // Which binary logs are purged, and the sizes that follow from memory and volume.
 
 import t from "tap";
-import { type ContainerMemory, decideCacheSizes } from "../../../src/mysql/config/cache-sizes.ts";
 import {
   type BinlogPurgeDecision,
   type BinlogRetentionInput,
@@ -118,20 +117,6 @@ t.test("share, file size and reserve of a volume", (t) => {
     file: GIB,
     reserve: 50 * GIB,
   });
-  t.end();
-});
-
-t.test("message cache, applier queue and temporary tables, in MiB", (t) => {
-  const sizes = (memory: ContainerMemory, bufferPool = 128 * MIB): number[] =>
-    Object.values(decideCacheSizes(memory, bufferPool)).map((bytes) => bytes / MIB);
-  t.strictSame(sizes({ limit: 0 }), [128, 16, 16], "the least");
-  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 48, 48]);
-  t.strictSame(sizes({ limit: 4 * GIB }), [864, 128, 432]);
-  t.strictSame(sizes({ limit: 16 * GIB }), [1024, 128, 1024], "mysqld's defaults");
-  t.strictSame(sizes({ limit: 16 * GIB }, 14 * GIB), [384, 128, 192], "beside a large buffer pool");
-  t.strictSame(sizes({ limit: 200 * GIB }), [1024, 128, 4096]);
-  t.strictSame(sizes({ request: 640 * MIB }), [128, 128, 1024], "without a limit");
-  t.strictSame(sizes({}), [1024, 128, 1024], "without a request either");
   t.end();
 });
 

@@ -4,7 +4,11 @@ import type { Kubectl } from "../../../src/plugin/kubectl.ts";
 
 t.test("connect reads root's password as the agents do", (t) => {
   for (const text of ["secret", "secret\n", "secret\r\n"]) {
-    const cluster = { spec: {}, status: { instances: [{ name: "main-0", state: "Online" }] } };
+    const cluster = {
+      metadata: { name: "main" },
+      spec: {},
+      status: { instances: [{ name: "main-0", state: "Online" }] },
+    };
     const secret = { data: { password: Buffer.from(text).toString("base64") } };
     let sent = "";
     const kubectl = {

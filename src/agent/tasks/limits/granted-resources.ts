@@ -1,71 +1,103 @@
-// Reads the memory limit and request of mysqld's container, and the size of the member's
-// PersistentVolumeClaim. The values are read from the Pod and the claim, because a LimitRange, a
-// webhook or a resize can make them differ from the Cluster's spec. Reading mysqld's cgroup is not
-// possible from the agent's container.
+// Reads this member's Pod and the size of its PersistentVolumeClaim. The memory and the size are
+// not taken from the Cluster's spec, because a LimitRange, a webhook or a resize can make them
+// differ from it. Reading mysqld's cgroup is not possible from the agent's container.
 
+import { memoryBytes, memoryToSizeFor, serverMemoryOf } from "../../../api/agent/sizing.ts";
 import { persistentVolumeClaims, type Pod, pods } from "../../../api/kinds.ts";
+import { APPLY_SETTINGS_ANNOTATION, MEMORY_TARGET_ANNOTATION } from "../../../api/labels.ts";
 import { dataClaimName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { describeError } from "../../../base/errors.ts";
 import { PeriodicRunner } from "../../../base/rounds.ts";
-import type { ContainerMemory } from "../../../mysql/config/cache-sizes.ts";
+import type { ContainerMemory } from "../../../mysql/config/sizing.ts";
 import type { ContextFields } from "../../context.ts";
 
 type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
 export type MemoryAndVolumeLimits = {
-  readonly memory: ContainerMemory;
+  /** Undefined until the Pod has been read. */
+  readonly memory: ContainerMemory | undefined;
+  /** Infinite until the claim has been read, so that no binary log is purged too early. */
   readonly volumeBytes: number;
+  /** True from the announcement of a lower memory until the kubelet has applied it. */
+  readonly isShrinking?: boolean;
+  /** The hash of the configuration that the operator allows the agent to apply at run time. */
+  readonly approvedConfig?: string | undefined;
 };
 
 const READ_INTERVAL_MS = 60_000;
+const RESIZE_READ_INTERVAL_MS = 2_000;
+/** A resize that is stuck for this long no longer causes frequent reads or page cache drops. */
+const RESIZE_ATTENTION_MS = 900_000;
 const RETRY_DELAY_MS = 10_000;
 /**
  * The size assumed for an emptyDir data volume. Without it, the size limit for binary logs would be
  * based on the node's entire disk.
  */
 const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
-/**
- * The memory limit and volume size that the agent assumes until it has read the real values from
- * the API server. Both are cautious. With a memory limit of 0, mysqld gets the smallest caches.
- * With an infinite volume size, no binary logs are purged too early.
- */
-const FALLBACK_RESOURCES: MemoryAndVolumeLimits = { memory: { limit: 0 }, volumeBytes: Infinity };
 
 export class MemoryAndVolumeLimitsObserver {
   readonly #options: GrantedResourcesOptions;
   readonly #rounds: PeriodicRunner;
-  #granted = FALLBACK_RESOURCES;
+  #granted: MemoryAndVolumeLimits = { memory: undefined, volumeBytes: Infinity };
+  #readAt = -Infinity;
+  #resize = { step: "", since: 0 };
 
   constructor(options: GrantedResourcesOptions) {
     this.#options = options;
     this.#rounds = new PeriodicRunner(options.clock);
   }
 
-  /** Returns the last known memory and volume size. Starts a background refresh if one is due. */
+  /** Returns the last known values. Starts a background refresh if one is due. */
   poll(): MemoryAndVolumeLimits {
-    this.#rounds.startIfDue(() => this.#read());
+    this.#rounds.startIfDue(() => this.#refresh());
     return this.#granted;
   }
 
-  async #read(): Promise<number> {
-    const { client, identity: { namespace, podName: name }, log } = this.#options;
+  /** Makes a refresh due if the last one began at least `maxAgeMs` ago. */
+  hurry(maxAgeMs = 0): void {
+    if (this.#options.clock.monotonic() - this.#readAt >= maxAgeMs) this.#rounds.hurry();
+  }
+
+  /** Reads the values now. If the API server does not answer, returns the last known values. */
+  async read(): Promise<MemoryAndVolumeLimits> {
+    await this.#refresh();
+    return this.#granted;
+  }
+
+  async #refresh(): Promise<number> {
+    const { client, clock, identity: { namespace, podName: name }, log } = this.#options;
+    this.#readAt = clock.monotonic();
     try {
       // This signal is never aborted, because the API client applies its own timeout.
       const { signal } = new AbortController();
       const pod = await client.of(pods).get({ namespace, name }, signal);
       if (pod === undefined) return RETRY_DELAY_MS;
+      const { annotations = {} } = pod.metadata;
+      const growth = pendingMemoryGrowth(pod);
+      const target = annotations[MEMORY_TARGET_ANNOTATION];
+      const isResizing = this.#isResizeRecent(growth === 0 && !target ? "" : `${target} ${growth}`);
+      const isShrinking = isResizing && growth <= 0;
       this.#granted = {
-        memory: mysqldMemoryResources(pod),
+        memory: memoryToSizeFor(pod),
         volumeBytes: await this.#volumeBytes(signal),
+        isShrinking,
+        approvedConfig: annotations[APPLY_SETTINGS_ANNOTATION],
       };
-      return READ_INTERVAL_MS;
+      return isResizing ? RESIZE_READ_INTERVAL_MS : READ_INTERVAL_MS;
     } catch (error) {
       log.debug("cannot read mysqld's memory limit and the size of the PersistentVolumeClaim", {
         err: describeError(error),
       });
       return RETRY_DELAY_MS;
     }
+  }
+
+  /** `step` identifies the current step of a resize, and is empty if there is none. */
+  #isResizeRecent(step: string): boolean {
+    const now = this.#options.clock.monotonic();
+    if (step !== this.#resize.step) this.#resize = { step, since: now };
+    return step !== "" && now - this.#resize.since < RESIZE_ATTENTION_MS;
   }
 
   async #volumeBytes(signal: AbortSignal): Promise<number> {
@@ -75,27 +107,12 @@ export class MemoryAndVolumeLimitsObserver {
     const claim = await client.of(persistentVolumeClaims).get({ namespace, name }, signal);
     const size = claim?.status?.capacity?.["storage"] ??
       claim?.spec.resources?.requests?.["storage"];
-    return bytesOf(size) ?? Infinity;
+    return quantityValue(size ?? 0) || Infinity;
   }
 }
 
-/**
- * Returns the memory limit and request of mysqld's container. During an in-place resize the Pod's
- * spec and status differ, and the smaller value is used.
- */
-export function mysqldMemoryResources({ spec, status }: Pod): ContainerMemory {
-  const containers = [...spec.containers, ...status?.containerStatuses ?? []]
-    .filter(({ name }) => name === "mysql");
-  const least = (kind: "limits" | "requests"): number | undefined => {
-    const amounts = containers.flatMap(({ resources }) =>
-      bytesOf(resources?.[kind]?.["memory"]) ?? []
-    );
-    return amounts.length === 0 ? undefined : Math.min(...amounts);
-  };
-  return { limit: least("limits"), request: least("requests") };
-}
-
-/** Converts a Kubernetes quantity to bytes. Returns undefined for 0, which means no limit. */
-function bytesOf(quantity: string | number | undefined): number | undefined {
-  return quantityValue(quantity ?? 0) || undefined;
+/** The bytes by which the kubelet has yet to raise mysqld's memory; negative if it must lower it. */
+function pendingMemoryGrowth({ spec, status }: Pod): number {
+  const current = memoryBytes(serverMemoryOf(status?.containerStatuses ?? []));
+  return current === 0 ? 0 : memoryBytes(serverMemoryOf(spec.containers)) - current;
 }

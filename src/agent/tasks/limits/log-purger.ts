@@ -23,7 +23,7 @@ import {
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
-import { readGlobalVariables } from "../../../mysql/config/variables.ts";
+import { readExplicitVariables } from "../../../mysql/config/variables.ts";
 import type { ContextFields } from "../../context.ts";
 import {
   allMembersOnline,
@@ -57,6 +57,8 @@ type PurgerOptions = ContextFields<"clock" | "log"> & {
   readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
   readonly archive: Pick<BinlogArchiver, "readArchived"> | undefined;
   readonly rootLogin: () => Promise<Login>;
+  /** Reads the my.cnf of this Pod. */
+  readonly readMyCnf: () => Promise<string>;
 };
 
 const IDLE_CHECK_INTERVAL_MS = 5_000;
@@ -161,7 +163,7 @@ export class BinaryLogPurger implements Task {
     if (!isDue) return [];
     return await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "purge");
-      const setting = await readUserRetentionSetting(session);
+      const setting = await readUserRetentionSetting(session, await this.#options.readMyCnf());
       if (setting === undefined) return await this.#purge(session, view, positions);
       const everything = [{ name: setting, needsFrom: 0 }];
       const { givenUp } = decideBinlogPurge({ ...facts, readers: everything });
@@ -236,12 +238,12 @@ export class BinaryLogPurger implements Task {
    * Group Replication applier channel ignores the change.
    */
   async #rotateRelayLog({ member }: RunningServer): Promise<void> {
-    const { local, volume } = this.#options;
+    const { local, readMyCnf, volume } = this.#options;
     if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "relay-log");
-      const variables = await readGlobalVariables(session, ["max_relay_log_size"]);
-      if (variables.get("max_relay_log_size")?.isUsers === false) await rotateRelayLog(session);
+      const set = await readExplicitVariables(session, ["max_relay_log_size"], await readMyCnf());
+      if (set.size === 0) await rotateRelayLog(session);
     });
   }
 }
@@ -273,11 +275,13 @@ async function findOldestNeededLogs(
 const AUTO_PURGE_VARIABLE = "binlog_expire_logs_auto_purge";
 
 /** Returns the name of a binary log expiry variable that the user has set, if there is one. */
-async function readUserRetentionSetting(session: Session): Promise<string | undefined> {
+async function readUserRetentionSetting(
+  session: Session,
+  myCnf: string,
+): Promise<string | undefined> {
   const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE_VARIABLE];
-  const variables = await readGlobalVariables(session, names);
-  return names.find((name) => {
-    const variable = variables.get(name);
-    return name === AUTO_PURGE_VARIABLE ? variable?.value === "OFF" : variable?.isUsers;
-  });
+  const set = await readExplicitVariables(session, names, myCnf);
+  return names.find((name) =>
+    name === AUTO_PURGE_VARIABLE ? set.get(name) === "OFF" : set.has(name)
+  );
 }

@@ -6,6 +6,7 @@
 // 2. Its Pod is Ready, or only a sidecar is unready and the agent is alive.
 // 3. No Online peer reports it as unreachable or expelled. Peers with an older view are ignored.
 
+import { formatBinaryQuantity } from "../../../api/quantity.ts";
 import type { InstanceStatus } from "../../../api/cluster/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../../api/agent/instance-report.ts";
 import { ordinalOf, podName } from "../../../api/names.ts";
@@ -114,7 +115,17 @@ export function buildInstanceStatus(
     ...(state !== "Unknown" && report?.waiting && { waiting: report.waiting.reason }),
     ...(stopped !== undefined && { stopped }),
     ...(report !== undefined && report.mysqldRestarts > 0 && { restarts: report.mysqldRestarts }),
+    ...(report?.sizing !== undefined && { sizes: formatSizes(report.sizing.values) }),
   };
+}
+
+function formatSizes(values: Readonly<Record<string, number>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [
+      name,
+      name === "max_connections" ? String(value) : formatBinaryQuantity(value),
+    ]),
+  );
 }
 
 type InstanceObservation = {

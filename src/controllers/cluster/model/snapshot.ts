@@ -77,6 +77,8 @@ export type ClusterSnapshot = {
   readonly warnings: PodWarnings;
   /** The content of my.cnf in the ConfigMap named by spec.config. */
   readonly userText?: string | undefined;
+  /** Hash of the agents' ConfigMap and `userText`. An agent that has both reports this hash. */
+  readonly configHash?: string;
   /** The members' volume claims. Fetched only for Cluster deletion and volume expansion. */
   readonly claims: readonly PersistentVolumeClaim[];
   /**

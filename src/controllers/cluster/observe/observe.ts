@@ -5,14 +5,9 @@
 // Secret values are never kept. While all members run, Secret lookups are cached.
 
 import { type Cluster, parseClusterSpec } from "../../../api/cluster/cluster.ts";
-import {
-  hashConfigTexts,
-  type InstanceReport,
-  parseInstanceReport,
-  ROOT_PASSWORD_SETTING_NAME,
-} from "../../../api/agent/instance-report.ts";
+import { hashConfigTexts } from "../../../api/agent/instance-report.ts";
 import { restores } from "../../../api/group.ts";
-import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL, RESTORE_ANNOTATION } from "../../../api/labels.ts";
+import { CLUSTER_LABEL, RESTORE_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -38,7 +33,7 @@ import type { WriteResponseCache } from "../../write/recent-writes.ts";
 import type { SecretKeyNamesCache } from "../../seen-secrets.ts";
 import { METRICS_EXPORTER_NAME } from "../render/exporter.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
-import { desiredSizesOfClaimsToExpand } from "../operations/expand-volumes.ts";
+import { namesOfClaimsToRead } from "../operations/in-place/expand-volumes.ts";
 import {
   checkReferencedObjects,
   type ReferenceCheckContext,
@@ -59,6 +54,7 @@ import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
+import { agentReportsByPod, dropPendingSettingsOfOutdatedConfig } from "./reports.ts";
 
 export type ClusterWatchCaches = {
   readonly clusters: Store<Cluster>;
@@ -139,15 +135,13 @@ export async function readClusterSnapshot(
   const statefulSet = live.get(kindAndNameKey(statefulSets.kind, statefulSetName(name))) as
     | StatefulSet
     | undefined;
-  const reports = dropPendingSettingsOfOutdatedConfig(seen.reports, {
-    settings:
-      (live.get(kindAndNameKey(configMaps.kind, configMapName(name))) as ConfigMap | undefined)
-        ?.data?.[AGENT_SETTINGS_CONFIG_MAP_KEY],
-    userText,
-  });
-  const names = statefulSet === undefined
-    ? []
-    : [...desiredSizesOfClaimsToExpand(parsed.spec, statefulSet).keys()];
+  const configMap = live.get(kindAndNameKey(configMaps.kind, configMapName(name))) as
+    | ConfigMap
+    | undefined;
+  const settings = configMap?.data?.[AGENT_SETTINGS_CONFIG_MAP_KEY];
+  const configHash = hashConfigTexts(settings ?? "", userText ?? "");
+  const reports = dropPendingSettingsOfOutdatedConfig(seen.reports, configHash);
+  const names = statefulSet ? namesOfClaimsToRead(cluster, parsed.spec, statefulSet) : [];
   const claims = await fetchNamedClaims(observer.client, { namespace, names }, signal);
   const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
@@ -179,6 +173,7 @@ export async function readClusterSnapshot(
     warnings,
     missingReferences,
     userText,
+    configHash,
     configChanges,
     overruled: observer.overruled.intentsOf([...live.values(), ...pods], kindAndNameOf),
     usedSecretCache,
@@ -188,26 +183,6 @@ export async function readClusterSnapshot(
     ...(backup !== undefined && { restore: backup }),
     ...(restoring !== undefined && { restoring }),
   };
-}
-
-/**
- * Removes stale `pending` settings from the agents' reports. These are changes that mysqld has not
- * applied yet. They are stale if the agent read an old version of the ConfigMap, because the user
- * may have reverted them since. A pending root password is kept: it is not in the ConfigMap.
- */
-export function dropPendingSettingsOfOutdatedConfig(
-  reports: ReadonlyMap<string, InstanceReport>,
-  { settings = "", userText = "" }: {
-    settings?: string | undefined;
-    userText?: string | undefined;
-  },
-): Map<string, InstanceReport> {
-  const currentHash = hashConfigTexts(settings, userText);
-  return new Map([...reports].map(([pod, report]) => {
-    const isStale = report.pendingBy !== undefined && report.pendingBy !== currentHash;
-    const pending = report.pending?.filter((one) => one === ROOT_PASSWORD_SETTING_NAME) ?? [];
-    return [pod, isStale ? { ...report, pending } : report];
-  }));
 }
 
 /** Reads the preflight Pod and the members' Nodes, if a rolling restart may be needed. */
@@ -229,14 +204,6 @@ async function observeRestartInputs(
     getNodes(client, outdated.flatMap(({ spec }) => spec.nodeName ?? []), signal),
   ]);
   return { preflightPod, nodes };
-}
-
-/** The latest report of each Pod's agent, by Pod name. */
-export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
-  return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
-    const report = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
-    return report === undefined ? [] : [[name, report] as const];
-  }));
 }
 
 async function observeNodes(

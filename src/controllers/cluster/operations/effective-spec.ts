@@ -9,7 +9,7 @@ import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
-import { claimTemplatesWithLiveSizeAndLabels } from "./expand-volumes.ts";
+import { claimTemplatesWithLiveSizeAndLabels } from "./in-place/expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";

@@ -13,6 +13,7 @@ import type { KubeWrite } from "../../write/apply.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
 import { containerStatusOf, describePodProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { SLOW_LOG_MOUNT } from "../render/volumes.ts";
 
 export type OutdatedPod = {
   readonly pod: Pod;
@@ -108,7 +109,7 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
     containers: spec.containers.map(comparablePart),
     initContainers: sidecarsOf(spec).map(comparablePart),
     securityContext: spec.securityContext,
-    volumes: spec.volumes,
+    volumes: spec.volumes?.filter(isRequiredVolume),
   };
   return describeFirstDifference(
     { metadata: { annotations, labels }, spec: comparableSpec },
@@ -119,7 +120,12 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
 
 function comparablePart(container: Container): Container {
   const { image: _image, imagePullPolicy: _pull, resources: _resources, ...rest } = container;
-  return rest;
+  return { ...rest, volumeMounts: rest.volumeMounts?.filter(isRequiredVolume) ?? [] };
+}
+
+/** Older Pods lack the slow query log's volume. Their agents report that if the log is wanted. */
+function isRequiredVolume({ name }: { readonly name: string }): boolean {
+  return name !== SLOW_LOG_MOUNT.name;
 }
 
 function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {

@@ -6,29 +6,25 @@
 //
 // An operator upgrade must not restart every database. So each Pod carries a hash of the spec it
 // was created from (render/pod-spec-hash.ts), and only that hash is compared, not the rendered Pod.
-// Pods created by older operators get the hash when they are first seen.
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
-import {
-  HASH_WITHOUT_RESOURCES_ANNOTATION,
-  POD_SPEC_HASH_ANNOTATION,
-} from "../../../api/labels.ts";
+import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
+import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
+import { mayTakeSettingsLive, RESTARTED_AT_ANNOTATION } from "../model/live-settings.ts";
 import { describePodProblem, sidecarsOf } from "../../pod-problem.ts";
-import { canBeResizedInPlace } from "./resize-resources.ts";
+import { isServerResizing } from "./in-place/resize-memory.ts";
+import { canBeResizedInPlace } from "./in-place/resize-resources.ts";
 import {
   changePreventsRejoin,
   describeIgnoredMysqldSettings,
   isAppliedByRestart,
 } from "../model/server-settings.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
-
-/** `kubectl rollout restart` sets this annotation on the Pod template. */
-const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 
 /** Why a rolling restart cannot restart its next member now. */
 export type RestartBlocker = {
@@ -45,6 +41,8 @@ export type Rollout = {
   /** The members to restart, in restart order. */
   readonly members: readonly { readonly pod: Pod; readonly why: string }[];
   readonly blocker?: RestartBlocker;
+  /** True if the members take the change in this order without a restart (apply-settings.ts). */
+  readonly isLive?: boolean;
   /**
    * The name of the primary's Pod, if the primary is the next member to restart. Before that
    * restart, the primary's agent must check that a switchover is possible.
@@ -59,7 +57,7 @@ export function waitingRestartBlocker(message: string): RestartBlocker {
 /** Evicts the Pod of the first member in the restart order, unless the restart is blocked. */
 export function planNextMemberRestart(rollout: Rollout | undefined): KubeWrite[] {
   const next = rollout?.members[0];
-  if (rollout?.blocker !== undefined || next === undefined) return [];
+  if (rollout?.blocker !== undefined || rollout?.isLive || next === undefined) return [];
   return [{
     type: "evict",
     resource: pods,
@@ -69,40 +67,6 @@ export function planNextMemberRestart(rollout: Rollout | undefined): KubeWrite[]
     anyVersion: true,
     skipAfterFailure: true,
   }];
-}
-
-/**
- * Adds the Pod spec hash annotations to Pods that an older operator created without them. Those
- * Pods are assumed to be up to date.
- */
-export function planMissingPodSpecHashPatches(
-  snapshot: ClusterSnapshot,
-  wanted: StatefulSet,
-): KubeWrite[] {
-  const restartedAt =
-    annotationsOf(ownedStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
-  const desired = annotationsOf(wanted.spec.template);
-  const hashWithoutResources = {
-    [HASH_WITHOUT_RESOURCES_ANNOTATION]: desired[HASH_WITHOUT_RESOURCES_ANNOTATION],
-  };
-  const all = {
-    [POD_SPEC_HASH_ANNOTATION]: desired[POD_SPEC_HASH_ANNOTATION],
-    ...hashWithoutResources,
-    ...(restartedAt !== undefined && { [RESTARTED_AT_ANNOTATION]: restartedAt }),
-  };
-  return snapshot.pods.flatMap((object) => {
-    const own = annotationsOf(object);
-    const hasHash = own[POD_SPEC_HASH_ANNOTATION] !== undefined;
-    // Each Pod has two spec hashes: a full one, and one that leaves out `spec.resources`. A Pod
-    // from an older operator may have only the full hash. The second hash can be computed only from
-    // the current spec, so add it only if the Pod is up to date.
-    const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
-    if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
-    const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
-    const reason =
-      "the Pod was created by an older operator version and lacks the spec hash annotation";
-    return [{ type: "patch", resource: pods, object, body, reason }];
-  });
 }
 
 export function planRollingRestart(
@@ -130,8 +94,16 @@ export function planRollingRestart(
     };
   }
   const { replicas = 0 } = statefulSet.spec;
-  const refusal = findRefusal(snapshot, instances, outdated[0]?.pod);
+  const isLive = outdated.every(({ instance }) =>
+    mayTakeSettingsLive(instance, statefulSet.spec.template)
+  );
+  const refusal = findInvalidSetting(snapshot, instances) ??
+    (isLive ? undefined : findRestartRefusal(snapshot, instances, outdated[0]?.pod));
   if (refusal !== undefined) return { members, blocker: { kind: "refused", message: refusal } };
+  if (isLive) {
+    const wait = findReasonToDelaySettings(instances, outdated.map(({ instance }) => instance));
+    return { members, isLive, ...(wait && { blocker: waitingRestartBlocker(wait) }) };
+  }
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
   const first = outdated[0]?.instance;
   const delay = findReasonToWait(statefulSet, staying, first) ??
@@ -202,11 +174,10 @@ function restartPriority(instance: Instance): number {
   return instance.state === "Online" ? restartSortKey(instance) : -100;
 }
 
-/** Returns a message if the user must correct something before any member can restart. */
-function findRefusal(
+/** Returns a message if the user must correct a setting before any member can take the change. */
+function findInvalidSetting(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
-  first: Pod | undefined,
 ): string | undefined {
   const [variable] = instances.flatMap(({ report }) => report?.pending ?? []).filter(
     changePreventsRejoin,
@@ -216,9 +187,16 @@ function findRefusal(
       `with the new ${variable}. Revert the change`;
   }
   const [invalid] = describeIgnoredMysqldSettings(snapshot, true);
-  if (invalid !== undefined) {
-    return `Rolling restart blocked: mysqld would not start with this configuration. ${invalid}`;
-  }
+  return invalid &&
+    `Rolling restart blocked: mysqld would not start with this configuration. ${invalid}`;
+}
+
+/** Returns a message if a restart of the Pod `first` would lose data or leave the Pod pending. */
+function findRestartRefusal(
+  snapshot: ClusterSnapshot,
+  instances: readonly Instance[],
+  first: Pod | undefined,
+): string | undefined {
   const { parsed } = snapshot;
   const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
   if (!isOnVolume && instances.length < 3) {
@@ -245,8 +223,30 @@ function findReasonToWait(
   }
   const unaware = first && instances.find((other) => mayNeedEarlierRestart(other, first));
   if (unaware) return `Waiting for the changed ConfigMap to reach ${unaware.name}`;
+  const cold = instances.find((other) => other !== first && other.report?.warmingUp);
+  if (cold !== undefined && first?.state === "Online") {
+    return `Waiting at most ${WARM_UP_MINUTES} minutes for ${cold.name} to reload its buffer pool`;
+  }
   const isRejoining = first !== undefined && first.state !== "Online" && !isFailing(first);
   return isRejoining ? `Waiting for ${first.name} to be ONLINE` : undefined;
+}
+
+/**
+ * Returns a message if the next member must not take changed variables yet. The members that have
+ * them must be healthy, so that a harmful value stops at the first member.
+ */
+function findReasonToDelaySettings(
+  instances: readonly Instance[],
+  outdated: readonly Instance[],
+): string | undefined {
+  const others = instances.filter((instance) => !outdated.includes(instance));
+  const absent = others.find(({ state }) => state !== "Online");
+  if (absent !== undefined) return `Waiting for ${absent.name} to be ONLINE`;
+  const resizing = others.find(isServerResizing);
+  if (resizing !== undefined) return `Waiting for ${resizing.name} to resize its buffer pool`;
+  const [first] = outdated;
+  const unaware = first && instances.find((other) => mayNeedEarlierRestart(other, first));
+  return unaware && `Waiting for the changed ConfigMap to reach ${unaware.name}`;
 }
 
 /**

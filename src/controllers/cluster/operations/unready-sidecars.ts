@@ -26,7 +26,7 @@ export function pauseRolloutIfSidecarUnready(
   rollout: Rollout | undefined,
   instances: readonly Instance[],
 ): Rollout | undefined {
-  if (rollout === undefined || rollout.blocker !== undefined) return rollout;
+  if (rollout === undefined || rollout.blocker !== undefined || rollout.isLive) return rollout;
   const { members } = rollout;
   const needsRestart = (pod: Pod) => members.some((member) => member.pod === pod);
   const unready = instances.find(({ pod }) => pod && hasUnreadySidecar(pod) && !needsRestart(pod));

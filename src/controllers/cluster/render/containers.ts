@@ -13,6 +13,7 @@ import {
   agentMounts,
   mountsForAllContainers,
   mountsForOperatorImageContainers,
+  SLOW_LOG_MOUNT,
   tlsMounts,
 } from "./volumes.ts";
 
@@ -158,6 +159,6 @@ export function renderServerContainer(context: RenderContext): Container {
     // The preStop hook asks the agent to prepare this member for shutdown (/drain). The agent first
     // verifies that the Pod is really terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
-    volumeMounts: [...mountsForAllContainers(context), ...tlsMounts(context)],
+    volumeMounts: [...mountsForAllContainers(context), SLOW_LOG_MOUNT, ...tlsMounts(context)],
   };
 }

@@ -4,9 +4,9 @@
 // containers that run the operator's image mount them; mysqld gets only password hashes. Only the
 // agent container mounts the API token.
 //
-// Two volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
+// Three volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
 // passwords and MySQL Shell's directory. `run` is shared between the containers, and holds the
-// server's option files, scripts and socket.
+// server's option files, scripts and socket. `mysql-slow-log` bounds the slow query log.
 
 import {
   agentSecretName,
@@ -27,6 +27,8 @@ type ClaimTemplate = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>[nu
 /** Readable only by the owner and by the group that all containers run as (fsGroup). */
 const GROUP_READABLE_MODE = 0o440;
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
+/** Every Pod has this volume, so that turning the slow query log on needs no restart. */
+export const SLOW_LOG_MOUNT: Mount = { name: "mysql-slow-log", mountPath: POD_PATHS.slowLog };
 
 export function renderVolumes(context: RenderContext): Volume[] {
   const { cluster, spec } = context;
@@ -34,6 +36,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
   const volumes: Volume[] = [
     { name: "run", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
     { name: "agent-files", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
+    { name: SLOW_LOG_MOUNT.name, emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
     { name: "tmp", emptyDir: {} },
     { name: "config", configMap: { name: configMapName(name) } },
     passwordVolume("root-password", rootPasswordSecretName(name, spec)),
@@ -118,6 +121,7 @@ export function agentMounts(context: RenderContext): Mount[] {
   const { spec } = context;
   const mounts: Mount[] = [
     { name: "api-token", mountPath: TOKEN_PATH, readOnly: true },
+    SLOW_LOG_MOUNT,
     ...exporterMounts(context),
   ];
   if (spec.archive !== undefined) mounts.push(...backupStorageVolumes(spec.archive).mounts);

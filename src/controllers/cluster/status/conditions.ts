@@ -30,6 +30,7 @@ import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
+  describeOutdatedPods,
   describeUpdateInProgress,
   doesPlanUpdateStatefulSet,
 } from "./progress.ts";
@@ -233,9 +234,9 @@ function upgradeable(facts: ClusterConditionInput): ConditionState {
 }
 
 function applied(
-  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }:
-    ClusterConditionInput,
+  { snapshot, plan, failure, instances, problems }: ClusterConditionInput,
 ): ConditionState {
+  const { rollout, effective, verdict } = plan;
   if (verdict.state !== "free") return no(verdict.reason, verdict.message);
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
@@ -248,10 +249,11 @@ function applied(
   ): Omit<ConditionState, "status">[] => messages.map((message) => ({ reason, message }));
   const all = [
     ...withReason("ChangeRefused", refusals),
-    ...withReason("RestartNeeded", pending === undefined ? [] : [pending]),
+    ...withReason(rollout?.isLive ? "Updating" : "RestartNeeded", pending ? [pending] : []),
     ...withReason("SettingIgnored", ignored),
     ...filterByConditionImpact(problems, "unapplied"),
     ...withReason("MembersNotOnline", switchover),
+    ...withReason("Updating", pending === undefined ? describeOutdatedPods(snapshot, plan) : []),
   ];
   if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");
   return no(all[0].reason, describeProblems(all));

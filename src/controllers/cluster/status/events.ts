@@ -44,6 +44,7 @@ export const CLUSTER_EVENT_DEFINITIONS = {
     type: "Normal",
     when: "a member's agent is upgraded in place, without restarting mysqld",
   },
+  VolumeExpanding: { type: "Normal", when: "spec.volumeAutoExpansion expands a volume" },
   SettingIgnored: { type: "Warning", when: "a setting in my.cnf or spec.mysqld is ignored" },
   RestartNeeded: { type: "Normal", when: "a change takes effect only after members restart" },
   ReconcileFailed: { type: "Warning", when: "a request to the API server failed" },

@@ -1,9 +1,10 @@
 // Finds the configuration changes that have not reached every member yet, and describes what is
 // needed to apply them.
 //
-// mysqld reads its settings at startup, so a change waits for the member's restart
+// A change is pending until the agent has set the variable or the member has restarted
 // (operations/rolling-restart.ts). Settings that the operator ignores never count as pending.
 
+import type { Pod } from "../../../api/kinds.ts";
 import {
   classifySettingChange,
   isAppliedByRestart,
@@ -11,7 +12,8 @@ import {
   VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../model/server-settings.ts";
 import { deriveInstances } from "../model/instances.ts";
-import type { ClusterSnapshot } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { canBeResizedInPlace, hasOutdatedHash } from "../operations/in-place/resize-resources.ts";
 import { differsFromPodTemplate } from "../operations/replace-stuck-pods.ts";
 import type { Rollout } from "../operations/rolling-restart.ts";
 
@@ -47,7 +49,8 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
   const instances = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot);
   const outdated = instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-    const template = differsFromPodTemplate(pod, snapshot) ? ["the Pod template"] : [];
+    const needsNewPod = differsFromPodTemplate(pod, snapshot) && !isResizedInPlace(pod, snapshot);
+    const template = needsNewPod ? ["the Pod template"] : [];
     const changes = [...report?.pending ?? [], ...template];
     return changes.length === 0 ? [] : [{ name, changes }];
   });
@@ -55,6 +58,12 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
     changes: [...new Set(outdated.flatMap(({ changes }) => changes))].sort(),
     members: outdated.map(({ name }) => name),
   };
+}
+
+function isResizedInPlace(pod: Pod, snapshot: ClusterSnapshot): boolean {
+  const template = ownedStatefulSet(snapshot)?.spec.template;
+  return template !== undefined && hasOutdatedHash(pod, template) &&
+    canBeResizedInPlace(pod, template);
 }
 
 /**
@@ -90,8 +99,11 @@ export function describePendingChanges(
   return describeChangedSettings(pending) + sentences.join(". ");
 }
 
-export function describeRollout({ blocker, members }: Rollout): string {
-  const summary = `Rolling restart of ${members.map(({ pod }) => pod.metadata.name).join(", ")}`;
+export function describeRollout({ blocker, isLive, members }: Rollout): string {
+  const names = members.map(({ pod }) => pod.metadata.name).join(", ");
+  const summary = isLive
+    ? `Changing server variables on ${names}, if possible without a restart`
+    : `Rolling restart of ${names}`;
   return blocker === undefined ? summary : `${summary}. ${blocker.message}`;
 }
 

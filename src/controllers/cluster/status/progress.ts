@@ -6,6 +6,8 @@
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
+import { deriveInstances } from "../model/instances.ts";
+import { isServerResizing } from "../operations/in-place/resize-memory.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { describeRollout } from "./pending-changes.ts";
@@ -64,7 +66,27 @@ export function describeUpdateInProgress(
     (metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
   );
   if (wanted === undefined || resized.length === 0) return undefined;
-  return `Resizing ${resized.map(({ metadata }) => metadata.name).join(", ")} in place`;
+  const summary = `Resizing ${resized.map(({ metadata }) => metadata.name).join(", ")} in place`;
+  // Naming this step also changes the Cluster, which makes the agent read its Pod without delay.
+  const adjusting = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot)
+    .find((one) => resized.some((pod) => pod === one.pod) && isServerResizing(one));
+  return adjusting
+    ? `${summary}. Waiting for ${adjusting.name} to resize its buffer pool`
+    : summary;
+}
+
+/** Names the Pods that were created from another spec and have not been updated in place yet. */
+export function describeOutdatedPods(
+  { pods }: ClusterSnapshot,
+  { effective }: ClusterPlan,
+): string[] {
+  const wanted = effective?.statefulSet.spec.template.metadata?.annotations
+    ?.[POD_SPEC_HASH_ANNOTATION];
+  const names = pods.filter(({ metadata: { annotations, deletionTimestamp } }) =>
+    deletionTimestamp === undefined &&
+    (annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
+  ).map(({ metadata }) => metadata.name).sort();
+  return names.length === 0 ? [] : [`The changed spec is not yet applied to ${names.join(", ")}`];
 }
 
 export function deriveProgressConditions(

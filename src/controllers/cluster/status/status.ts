@@ -15,6 +15,7 @@ import type { ReconcileOutcome } from "./member-health.ts";
 import { deriveMemberStateHistory } from "./history.ts";
 import { buildInstanceStatus, deriveInstances, type Instance } from "../model/instances.ts";
 import { findClusterProblems } from "./problems.ts";
+import { deriveGrownVolumeSize } from "../operations/in-place/expand-volumes.ts";
 import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
@@ -32,6 +33,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const primaries = currentPrimaries(online, outcome);
   const version = runningMysqlVersion(instances);
   const image = plan.effective?.context.serverImage ?? cluster.status?.image;
+  const volumeSize = deriveGrownVolumeSize(snapshot);
   const instanceStatuses = instances.map((one) =>
     buildInstanceStatus(one, cluster.status?.instances, now)
   );
@@ -66,6 +68,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(primaries.length > 0 && { primary: primaries.map((one) => one.name).join(",") }),
     ...(version !== undefined && { version }),
     ...(image !== undefined && { image }),
+    ...(volumeSize !== undefined && { volumeSize }),
     labelSelector: formatSelector(selectorLabels(name)),
     instances: instanceStatuses,
     ...(history.length > 0 && { history }),

@@ -17,7 +17,7 @@ import {
   kindAndNameKey,
   kindAndNameOf,
 } from "../../../../src/controllers/cluster/model/owned-objects.ts";
-import { agentReportsByPod } from "../../../../src/controllers/cluster/observe/observe.ts";
+import { agentReportsByPod } from "../../../../src/controllers/cluster/observe/reports.ts";
 import { type ClusterPlanOptions, planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";

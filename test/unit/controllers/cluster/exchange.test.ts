@@ -5,6 +5,7 @@ import type { Pod } from "../../../../src/api/kinds.ts";
 import {
   AGENT_BEFORE_UPGRADE_ANNOTATION,
   AGENT_IMAGE_ANNOTATION,
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
   REPLACED_AGENT_ID_ANNOTATION,
@@ -39,6 +40,7 @@ function withAgent(
     ...pod.metadata.annotations,
     [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed.spec),
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed.spec, "resources"),
+    [HASH_WITHOUT_MYSQLD_ANNOTATION]: podSpecHash(parsed.spec, "mysqld"),
     ...(exchanged && { [REPLACED_AGENT_ID_ANNOTATION]: exchanged }),
     ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
     ...(from && { [AGENT_BEFORE_UPGRADE_ANNOTATION]: from }),

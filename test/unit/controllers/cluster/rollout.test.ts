@@ -6,6 +6,7 @@ import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import {
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
 } from "../../../../src/api/labels.ts";
@@ -39,6 +40,7 @@ function made(pod: Pod, spec: Spec = DATA_VOLUME, notes: Record<string, string> 
   const asked = {
     [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed(spec)),
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed(spec), "resources"),
+    [HASH_WITHOUT_MYSQLD_ANNOTATION]: podSpecHash(parsed(spec), "mysqld"),
   };
   return {
     ...pod,

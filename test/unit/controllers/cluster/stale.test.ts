@@ -6,7 +6,7 @@ import {
   hashConfigTexts,
   ROOT_PASSWORD_SETTING_NAME,
 } from "../../../../src/api/agent/instance-report.ts";
-import { dropPendingSettingsOfOutdatedConfig } from "../../../../src/controllers/cluster/observe/observe.ts";
+import { dropPendingSettingsOfOutdatedConfig } from "../../../../src/controllers/cluster/observe/reports.ts";
 import { aReport } from "./builders.ts";
 
 t.test("dropPendingSettingsOfOutdatedConfig()", async (t) => {
@@ -20,12 +20,17 @@ t.test("dropPendingSettingsOfOutdatedConfig()", async (t) => {
   ];
   for (const [name, pendingBy, expected] of rows) {
     const report = aReport({ pending, ...(pendingBy && { pendingBy }) });
-    const reports = dropPendingSettingsOfOutdatedConfig(new Map([["main-0", report]]), now);
+    const reports = dropPendingSettingsOfOutdatedConfig(
+      new Map([["main-0", report]]),
+      hashConfigTexts(now.settings, now.userText),
+    );
     t.strictSame(reports.get("main-0")?.pending, expected, name);
   }
   const none = aReport({ pendingBy: hashConfigTexts("", "") });
   t.strictSame(
-    dropPendingSettingsOfOutdatedConfig(new Map([["main-0", none]]), {}).get("main-0"),
+    dropPendingSettingsOfOutdatedConfig(new Map([["main-0", none]]), hashConfigTexts("", "")).get(
+      "main-0",
+    ),
     none,
     "no my.cnf",
   );

@@ -6,6 +6,7 @@ import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { PreflightStatus } from "../../../../src/api/cluster/status.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import {
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
   PREFLIGHT_HASH_ANNOTATION,
@@ -52,6 +53,7 @@ function pass(
     const annotations = {
       ...pod.metadata.annotations,
       ...{ [POD_SPEC_HASH_ANNOTATION]: made, [HASH_WITHOUT_RESOURCES_ANNOTATION]: made },
+      [HASH_WITHOUT_MYSQLD_ANNOTATION]: made,
     };
     return { ...pod, metadata: { ...pod.metadata, annotations } };
   });

@@ -36,7 +36,7 @@ import {
   planRecoveryPointStatusPatch,
 } from "../../../jobs/restored-point.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
-import { planVolumeClaimExpansion } from "../expand-volumes.ts";
+import { planClaimPatch } from "../in-place/expand-volumes.ts";
 import {
   classifyVolumeClaimsForRestore,
   planMarkingClaimAsRestored,
@@ -247,7 +247,7 @@ function startRestoreJob(
   const size = String(wanted.spec?.resources?.requests?.["storage"] ?? 0);
   const prepare = claim === undefined
     ? [{ ...createAction, resource: persistentVolumeClaims, object: wanted }]
-    : planVolumeClaimExpansion({ ...snapshot, claims: [claim] }, new Map([[claimName, size]]));
+    : planClaimPatch(claim, size);
   const actions = [...prepare, { ...createAction, resource: jobs, object: job }];
   return restoreStep("Restoring", `Job ${metadata.name} is restoring ${source.path}`, actions);
 }

@@ -2,17 +2,17 @@
 // unreachableMajorityTimeoutSeconds, which is written to the option file and takes effect after a
 // restart.
 
-import type { Finding } from "../../api/agent/findings.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Finding } from "../../../api/agent/findings.ts";
+import type { Logger } from "../../../base/log.ts";
 import {
   findDifferingGroupSettings,
   type GroupReplicationSettings,
   setGroupSettings,
-} from "../../mysql/config/group-settings.ts";
-import { isOnline } from "../decide/facts.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import type { LocalServerObserver } from "../observe/local.ts";
-import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
+} from "../../../mysql/config/group-settings.ts";
+import { isOnline } from "../../decide/facts.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import type { LocalStateTaskInput, Task, TaskScheduler } from "../task.ts";
 
 type GroupSettingsOptions = {
   readonly local: Pick<LocalServerObserver, "session" | "withSession">;

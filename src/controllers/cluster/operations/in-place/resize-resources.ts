@@ -10,18 +10,21 @@ import {
   pods,
   type PodSpec,
   type StatefulSet,
-} from "../../../api/kinds.ts";
+} from "../../../../api/kinds.ts";
 import {
   HASH_WITHOUT_RESOURCES_ANNOTATION,
+  MEMORY_TARGET_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
-} from "../../../api/labels.ts";
-import { quantityValue } from "../../../api/quantity.ts";
-import { parseTime } from "../../../base/clock.ts";
-import type { KubeWrite } from "../../write/apply.ts";
-import { type Instance, restartSortKey } from "../model/instances.ts";
-import { kindAndNameOf } from "../model/owned-objects.ts";
-import { sidecarsOf } from "../../pod-problem.ts";
-import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
+} from "../../../../api/labels.ts";
+import { quantityValue } from "../../../../api/quantity.ts";
+import { parseTime } from "../../../../base/clock.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
+import { type Instance, restartSortKey } from "../../model/instances.ts";
+import { specHashesOf } from "../../model/live-settings.ts";
+import { kindAndNameOf } from "../../model/owned-objects.ts";
+import { sidecarsOf } from "../../../pod-problem.ts";
+import type { ClusterSnapshot, PendingOperation } from "../../model/snapshot.ts";
+import { decideShrinkStep, desiredMemoryBytes, isServerResizing } from "./resize-memory.ts";
 
 type Template = StatefulSet["spec"]["template"];
 type Resources = NonNullable<Container["resources"]>;
@@ -68,6 +71,10 @@ export function planNextPodResize(
   template: Template,
   { now, overruled }: Pick<ClusterSnapshot, "now" | "overruled">,
 ): KubeWrite[] {
+  const withdrawals = instances.flatMap(({ pod }) =>
+    pod ? planTargetWithdrawal(pod, template) : []
+  );
+  if (withdrawals.length > 0) return withdrawals;
   const desiredHash = template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? "";
   // Do not repeat a resize request that admission control has altered: the result would be the
   // same.
@@ -80,14 +87,25 @@ export function planNextPodResize(
     const hasUnfinishedResize = findPodResizeCondition(pod) !== undefined &&
       needsResizeRequest(pod);
     return hasOutdatedHash(pod, template) || hasUnfinishedResize
-      ? [{ pod, order: restartSortKey(instance) }]
+      ? [{ instance, pod, order: restartSortKey(instance) }]
       : [];
   }).toSorted((a, b) => a.order - b.order);
   if (next === undefined) return [];
-  const { pod } = next;
+  const { instance, pod } = next;
   const change = { type: "patch", resource: pods, object: pod } as const;
   const { name } = pod.metadata;
   if (needsResizeRequest(pod)) {
+    const step = decideShrinkStep(pod, instance, template);
+    if (step === "wait") return [];
+    if (step === "announce") {
+      const annotations = { [MEMORY_TARGET_ANNOTATION]: String(desiredMemoryBytes(template)) };
+      const reason = `mysqld in ${name} shrinks before its memory is lowered`;
+      return [{ ...change, body: { metadata: { annotations } }, reason }];
+    }
+    if (step === "restart") {
+      const reason = `the buffer pool of ${name} cannot shrink enough: the Pod will be restarted`;
+      return [{ ...change, body: FALL_BACK_TO_RESTART_PATCH, reason }];
+    }
     const reason = `${name} is resized in place, without restarting mysqld`;
     const body = resizePatch(pod, template);
     return [{
@@ -110,9 +128,20 @@ export function planNextPodResize(
       ? [{ ...change, body: FALL_BACK_TO_RESTART_PATCH, reason }]
       : [];
   }
-  if (!hasKubeletSeenCurrentSpec(pod)) return [];
-  const body = { metadata: { annotations: { [POD_SPEC_HASH_ANNOTATION]: desiredHash } } };
+  if (!hasKubeletSeenCurrentSpec(pod) || isServerResizing(instance)) return [];
+  const body = { metadata: { annotations: specHashesOf(template) } };
   return [{ ...change, body, reason: `${name} has the desired resources` }];
+}
+
+/** Removes the announcement of a lower memory once that resize is complete or no longer wanted. */
+function planTargetWithdrawal(pod: Pod, template: Template): KubeWrite[] {
+  const target = pod.metadata.annotations?.[MEMORY_TARGET_ANNOTATION];
+  const isCurrent = target === String(desiredMemoryBytes(template)) &&
+    (hasOutdatedHash(pod, template) || findPodResizeCondition(pod) !== undefined);
+  if (target === undefined || isCurrent) return [];
+  const body = { metadata: { annotations: { [MEMORY_TARGET_ANNOTATION]: null } } };
+  const reason = `the memory of ${pod.metadata.name} is no longer being lowered`;
+  return [{ type: "patch", resource: pods, object: pod, body, reason }];
 }
 
 /** The resizes that a kubelet has deferred or has failed to carry out. */
@@ -154,7 +183,7 @@ function hasKubeletSeenCurrentSpec({ metadata: { generation = 0 }, status = {} }
   return observedGeneration >= generation;
 }
 
-function hasOutdatedHash({ metadata }: Pod, template: Template): boolean {
+export function hasOutdatedHash({ metadata }: Pod, template: Template): boolean {
   return metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] !==
     template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION];
 }

@@ -1,0 +1,176 @@
+// bench.sh sql: sysbench through the primary Service of a three-member Cluster. The configurations
+// take turns on the same Pods; they are switched with SET GLOBAL, which the agents leave alone.
+
+import { statSync, writeFileSync } from "node:fs";
+import process from "node:process";
+import { type Database, manifest, primaryOf, sql } from "../../test/e2e/database.ts";
+import { untilApplied } from "../../test/e2e/day-two.ts";
+import { apply, kubectl } from "../../test/e2e/kubectl.ts";
+import { cgroupFolder, serverPids, unreclaimableMib } from "../../test/e2e/processes.ts";
+import { installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
+import { waitFor } from "../../test/e2e/wait.ts";
+import {
+  judgeRates,
+  MYSQL_DEFAULTS,
+  otherConfigurations,
+  type Sample,
+  sampleTable,
+  type Variables,
+} from "./sql-rules.ts";
+import { readFlags, readRuns, remove, runWithExitCode } from "./stage.ts";
+import { cpuSeconds, dayAndMachine } from "./usage.ts";
+
+type Workload = { readonly name: string; readonly access?: string; readonly isSlowDisk?: boolean };
+
+const flags = readFlags("seconds", "only");
+const SECONDS = Number(flags["seconds"] ?? 10);
+const MEMORY_GIB = 3;
+/** About 570 MB of data. */
+const DATA = { "tables": 4, "table-size": 600_000 };
+const BULK_ROWS = 200_000;
+/** What the smallest general-purpose volumes of the large clouds allow. */
+const SLOW_DISK_IOPS = 3_000;
+const WORKLOADS: readonly Workload[] = [
+  ...["oltp_read_write", "oltp_point_select", "oltp_write_only"]
+    .flatMap((name) => ["uniform", "pareto"].map((access) => ({ name, access }))),
+  { name: "oltp_read_write", access: "uniform", isSlowDisk: true },
+  { name: "bulk load" },
+];
+
+const database: Database = { namespace: "bench-sql", name: "main" };
+const PODS = ["main-0", "main-1", "main-2"];
+const titleOf = ({ access, isSlowDisk, name }: Workload): string =>
+  [name, access, isSlowDisk && "slow disk"].filter(Boolean).join(", ");
+const onPrimary = async (statement: string): Promise<string[]> =>
+  await sql(database, await primaryOf(database), statement);
+
+async function statusOf(pod: string, name: string): Promise<number> {
+  const [row = ""] = await sql(database, pod, `SHOW GLOBAL STATUS LIKE '${name}'`);
+  return Number(row.split("\t")[1]);
+}
+
+/** Sets the variables on all members, and reads the data into each buffer pool as far as it fits. */
+async function configure(variables: Variables): Promise<void> {
+  const assignments = Object.entries(variables).map(([name, value]) => `GLOBAL ${name} = ${value}`);
+  await Promise.all(PODS.map(async (pod) => {
+    await sql(database, pod, `SET ${assignments.join(", ")}`);
+    await waitFor(`the buffer pool of ${pod}`, 120_000, async () => {
+      const pages = await statusOf(pod, "Innodb_buffer_pool_pages_total");
+      const stage = await statusOf(pod, "Innodb_buffer_pool_resize_status_code");
+      const share = pages * 16_384 / Number(variables["innodb_buffer_pool_size"]);
+      return stage === 0 && Math.abs(share - 1) < 0.02 || `stage ${stage}, ${pages} pages`;
+    });
+    for (let table = 1; table <= DATA.tables; table++) {
+      const from = `FROM sbtest.sbtest${table}`;
+      await sql(database, pod, `SELECT SUM(id) ${from} FORCE INDEX (PRIMARY)`);
+      await sql(database, pod, `SELECT SUM(k) ${from} FORCE INDEX (k_${table})`);
+    }
+  }));
+}
+
+/** Limits each mysqld's disk operations, or with 0 lifts the limit. Needs cgroup v1. */
+function limitDisks(pids: readonly number[], iops: number): void {
+  for (const pid of pids) {
+    const { dev } = statSync(`/proc/${pid}/root/var/lib/mysql`);
+    const device = `${dev >> 8 & 0xfff}:${dev & 0xff | dev >> 12 & 0xfff00}`;
+    for (const direction of ["read", "write"]) {
+      const file = `${cgroupFolder(pid, "blkio")}/blkio.throttle.${direction}_iops_device`;
+      writeFileSync(file, `${device} ${iops / 2}`);
+    }
+  }
+}
+
+/** Waits until every member has the primary's transactions, and returns the seconds that it took. */
+async function catchUp(): Promise<number> {
+  const start = Date.now();
+  const [gtids = ""] = await onPrimary("SELECT REPLACE(@@gtid_executed, '\\n', '')");
+  await waitFor("the secondaries", 600_000, async () => {
+    const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids}', 20)`;
+    const late = await Promise.all(PODS.map((pod) => sql(database, pod, wait)));
+    return late.flat().every((code) => code === "0") || "behind";
+  });
+  return (Date.now() - start) / 1000;
+}
+
+async function play({ access, name }: Workload) {
+  if (access !== undefined) {
+    const options = { ...DATA, "threads": 8, "time": SECONDS, "rand-type": access };
+    return await sysbench(database, { workload: name, options });
+  }
+  await onPrimary("DROP DATABASE IF EXISTS bulk");
+  await onPrimary("CREATE DATABASE bulk");
+  const options = { "mysql-db": "bulk", "tables": 2, "table-size": BULK_ROWS / 2, "threads": 2 };
+  const start = Date.now();
+  await sysbench(database, { workload: "oltp_insert", command: "prepare", options });
+  const perSecond = BULK_ROWS * 1000 / (Date.now() - start);
+  return { transactions: BULK_ROWS, perSecond, p99Ms: NaN };
+}
+
+async function measure(workload: Workload, configuration: string): Promise<Sample> {
+  const pids = [...(await serverPids(database)).values()];
+  const primary = await primaryOf(database);
+  const cpu = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  const pages = (): Promise<number> => statusOf(primary, "Innodb_pages_read");
+  const before = { cpu: cpu(), pages: await pages() };
+  let peakMib = 0;
+  const sampler = setInterval(
+    () => peakMib = Math.max(peakMib, ...pids.map(unreclaimableMib)),
+    500,
+  );
+  if (workload.isSlowDisk) limitDisks(pids, SLOW_DISK_IOPS);
+  try {
+    const { p99Ms, perSecond, transactions } = await play(workload);
+    const lagSeconds = await catchUp();
+    const cpuMsEach = (cpu() - before.cpu) * 1000 / transactions;
+    const pagesEach = (await pages() - before.pages) / transactions;
+    const figures = { rate: perSecond, p99Ms, cpuMsEach, pagesEach, lagSeconds, peakMib };
+    return { workload: titleOf(workload), configuration, ...figures };
+  } finally {
+    clearInterval(sampler);
+    if (workload.isSlowDisk) limitDisks(pids, 0);
+  }
+}
+
+/** Creates and loads the Cluster, and returns the values that its agents have chosen. */
+async function createCluster(): Promise<Variables> {
+  await kubectl(["create", "namespace", database.namespace]);
+  await apply(manifest(database, {
+    resources: { server: { limits: { memory: `${MEMORY_GIB}Gi` } } },
+    volumeClaimTemplate: { spec: { resources: { requests: { storage: "20Gi" } } } },
+  }));
+  await untilApplied(database, 300_000);
+  await onPrimary("CREATE DATABASE sbtest");
+  const options = { ...DATA, threads: 2 };
+  await sysbench(database, { workload: "oltp_read_write", command: "prepare", options });
+  await catchUp();
+  const names = Object.keys(MYSQL_DEFAULTS);
+  const [row = ""] = await onPrimary(`SELECT ${names.map((name) => `@@global.${name}`).join()}`);
+  return Object.fromEntries(row.split("\t").map((value, index) => [names[index], value]));
+}
+
+await runWithExitCode(async () => {
+  await installSysbench();
+  const ours = await createCluster();
+  const canSlowDisks = cgroupFolder(process.pid, "blkio") !== undefined;
+  const workloads = WORKLOADS.filter((one) =>
+    new RegExp(flags["only"] ?? "").test(titleOf(one)) && (canSlowDisks || !one.isSlowDisk)
+  );
+  const all = Object.entries({ ours, ...otherConfigurations(MEMORY_GIB * 2 ** 30) });
+  const samples: Sample[] = [];
+  const runs = readRuns(3, flags);
+  for (let run = 1; run <= runs; run++) {
+    for (const [name, variables] of run % 2 === 1 ? all : all.toReversed()) {
+      await configure(variables);
+      for (const workload of workloads) samples.push(await measure(workload, name));
+      const rates = samples.slice(-workloads.length).map(({ rate }) => rate.toFixed(0));
+      process.stdout.write(`run ${run}, ${name}: ${rates.join(", ")} a second\n`);
+    }
+  }
+  const { isMet, text } = judgeRates(samples);
+  const head = `${dayAndMachine()}, medians of ${runs} runs of ${SECONDS} s`;
+  process.stdout.write(
+    `${head}; ours: ${JSON.stringify(ours)}\n\n${sampleTable(samples)}\n\n${text}\n`,
+  );
+  await remove(database);
+  return isMet;
+});

@@ -1,0 +1,183 @@
+// Pure: decides which sizes mysqld starts with, and which variables the agent changes at run time.
+
+import type { Finding } from "../../../api/agent/findings.ts";
+import { memoryBytes } from "../../../api/agent/sizing.ts";
+import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
+import {
+  type BufferPoolLayout,
+  type ContainerMemory,
+  decideBufferPoolInstances,
+  decideServerSizes,
+  estimateLeastMemory,
+  MYSQL_DEFAULT_SIZES,
+  type ServerSizes,
+  SIZED_VARIABLES,
+  type SizingInput,
+} from "../../../mysql/config/sizing.ts";
+import { parseSizeWithSuffix } from "../../../mysql/config/variable-value.ts";
+import type { GlobalVariable } from "../../../mysql/config/variables.ts";
+
+const POOL = "innodb_buffer_pool_size";
+const REDO_LOG = "innodb_redo_log_capacity";
+const CONNECTIONS = "max_connections";
+const MESSAGE_CACHE = "group_replication_message_cache_size";
+const INSTANCES = "innodb_buffer_pool_instances";
+const CHUNK = "innodb_buffer_pool_chunk_size";
+export const BINLOG_SIZE_VARIABLE = "max_binlog_size";
+/** The variables that planSizes needs. */
+export const SIZING_VARIABLES = [...SIZED_VARIABLES, BINLOG_SIZE_VARIABLE, INSTANCES, CHUNK];
+
+/** What is known without a running server. */
+export type PodSizingFacts = {
+  /** Undefined while the Pod cannot be read. */
+  readonly memory: ContainerMemory | undefined;
+  readonly volumeBytes: number;
+  /** The settings in the Pod's my.cnf, by variable name. */
+  readonly options: ReadonlyMap<string, string>;
+  /** The value of spec.groupReplication.messageCacheSize. */
+  readonly messageCacheSize?: number | undefined;
+};
+
+export type ServerSizingFacts = PodSizingFacts & {
+  readonly variables: ReadonlyMap<string, GlobalVariable>;
+  readonly freeBytes: number;
+  /** False in a Pod of an older operator, until the Pod is resized. Only the caches are sized. */
+  readonly isEnabled: boolean;
+  /** The values of max_connections that the agent has recently chosen. */
+  readonly ownConnections: readonly number[];
+};
+
+export type SizingPlan = {
+  /** The size that each variable should have. */
+  readonly sizes: Readonly<Record<string, number>>;
+  /** The variables that must be set now. */
+  readonly changes: ReadonlyMap<string, number>;
+  /** True if the buffer pool's instances keep it from becoming small enough. */
+  readonly needsRestart: boolean;
+  readonly findings: readonly Finding[];
+};
+
+/**
+ * The options with which mysqld starts. The buffer pool must have its size from the start, or
+ * InnoDB would reload only a part of its pages. mysqld.sh leaves out the options that my.cnf sets.
+ */
+export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
+  const { memory = {}, options, volumeBytes } = facts;
+  const input = { memory, volumeBytes, fixed: sizesInSpec(facts) };
+  const pool = decideServerSizes(input)[POOL];
+  // InnoDB uses one instance for a buffer pool below 1 GiB, whatever the option says.
+  const instances = pool < 2 ** 30
+    ? 1
+    : sizeOf(options.get(INSTANCES)) ?? decideBufferPoolInstances(pool);
+  // InnoDB shrinks the chunks if one for each instance would exceed the buffer pool.
+  const largestChunk = Math.ceil(pool / instances / 2 ** 20) * 2 ** 20;
+  const chunkBytes = Math.min(
+    sizeOf(options.get(CHUNK)) ?? MYSQL_DEFAULT_SIZES[POOL],
+    largestChunk,
+  );
+  const sizes = decideServerSizes({ ...input, layout: { chunkBytes, instances } });
+  const start = new Map([[CONNECTIONS, sizes[CONNECTIONS]]]);
+  if (isSetByOptions(POOL, options)) return start;
+  return start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
+}
+
+export function planSizes(facts: ServerSizingFacts): SizingPlan {
+  const { freeBytes, isEnabled, memory, options, variables, volumeBytes } = facts;
+  const current = (name: string): number => Number(variables.get(name)?.value ?? 0);
+  const isUsers = (name: string): boolean =>
+    isSetByOptions(name, options) || variables.get(name)?.isSetBySql === true;
+  const layout: BufferPoolLayout = { chunkBytes: current(CHUNK), instances: current(INSTANCES) };
+  // max_connections counts only if the spec sets it. The agent raises it while connections run out,
+  // and so may an administrator. Neither should shrink the buffer pool.
+  const chosen = SIZED_VARIABLES.filter((name) => name !== CONNECTIONS && isUsers(name));
+  const fixed = {
+    ...sizesInSpec(facts),
+    ...Object.fromEntries(chosen.map((name) => [name, current(name)])),
+    ...facts.messageCacheSize !== undefined && { [MESSAGE_CACHE]: facts.messageCacheSize },
+  };
+  // While the memory is unknown, the large sizes stay as they are and the caches are the smallest.
+  const kept = memory === undefined
+    ? Object.fromEntries(Object.keys(MYSQL_DEFAULT_SIZES).map((name) => [name, current(name)]))
+    : isEnabled
+    ? {}
+    : MYSQL_DEFAULT_SIZES;
+  const input: SizingInput = { memory: memory ?? { limit: 0 }, volumeBytes, fixed, layout };
+  const decided = decideServerSizes({ ...input, fixed: { ...kept, ...fixed } });
+  const { file, reserve } = computeBinlogSpaceLimits(volumeBytes);
+  // InnoDB allocates a larger redo log at once, which must not fill the volume.
+  const redoLogGrowth = decided[REDO_LOG] - current(REDO_LOG);
+  const lacksSpace = redoLogGrowth > 0 && freeBytes - redoLogGrowth < reserve;
+  const sizes = {
+    ...decided,
+    ...lacksSpace && { [REDO_LOG]: current(REDO_LOG) },
+    [BINLOG_SIZE_VARIABLE]: file,
+  };
+  const mayChange = (name: string): boolean =>
+    name === MESSAGE_CACHE && facts.messageCacheSize !== undefined ||
+    !isUsers(name) && (name !== CONNECTIONS || hasAutomaticConnections(facts));
+  const changes = Object.entries(sizes)
+    .filter(([name, size]) => variables.has(name) && size !== current(name) && mayChange(name));
+  const ideal = decideServerSizes({ ...input, layout: undefined });
+  const findings = memory === undefined ? [] : [
+    ...overcommitWarnings(decided, input),
+    ...isEnabled ? [] : pendingSizingWarnings(decided, decideServerSizes(input)),
+  ];
+  const needsRestart = isEnabled && memory !== undefined &&
+    decided[POOL] - ideal[POOL] >= MYSQL_DEFAULT_SIZES[POOL];
+  return { sizes, changes: new Map(changes), needsRestart, findings };
+}
+
+/**
+ * True if max_connections has the value that the agent or MySQL chose. The account that last set
+ * the variable does not tell, because the agent also restores an administrator's value after it has
+ * raised the limit temporarily.
+ */
+export function hasAutomaticConnections({ ownConnections, variables }: ServerSizingFacts): boolean {
+  const value = Number(variables.get(CONNECTIONS)?.value);
+  return value === MYSQL_DEFAULT_SIZES[CONNECTIONS] || ownConnections.includes(value);
+}
+
+function isSetByOptions(name: string, options: ReadonlyMap<string, string>): boolean {
+  const isDedicated = /^(on|1|true)$/i.test(options.get("innodb_dedicated_server") ?? "");
+  const hasLogFiles = options.has("innodb_log_file_size") ||
+    options.has("innodb_log_files_in_group");
+  return options.has(name) || name === POOL && isDedicated ||
+    name === REDO_LOG && (isDedicated || hasLogFiles);
+}
+
+function sizesInSpec({ messageCacheSize, options }: PodSizingFacts): Partial<ServerSizes> {
+  return Object.fromEntries(SIZED_VARIABLES.flatMap((name) => {
+    const size = name === MESSAGE_CACHE ? messageCacheSize : sizeOf(options.get(name));
+    return size === undefined ? [] : [[name, size]];
+  }));
+}
+
+function sizeOf(value = ""): number | undefined {
+  return Number(parseSizeWithSuffix(value)) || undefined;
+}
+
+function overcommitWarnings(sizes: ServerSizes, input: SizingInput): Finding[] {
+  const { limit = Infinity } = input.memory;
+  const needed = estimateLeastMemory(sizes);
+  const automatic = decideServerSizes({ ...input, fixed: {} });
+  const causes = SIZED_VARIABLES.filter((name) =>
+    name !== REDO_LOG && (input.fixed[name] ?? 0) > automatic[name]
+  );
+  if (needed <= limit || causes.length === 0) return [];
+  const message = `with your ${causes.join(" and ")}, mysqld can need ${mebibytes(needed)} MiB ` +
+    `or more, but its memory limit is ${mebibytes(memoryBytes(input.memory))} MiB. Lower or ` +
+    "remove the setting, or raise spec.resources.server.limits.memory";
+  return [{ reason: "MemoryOvercommitted", message }];
+}
+
+function pendingSizingWarnings(now: ServerSizes, later: ServerSizes): Finding[] {
+  const names = ([POOL, REDO_LOG, CONNECTIONS] as const).filter((name) => later[name] > now[name]);
+  if (names.length === 0) return [];
+  const message = `automatic sizing will raise ${names.join(", ")} when the Pod is next ` +
+    "restarted or its memory is resized. To start now, request a rolling restart";
+  return [{ reason: "SizingPending", message }];
+}
+
+function mebibytes(bytes: number): number {
+  return Math.round(bytes / 2 ** 20);
+}

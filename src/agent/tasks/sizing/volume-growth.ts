@@ -1,0 +1,94 @@
+// With spec.volumeAutoExpansion, reports the size that the data volume needs. The operator expands
+// the claims, because agents may not write them.
+
+import type { Finding } from "../../../api/agent/findings.ts";
+import { quantityValue } from "../../../api/quantity.ts";
+import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
+import type { ContextFields } from "../../context.ts";
+import { isOnline } from "../../decide/facts.ts";
+import type { DataVolumeFiles } from "../../observe/volume.ts";
+import type { InstanceReportTaskFields } from "../../publish/report.ts";
+import type { MemoryAndVolumeLimitsObserver } from "../limits/granted-resources.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+
+type VolumeGrowthOptions = ContextFields<"clock"> & {
+  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "poll">;
+  readonly volume: Pick<DataVolumeFiles, "usage">;
+};
+
+export type VolumeGrowthFacts = {
+  readonly capacity: number;
+  readonly used: number;
+  /** Bytes by which the data has grown within the last hour. The logs are bounded and left out. */
+  readonly hourlyGrowth: number;
+};
+
+const GIB = 2 ** 30;
+const HOUR_MS = 3_600_000;
+const SAMPLE_INTERVAL_MS = 60_000;
+const CHECK_INTERVAL_MS = 2_000;
+/** Some clouds allow one expansion in six hours. One more hour is the safety margin. */
+const HOURS_AHEAD = 7;
+
+/** Pure: the size to expand the volume to, or undefined if it is large enough. */
+export function decideVolumeSize(facts: VolumeGrowthFacts): number | undefined {
+  const { capacity, hourlyGrowth, used } = facts;
+  const { reserve } = computeBinlogSpaceLimits(capacity);
+  if (capacity - used >= Math.max(capacity / 5, reserve, HOURS_AHEAD * hourlyGrowth)) {
+    return undefined;
+  }
+  // One step at most triples the volume, because a short import also looks like fast growth.
+  const wanted = Math.min(used + 2 * HOURS_AHEAD * hourlyGrowth, 3 * capacity);
+  return Math.ceil(Math.max(wanted, 1.5 * capacity) / GIB) * GIB;
+}
+
+export class VolumeGrowthObserver implements Task {
+  readonly name = "volume-growth";
+  readonly #options: VolumeGrowthOptions;
+  #samples: { readonly at: number; readonly data: number }[] = [];
+  #request: { readonly capacity: number; readonly size: number } | undefined;
+  #maxSize: string | number | undefined;
+
+  constructor(options: VolumeGrowthOptions) {
+    this.#options = options;
+  }
+
+  get report(): InstanceReportTaskFields {
+    return { neededVolumeBytes: this.#request?.size };
+  }
+
+  get findings(): readonly Finding[] {
+    const maximum = quantityValue(this.#maxSize ?? 0) ?? 0;
+    if (this.#request === undefined || this.#request.capacity < maximum) return [];
+    const message = "the data volume is filling up and has reached its maximum of " +
+      `${this.#maxSize}. Raise spec.volumeAutoExpansion.maxSize, or delete data`;
+    return [{ reason: "VolumeAtMaximum", message }];
+  }
+
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
+    if (cluster !== undefined) this.#maxSize = cluster.spec?.volumeAutoExpansion?.maxSize;
+    // A clone fills the volume quickly, but says nothing about how fast the data grows.
+    if (local.server !== "up" || !isOnline(local.member)) this.#samples = [];
+    if (this.#maxSize === undefined) this.#request = undefined;
+    else scheduler.startIfDue(() => this.#measure());
+  }
+
+  async #measure(): Promise<number> {
+    const { clock, resources, volume } = this.#options;
+    const capacity = resources.poll().volumeBytes;
+    if (capacity === Infinity) return CHECK_INTERVAL_MS;
+    const at = clock.monotonic();
+    const { data, used } = await volume.usage(capacity);
+    this.#samples = this.#samples.filter((sample) => at - sample.at < HOUR_MS);
+    const lastAt = this.#samples.at(-1)?.at ?? -Infinity;
+    if (at - lastAt >= SAMPLE_INTERVAL_MS) this.#samples.push({ at, data });
+    const hourlyGrowth = data - (this.#samples[0]?.data ?? data);
+    const size = decideVolumeSize({ capacity, used, hourlyGrowth });
+    // Keep an open request unchanged, because a second one could cost six hours.
+    const isOpen = this.#request?.capacity === capacity;
+    if (size === undefined) this.#request = undefined;
+    else if (!isOpen) this.#request = { capacity, size };
+    // Spend at most a twentieth of the time on measuring.
+    return Math.max(CHECK_INTERVAL_MS, 20 * (clock.monotonic() - at));
+  }
+}

@@ -1,0 +1,39 @@
+// Decides whether a member can take changed mysqld settings without a restart.
+
+import type { Pod, StatefulSet } from "../../../api/kinds.ts";
+import {
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../api/labels.ts";
+import type { Instance } from "./instances.ts";
+
+type Template = StatefulSet["spec"]["template"];
+
+/** `kubectl rollout restart` sets this annotation on the Pod template. */
+export const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
+
+/** The annotations that mark a Pod as up to date with the template. */
+export function specHashesOf({ metadata }: Template): Record<string, string | undefined> {
+  const names = [
+    POD_SPEC_HASH_ANNOTATION,
+    HASH_WITHOUT_RESOURCES_ANNOTATION,
+    HASH_WITHOUT_MYSQLD_ANNOTATION,
+  ];
+  return Object.fromEntries(names.map((name) => [name, metadata?.annotations?.[name]]));
+}
+
+/** True if the Pod matches the template in everything except `spec.mysqld`. */
+export function differsAtMostInSettings({ metadata }: Pod, template: Template): boolean {
+  const isSame = (name: string): boolean =>
+    metadata.annotations?.[name] === template.metadata?.annotations?.[name];
+  return metadata.annotations?.[HASH_WITHOUT_MYSQLD_ANNOTATION] !== undefined &&
+    isSame(HASH_WITHOUT_MYSQLD_ANNOTATION) && isSame(RESTARTED_AT_ANNOTATION);
+}
+
+/** True unless the member is known to need a restart. Its agent may not have checked yet. */
+export function mayTakeSettingsLive({ pod, report, state }: Instance, template: Template): boolean {
+  const isCapable = report?.liveSettings === "possible" || report?.liveSettings === "unchecked";
+  return isCapable && state === "Online" && pod !== undefined &&
+    pod.metadata.deletionTimestamp === undefined && differsAtMostInSettings(pod, template);
+}

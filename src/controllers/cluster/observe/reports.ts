@@ -1,0 +1,33 @@
+// Reads the agents' reports from their Pods.
+
+import {
+  type InstanceReport,
+  parseInstanceReport,
+  ROOT_PASSWORD_SETTING_NAME,
+} from "../../../api/agent/instance-report.ts";
+import type { Pod } from "../../../api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../../api/labels.ts";
+
+/** The latest report of each Pod's agent, by Pod name. */
+export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
+  return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
+    const report = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
+    return report === undefined ? [] : [[name, report] as const];
+  }));
+}
+
+/**
+ * Removes stale `pending` settings from the agents' reports. These are changes that mysqld has not
+ * applied yet. They are stale if the agent read an old version of the ConfigMap, because the user
+ * may have reverted them since. A pending root password is kept: it is not in the ConfigMap.
+ */
+export function dropPendingSettingsOfOutdatedConfig(
+  reports: ReadonlyMap<string, InstanceReport>,
+  configHash: string,
+): Map<string, InstanceReport> {
+  return new Map([...reports].map(([pod, report]): [string, InstanceReport] => {
+    if (report.pendingBy === undefined || report.pendingBy === configHash) return [pod, report];
+    const pending = report.pending?.filter((one) => one === ROOT_PASSWORD_SETTING_NAME) ?? [];
+    return [pod, { ...report, pending, ...(report.liveSettings && { liveSettings: "unchecked" }) }];
+  }));
+}

@@ -1,0 +1,180 @@
+// Volume expansion. A StatefulSet's claim templates are immutable, so each claim is patched
+// directly while its member keeps running. Automatic expansion never writes the Cluster's spec,
+// which a GitOps tool would revert.
+
+import type { Cluster, ClusterSpec } from "../../../../api/cluster/cluster.ts";
+import {
+  type PersistentVolumeClaim,
+  persistentVolumeClaims,
+  type StatefulSet,
+} from "../../../../api/kinds.ts";
+import { dataClaimName, podName } from "../../../../api/names.ts";
+import { formatBinaryQuantity, quantityValue } from "../../../../api/quantity.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
+import {
+  type ClusterSnapshot,
+  ownedStatefulSet,
+  type PendingOperation,
+} from "../../model/snapshot.ts";
+
+type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
+type Size = string | number | undefined;
+
+/** The claims that may need an expansion. Claims are not watched, so no others are read. */
+export function namesOfClaimsToRead(
+  { status }: Cluster,
+  spec: ClusterSpec,
+  statefulSet: StatefulSet,
+): string[] {
+  const mayOutgrowSpec = spec.volumeAutoExpansion !== undefined || status?.volumeSize !== undefined;
+  return [
+    ...new Set([
+      ...sizesInSpec(spec, statefulSet).keys(),
+      ...mayOutgrowSpec ? claimNames(statefulSet, spec.volumeClaimTemplate?.metadata.name) : [],
+    ]),
+  ];
+}
+
+/** Maps each claim to its size in the spec, if that exceeds the StatefulSet's claim template. */
+function sizesInSpec(spec: ClusterSpec, statefulSet: StatefulSet): Map<string, string> {
+  const wanted = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
+  return new Map((statefulSet.spec.volumeClaimTemplates ?? []).flatMap((template) => {
+    const { name } = template.metadata ?? {};
+    const size = wanted.find((one) => one?.metadata.name === name)?.spec.resources
+      .requests["storage"];
+    if (size === undefined || !isLarger(size, sizeOf(template))) return [];
+    return claimNames(statefulSet, name).map((claim) => [claim, String(size)] as const);
+  }));
+}
+
+function claimNames({ metadata, spec }: StatefulSet, template: string | undefined): string[] {
+  return Array.from(
+    { length: template === undefined ? 0 : spec.replicas ?? 0 },
+    (_, ordinal) => dataClaimName(template, podName(metadata.name, ordinal)),
+  );
+}
+
+/**
+ * The size that the largest data volume has reached, if automatic expansion took it beyond the
+ * spec. New members and the temporary volumes of backups need the same size.
+ */
+export function deriveGrownVolumeSize(snapshot: ClusterSnapshot): string | undefined {
+  const { claims, cluster, parsed } = snapshot;
+  const known = cluster.status?.volumeSize;
+  const statefulSet = ownedStatefulSet(snapshot);
+  if (!parsed.ok || statefulSet === undefined) return known;
+  const { volumeAutoExpansion, volumeClaimTemplate: template } = parsed.spec;
+  const names = volumeAutoExpansion ? claimNames(statefulSet, template?.metadata.name) : [];
+  // A provisioner may give a claim more than it requests. That is not an expansion.
+  const sizes = claims.filter(({ metadata }) => names.includes(metadata.name)).map((claim) =>
+    Math.min(bytesOf(sizeOf(claim)), bytesOf(claim.status?.capacity?.["storage"]))
+  );
+  const largest = Math.max(bytesOf(known), ...sizes);
+  const isGrown = largest > bytesOf(template?.spec.resources.requests["storage"]);
+  return isGrown ? formatBinaryQuantity(largest) : undefined;
+}
+
+/** The size for all data volumes: what one of them has reached, or what an agent asks for. */
+function automaticSize(snapshot: ClusterSnapshot, { volumeAutoExpansion }: ClusterSpec): number {
+  const needed = [...snapshot.reports.values()].map((report) => report.neededVolumeBytes ?? 0);
+  const allowed = Math.min(Math.max(0, ...needed), bytesOf(volumeAutoExpansion?.maxSize));
+  return Math.max(allowed, bytesOf(deriveGrownVolumeSize(snapshot)));
+}
+
+/** Patches each claim that is too small. A failed patch does not block other writes. */
+export function planVolumeClaimExpansion(
+  snapshot: ClusterSnapshot,
+  spec: ClusterSpec,
+): KubeWrite[] {
+  const statefulSet = ownedStatefulSet(snapshot);
+  if (statefulSet === undefined) return [];
+  const sizes = sizesInSpec(spec, statefulSet);
+  const dataClaims = claimNames(statefulSet, spec.volumeClaimTemplate?.metadata.name);
+  const automatic = automaticSize(snapshot, spec);
+  return snapshot.claims.flatMap((claim) => {
+    const inSpec = sizes.get(claim.metadata.name);
+    const isAutomatic = dataClaims.includes(claim.metadata.name) && isLarger(automatic, inSpec);
+    if (!isAutomatic) return inSpec === undefined ? [] : planClaimPatch(claim, inSpec);
+    const undo = "free up space and remove spec.volumeAutoExpansion";
+    return planClaimPatch(claim, formatBinaryQuantity(automatic), undo).map((patch) => ({
+      ...patch,
+      reason: `${claim.metadata.name}: ${patch.reason}`,
+      event: "VolumeExpanding",
+    }));
+  });
+}
+
+/** Patches a claim that is smaller than `storage`. `undo` says how to take the request back. */
+export function planClaimPatch(
+  claim: PersistentVolumeClaim,
+  storage: string,
+  undo = `set the size in the spec back to ${sizeOf(claim)}`,
+): KubeWrite[] {
+  if (!isLarger(storage, sizeOf(claim))) return [];
+  if (claim.status?.phase === "Pending") return []; // an unbound claim cannot be resized
+  const body = { spec: { resources: { requests: { storage } } } };
+  const reason = `storage ${sizeOf(claim)} → ${storage}`;
+  const remedy = "volume expansion requires allowVolumeExpansion in the StorageClass: " +
+    `enable it, or ${undo}`;
+  return [{ type: "patch", resource: persistentVolumeClaims, object: claim, body, reason, remedy }];
+}
+
+/** Reports the claims whose capacity is still below their requested size. */
+export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): PendingOperation[] {
+  const { name, namespace } = cluster.metadata;
+  return claims.flatMap((claim): PendingOperation[] => {
+    const { capacity, conditions = [] } = claim.status ?? {};
+    const has = capacity?.["storage"];
+    if (has === undefined || !isLarger(sizeOf(claim), has)) return [];
+    const activeConditions = conditions.filter(({ status }) => status === "True");
+    const error = activeConditions.find(({ type }) => type.endsWith("ResizeError"));
+    const cause = error !== undefined
+      ? `${error.type}: ${error.message ?? "no message"}. Fix the cause; Kubernetes will retry`
+      : activeConditions.some(({ type }) => type === "FileSystemResizePending")
+      ? "the node has yet to expand the volume's file system (FileSystemResizePending). " +
+        "If this persists, restart the Pods, which some storage drivers require: " +
+        `kubectl -n ${namespace} rollout restart statefulset ${name}`
+      : "the storage driver has not expanded the volume yet. " +
+        "If this persists, see the claim's Events";
+    const sizes = `${has} of the requested ${sizeOf(claim)}`;
+    const message = `Volume claim ${claim.metadata.name} has ${sizes}: ${cause}`;
+    return [{ reason: "VolumeExpansionPending", message }];
+  });
+}
+
+/**
+ * Adjusts the desired claim templates (`wanted`) to match the StatefulSet's existing ones (`live`),
+ * which are immutable. Each template gets the existing labels, and a larger size is reset to the
+ * existing size. A smaller size is not reset, so that the caller can detect and refuse it.
+ *
+ * Defaults that the API server added to `live` are not copied, so that every apply sends the same
+ * object.
+ */
+export function claimTemplatesWithLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
+  return wanted.map((template) => {
+    const liveTemplate = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
+    if (liveTemplate === undefined) return template;
+    const { metadata = {}, spec = {} } = template;
+    const labels = { ...liveTemplate.metadata?.labels, ...metadata.labels };
+    const size = sizeOf(liveTemplate);
+    const grows = size !== undefined && !isLarger(size, sizeOf(template));
+    const requests = { ...spec.resources?.requests, ...(grows && { storage: size }) };
+    return {
+      ...template,
+      metadata: { ...metadata, ...(Object.keys(labels).length > 0 && { labels }) },
+      spec: { ...spec, resources: { ...spec.resources, requests } },
+    };
+  });
+}
+
+function sizeOf(claim: Pick<Templates[number], "spec"> | undefined): string | undefined {
+  return claim?.spec?.resources?.requests?.["storage"];
+}
+
+function isLarger(size: Size, other: Size): boolean {
+  return bytesOf(size) > bytesOf(other);
+}
+
+function bytesOf(size: Size): number {
+  return quantityValue(size ?? 0) ?? 0;
+}

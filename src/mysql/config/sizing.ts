@@ -1,0 +1,134 @@
+// Pure: sizes mysqld to fit its container's memory and its volume. deploy/docs/sizing.md documents
+// these rules for users.
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+
+/** The memory that an idle member uses in addition to its buffer pool. */
+const BASE_MEMORY_BYTES = 512 * MIB;
+/**
+ * Up to this much memory, the buffer pool keeps MySQL's default size. Besides the caches and the
+ * connections, this leaves room for Group Replication's certification data, which has no limit and
+ * takes several hundred MiB during a bulk load.
+ */
+const SMALL_MEMORY_BYTES = 1.5 * GIB;
+/** The buffer pool's share of the memory above SMALL_MEMORY_BYTES. */
+const BUFFER_POOL_SHARE = 0.7;
+/** InnoDB's page descriptors and hash tables add about 5% to the buffer pool. */
+const BUFFER_POOL_OVERHEAD = 1.05;
+/** The memory that is set aside for one busy connection. */
+const BUSY_CONNECTION_BYTES = 4 * MIB;
+/** The memory that one connection needs at least. */
+const IDLE_CONNECTION_BYTES = MIB;
+/** The smallest message cache that mysqld allows. */
+const MIN_MESSAGE_CACHE_BYTES = 128 * MIB;
+/** mysqld's default limit on open files leaves room for about twice this many connections. */
+const MAX_CONNECTIONS = 2_000;
+
+/** How long after mysqld's start other operations wait for the buffer pool to be reloaded. */
+export const WARM_UP_MINUTES = 5;
+
+/** MySQL's own defaults. The sizing never chooses less. */
+export const MYSQL_DEFAULT_SIZES = {
+  innodb_buffer_pool_size: 128 * MIB,
+  innodb_redo_log_capacity: 100 * MIB,
+  max_connections: 151,
+} as const;
+
+export const SIZED_VARIABLES = [
+  "group_replication_message_cache_size",
+  "innodb_buffer_pool_size",
+  "innodb_redo_log_capacity",
+  "max_connections",
+  "replica_pending_jobs_size_max",
+  "temptable_max_ram",
+] as const;
+
+export type SizedVariable = typeof SIZED_VARIABLES[number];
+export type ServerSizes = Readonly<Record<SizedVariable, number>>;
+
+/** The memory limit and request of the mysqld container, in bytes. */
+export type ContainerMemory = {
+  readonly limit?: number | undefined;
+  readonly request?: number | undefined;
+};
+
+/** InnoDB resizes its buffer pool in steps of one chunk for each instance. */
+export type BufferPoolLayout = { readonly chunkBytes: number; readonly instances: number };
+
+export type SizingInput = {
+  readonly memory: ContainerMemory;
+  readonly volumeBytes: number;
+  /** The values that must not change, such as the user's. The other sizes adapt to them. */
+  readonly fixed: Partial<ServerSizes>;
+  /** Defaults to one instance with chunks of 128 MiB. */
+  readonly layout?: BufferPoolLayout | undefined;
+};
+
+/** Computes every size from the memory limit, or else from the memory request. */
+export function decideServerSizes(input: SizingInput): ServerSizes {
+  const { fixed, memory: { limit, request }, volumeBytes } = input;
+  const memory = limit ?? request ?? 0;
+  const pool = fixed.innodb_buffer_pool_size ?? decideBufferPool(memory, input);
+  const spare = (total = Infinity): number => total - pool - BASE_MEMORY_BYTES;
+  // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
+  const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
+  const redoLog = roundDown(Math.min(volumeBytes / 12, pool, 8 * GIB), 256 * MIB);
+  const connections = Math.min(spare(memory) / 2 / BUSY_CONNECTION_BYTES, MAX_CONNECTIONS);
+  return {
+    innodb_buffer_pool_size: pool,
+    innodb_redo_log_capacity: Math.max(redoLog, MYSQL_DEFAULT_SIZES.innodb_redo_log_capacity),
+    max_connections: Math.max(Math.floor(connections), MYSQL_DEFAULT_SIZES.max_connections),
+    // Any write workload eventually fills the message cache, so it follows the request if there is
+    // no limit. The other two caches are used only on demand, and then keep their default sizes.
+    group_replication_message_cache_size: clampAndRoundToMiB(
+      spare(limit ?? request) / 8,
+      MIN_MESSAGE_CACHE_BYTES,
+      GIB,
+    ),
+    replica_pending_jobs_size_max: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, 128 * MIB),
+    temptable_max_ram: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, temptableDefault),
+    ...fixed,
+  };
+}
+
+function decideBufferPool(memory: number, { fixed, layout }: SizingInput): number {
+  const smallest = MYSQL_DEFAULT_SIZES.innodb_buffer_pool_size;
+  const share = smallest + (memory - SMALL_MEMORY_BYTES) * BUFFER_POOL_SHARE;
+  const others = BASE_MEMORY_BYTES +
+    (fixed.group_replication_message_cache_size ?? MIN_MESSAGE_CACHE_BYTES) +
+    (fixed.max_connections ?? 0) * BUSY_CONNECTION_BYTES + (fixed.temptable_max_ram ?? 0);
+  const wanted = Math.min(share, (memory - others) / BUFFER_POOL_OVERHEAD);
+  const { chunkBytes, instances } = layout ?? { chunkBytes: smallest, instances: 1 };
+  const step = chunkBytes * instances;
+  // InnoDB refuses to shrink a buffer pool with several instances below 1 GiB.
+  const least = Math.ceil((instances > 1 ? GIB : smallest) / step) * step;
+  return Math.max(roundDown(wanted, step), least);
+}
+
+/**
+ * The number of buffer pool instances for a server that starts with this buffer pool. The number is
+ * fixed until mysqld restarts. It is kept low, because it makes later resizing coarser.
+ */
+export function decideBufferPoolInstances(bufferPoolBytes: number): number {
+  return Math.min(Math.max(Math.floor(bufferPoolBytes / (4 * GIB)), 1), 8);
+}
+
+/** The least memory that mysqld needs once its caches are full and all connections are open. */
+export function estimateLeastMemory(sizes: ServerSizes): number {
+  return BASE_MEMORY_BYTES + sizes.innodb_buffer_pool_size * BUFFER_POOL_OVERHEAD +
+    sizes.group_replication_message_cache_size + sizes.temptable_max_ram +
+    sizes.max_connections * IDLE_CONNECTION_BYTES;
+}
+
+/**
+ * Clamps a size to the range from `min` to `max`, and rounds it down to a multiple of 1 MiB. mysqld
+ * then uses the value without rounding it again.
+ */
+export function clampAndRoundToMiB(bytes: number, min: number, max: number): number {
+  return roundDown(Math.min(Math.max(bytes, min), max), MIB);
+}
+
+function roundDown(bytes: number, step: number): number {
+  return Math.floor(bytes / step) * step;
+}

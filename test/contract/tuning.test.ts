@@ -1,0 +1,254 @@
+// On a real server: variables change without a restart, the buffer pool follows the memory, and the
+// slow query log reaches the agent's log.
+
+import { readdirSync, readFileSync } from "node:fs";
+import t from "tap";
+import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { LocalServerObserver } from "../../src/agent/observe/local.ts";
+import { PendingRestartChecker } from "../../src/agent/observe/pending.ts";
+import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
+import { LiveSettingsApplier } from "../../src/agent/tasks/settings/live-settings.ts";
+import { SlowQueryLogger } from "../../src/agent/tasks/settings/slow-queries.ts";
+import { ServerSizer } from "../../src/agent/tasks/sizing/server-sizer.ts";
+import { type Clock, systemClock } from "../../src/base/clock.ts";
+import { type LogFields, silentLogger } from "../../src/base/log.ts";
+import { Secret } from "../../src/base/secret.ts";
+import { openSession } from "../../src/mysql/session.ts";
+import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
+import { openTestSession, withSession } from "./mysql-session.ts";
+
+t.setTimeout(300_000);
+const GIB = 2 ** 30;
+/** Pauses between rounds pass 20 times faster. Timeouts do not. */
+const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() * 20 };
+const options = { "innodb-buffer-pool-size": undefined, "max-connections": undefined };
+const server = await startMysqld({ port: 14_391, serverId: 1, options });
+const runDirectory = t.testdir({ "my.cnf": "[mysqld]\n", "sizes": "", "slow": {} });
+const myCnf = () => readFileSync(`${runDirectory}/my.cnf`, "utf8");
+
+const world = { lines: "", approved: "", limit: 2 * GIB, spec: {} as object };
+const logged: LogFields[] = [];
+const record = (msg: string, fields?: LogFields) => void logged.push({ msg, ...fields });
+const log = { ...silentLogger, info: record, warn: record };
+const local = new LocalServerObserver({
+  clock,
+  server: { host: server.host, port: server.port },
+  login: () => Promise.resolve({ user: AGENT_USER, password: new Secret(AGENT_PASSWORD) }),
+  open: openSession,
+  ping: () => Promise.reject(new Error("no answer")),
+  isRunning: () => Promise.resolve(true),
+  checkExpulsion: (member) => member,
+});
+t.teardown(async () => {
+  local.close();
+  await server.destroy();
+});
+const poll = () => (
+  { memory: { limit: world.limit }, volumeBytes: GIB, approvedConfig: world.approved }
+);
+const parts = {
+  ...{ clock, local, log, runDirectory },
+  resources: { poll, hurry() {}, read: () => Promise.resolve(poll()) },
+  volume: new DataVolumeFiles(server.directory),
+  readMyCnf: () => Promise.resolve(myCnf()),
+};
+const serverFiles = () =>
+  Promise.resolve({
+    by: `hash of ${world.lines}`,
+    written: { text: myCnf() },
+    wanted: { text: `[mysqld]\n${world.lines}\n` },
+  });
+const sizer = new ServerSizer(parts);
+const pending = new PendingRestartChecker({ ...parts, serverFiles });
+const live = new LiveSettingsApplier({ ...parts, pending, sizer });
+const slow = new SlowQueryLogger({ ...parts, directory: `${runDirectory}/slow` });
+
+function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+  return waitFor(what, 60_000, async () => {
+    const cluster = { paused: false, spec: world.spec };
+    const view = { local: await local.observe(AbortSignal.timeout(30_000)), cluster };
+    for (const task of [live, sizer, slow]) pollTask(task, view, clock);
+    return await holds() ||
+      JSON.stringify([live.report, live.findings, sizer.report, slow.findings]);
+  }, 50);
+}
+
+async function valueOf(name: string): Promise<string> {
+  return String((await server.query(`SELECT CONCAT(@@global.${name}) value`))[0]?.value);
+}
+
+/** Offers these lines as the new my.cnf, and returns the agent's verdict. */
+async function offer(...lines: string[]): Promise<string | undefined> {
+  world.lines = lines.join("\n");
+  await until("a verdict", () => {
+    const { liveSettings, pendingBy } = live.report;
+    return pendingBy === `hash of ${world.lines}` && liveSettings !== "unchecked";
+  });
+  return live.report.liveSettings;
+}
+
+/** Approves the offered lines, and returns whether the agent has applied them. */
+async function approve(): Promise<boolean> {
+  world.approved = `hash of ${world.lines}`;
+  const isApplied = () => live.report.pending?.length === 0;
+  await until("the result", () => isApplied() || live.report.liveSettings === "impossible");
+  return isApplied();
+}
+
+const hasPool = (mib: number) =>
+  until(`a buffer pool of ${mib} MiB`, () => {
+    const { memory, state, values } = sizer.report.sizing ?? {};
+    return state === "Done" && memory === world.limit &&
+      values?.["innodb_buffer_pool_size"] === mib * 2 ** 20;
+  });
+
+await t.test("the buffer pool follows the memory", async (t) => {
+  await sizer.prepareFirstStart();
+  const startOptions = () => readFileSync(`${runDirectory}/sizes`, "utf8");
+  t.match(startOptions(), `innodb_buffer_pool_size ${384 * 2 ** 20}\n`);
+  for (
+    const [gib, mib, connections] of [[4, 1920, "208"], [2, 384, "151"]] as const
+  ) {
+    world.limit = gib * GIB;
+    await hasPool(mib);
+    const [pages] = await server.query("SHOW STATUS LIKE 'Innodb_buffer_pool_pages_total'");
+    t.ok(Math.abs(Number(pages?.Value) / 64 - mib) < 2, `InnoDB has ${mib} MiB`);
+    t.equal(await valueOf("max_connections"), connections);
+  }
+  await until("the start options", () => startOptions().includes(` ${384 * 2 ** 20}\n`));
+});
+
+await t.test("dynamic variables are set after approval, in every spelling", async (t) => {
+  const lines = {
+    "max_connections = 200": ["max_connections", "200"],
+    "innodb_buffer_pool_size = 500M": ["innodb_buffer_pool_size", "536870912"],
+    "loose_tmp_table_size = 24m": ["tmp_table_size", "25165824"],
+    "long_query_time = .5": ["long_query_time", "0.500000"],
+    "local_infile = true": ["local_infile", "1"],
+    "innodb_print_all_deadlocks": ["innodb_print_all_deadlocks", "1"],
+    'sql_mode = "ansi_quotes"': ["sql_mode", "ANSI_QUOTES"],
+    "transaction_isolation = READ-COMMITTED": ["transaction_isolation", "READ-COMMITTED"],
+    'session_track_system_variables = "x\');--"': ["session_track_system_variables", "x');--"],
+  };
+  const values = () => Promise.all(Object.values(lines).map(([name = ""]) => valueOf(name)));
+  const before = await values();
+  t.equal(await offer(...Object.keys(lines)), "possible");
+  t.strictSame(await values(), before, "nothing changes before the approval");
+  t.ok(await approve(), JSON.stringify(logged.at(-1)));
+  await hasPool(512);
+  t.strictSame(await values(), Object.values(lines).map(([, value]) => value));
+  t.equal(myCnf(), `[mysqld]\n${world.lines}\n`, "a restart keeps them");
+
+  t.equal(await offer(), "possible");
+  t.ok(await approve());
+  await hasPool(384);
+  t.strictSame(await values(), before, "removing the lines restores the defaults and the sizing");
+});
+
+await t.test("a flag that is removed from optimizer_switch gets its default", async (t) => {
+  for (const flags of ["mrr=off,skip_scan=off", "mrr=off"]) {
+    await offer(`optimizer_switch = ${flags}`);
+    t.ok(await approve());
+  }
+  t.match(await valueOf("optimizer_switch"), /mrr=off.*skip_scan=on/);
+});
+
+await t.test("anything else needs a restart, and changes nothing", async (t) => {
+  const others = [
+    "back_log = 99",
+    "no_such_variable = 1",
+    "default_time_zone = +01:00",
+    "skip_local_infile",
+    "replica_parallel_workers = 8",
+    "binlog_row_metadata = FULL",
+    "tls_version = TLSv1.3",
+    "character_set_server = latin1",
+    "event_scheduler = OFF",
+    "max_connections = 100000",
+  ];
+  for (const line of others) t.equal(await offer("wait_timeout = 99", line), "impossible", line);
+  t.equal(await offer("wait_timeout = 99", "innodb_doublewrite = ON"), "possible");
+  t.notOk(await approve(), "a value that only a restart accepts");
+  t.equal(await valueOf("wait_timeout"), "28800");
+  await offer();
+  await approve();
+});
+
+await t.test("a value that mysqld does not keep stays pending until it is undone", async (t) => {
+  await offer("wait_timeout = 99", "innodb_io_capacity = 4000000000");
+  t.notOk(await approve(), "mysqld lowers the value to innodb_io_capacity_max");
+  t.equal(await valueOf("wait_timeout"), "99");
+  await offer();
+  t.strictSame(live.report.pending, ["innodb_io_capacity", "wait_timeout"]);
+  await offer("innodb_io_capacity = 300");
+  t.ok(await approve());
+  t.equal(await valueOf("wait_timeout"), "28800");
+});
+
+await t.test("slow queries are logged, at a limited rate", async (t) => {
+  const slowQueries = () => logged.filter(({ msg }) => msg === "slow query");
+  const gtids = await valueOf("gtid_executed");
+  world.spec = { logs: { slowQueries: { thresholdSeconds: 0 } } };
+  await until("the log", async () => await valueOf("slow_query_log") === "1");
+  await withSession(server, async (session) => {
+    for (let count = 0; count < 100; count++) await session.query("DO 1");
+    await session.query(`DO SLEEP(0.2), '${"x".repeat(3000)}'`);
+    await session.query("SET sql_log_bin = 0");
+    await session.query("CREATE USER quiet IDENTIFIED BY 'not-in-any-log'");
+  });
+  const isLong = ({ seconds }: LogFields) => Number(seconds) >= 0.2;
+  await until("the entry", () => slowQueries().some(isLong));
+  t.match(slowQueries().find(isLong), { user: "root", truncated: true, statement: /^DO SLEEP/ });
+  t.ok(slowQueries().length < 100 && logged.some(({ skipped }) => Number(skipped) > 60));
+  t.notMatch(JSON.stringify(logged), "not-in-any-log");
+  t.notOk(slowQueries().some(({ user }) => user === AGENT_USER));
+
+  await offer("innodb_io_capacity = 300", "long_query_time = 5");
+  await approve();
+  await until("a warning", () => slow.findings.length > 0);
+  t.match(slow.findings, [{ reason: "SlowLogUnavailable", message: /set long_query_time/ }]);
+  await until("no file", () => readdirSync(`${runDirectory}/slow`).length === 0);
+  t.strictSame([await valueOf("slow_query_log"), await valueOf("long_query_time")], [
+    "0",
+    "5.000000",
+  ], "the user's own setting stays");
+  t.equal(await valueOf("gtid_executed"), gtids, "without a transaction");
+});
+
+await t.test("top shows who waits for whom", async (t) => {
+  await server.query("CREATE DATABASE shop");
+  await server.query("CREATE TABLE shop.t (id INT PRIMARY KEY, n INT)");
+  await server.query("INSERT INTO shop.t VALUES (1, 0)");
+  const sessions = await Promise.all([0, 1, 2].map(() => openTestSession(server, systemClock)));
+  t.teardown(() => sessions.forEach((session) => session.close()));
+  const [holder, writer, changer] = sessions as [typeof sessions[0], ...typeof sessions];
+  const [{ id } = {}] = await holder.query("SELECT CONNECTION_ID() id");
+  await holder.query("BEGIN");
+  await holder.query("UPDATE shop.t SET n = 1");
+  const top = async (): Promise<string> => {
+    const lines: string[] = [];
+    for (const statement of TOP_SQL.split(";").filter((one) => one.trim() !== "")) {
+      const rows = await server.query(statement);
+      if (rows[0]) {
+        lines.push(
+          ...[Object.keys(rows[0]), ...rows.map(Object.values)].map((row) => row.join("\t")),
+        );
+      }
+    }
+    return renderTop(`${lines.join("\n")}\n`);
+  };
+  writer?.query("UPDATE shop.t SET n = 424242", [], 60_000).catch(() => {});
+  await until(
+    "a row lock",
+    async () => new RegExp(`row +shop.t +${id} +root +UPDATE`).test(await top()),
+  );
+  await changer?.query("SET lock_wait_timeout = 60");
+  changer?.query("ALTER TABLE shop.t ADD m INT", [], 60_000).catch(() => {});
+  await until(
+    "a metadata lock",
+    async () => new RegExp(`metadata +shop.t +${id} `).test(await top()),
+  );
+  t.notMatch(await top(), "424242");
+});

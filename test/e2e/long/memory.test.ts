@@ -1,0 +1,83 @@
+// The automatic sizes fit the memory limit under the heaviest ordinary use: max_connections busy
+// clients, large sorts, a clone and a backup. MEMORY_LIMITS lists the limits in GiB, and
+// MEMORY_SECONDS is the duration of the load. A limit of 1 GiB fails: mysqld needs 1.2 GiB for this
+// load even with its smallest caches.
+
+import { existsSync } from "node:fs";
+import process from "node:process";
+import t from "tap";
+import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "../backups.ts";
+import { type Database, manifest, sql } from "../database.ts";
+import { untilApplied } from "../day-two.ts";
+import { apply, patchSpec } from "../kubectl.ts";
+import { restrictedNamespace } from "../namespace.ts";
+import { serverPids, unreclaimableMib } from "../processes.ts";
+import { runPlugin } from "../run-plugin.ts";
+import { installSysbench, sysbench } from "../sysbench.ts";
+
+const LIMITS = (process.env["MEMORY_LIMITS"] ?? "2 4").split(" ").map(Number);
+const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 600);
+const LIMIT_MS = 600_000;
+/** The agents and the test need some of the connections. */
+const OWN_CONNECTIONS = 8;
+const VOLUME = { spec: { resources: { requests: { storage: "20Gi" } } } };
+const SORT = "SELECT COUNT(*) FROM (SELECT c, pad, COUNT(*) FROM sbtest.sbtest1 " +
+  "GROUP BY c, pad ORDER BY pad, c LIMIT 1000000) sorted";
+
+await installSysbench();
+const s3 = await s3ForPods(t);
+
+for (const gib of LIMITS) {
+  await t.test(`a limit of ${gib} GiB`, async (t) => {
+    const namespace = await restrictedNamespace(t, `memory-${gib}`);
+    const database: Database = { namespace, name: "main" };
+    const resources = { server: { limits: { memory: `${gib}Gi` } } };
+    const spec = { members: 1, resources, volumeClaimTemplate: VOLUME };
+    await apply(...secretsOf(namespace), manifest(database, spec));
+    await untilApplied(database, LIMIT_MS);
+    const pid = (await serverPids(database)).get("main-0") ?? 0;
+    let peak = 0;
+    const sample = () =>
+      peak = Math.max(peak, existsSync(`/proc/${pid}`) ? unreclaimableMib(pid) : Infinity);
+    const sampler = setInterval(sample, 200);
+    t.teardown(() => clearInterval(sampler));
+    const fits = (step: string) =>
+      t.ok(peak <= 0.95 * gib * 1024, `${step}: the peak is ${peak.toFixed(0)} MiB`);
+
+    // A row takes about 240 bytes, so the data is larger than the buffer pool.
+    const [sizes = ""] = await sql(
+      database,
+      "main-0",
+      "SELECT @@innodb_buffer_pool_size DIV 220, @@max_connections",
+    );
+    const [rows = 0, connections = 0] = sizes.split("\t").map(Number);
+    const data = { "tables": 4, "table-size": Math.ceil(rows / 4) };
+    const workload = "oltp_read_write";
+    await sql(database, "main-0", "CREATE DATABASE sbtest");
+    await sysbench(database, { workload, command: "prepare", options: { ...data, threads: 2 } });
+    const threads = connections - OWN_CONNECTIONS;
+    const options = { ...data, threads, "time": SECONDS, "rand-type": "uniform" };
+    await sysbench(database, { workload, options });
+    fits(`${threads} clients for ${SECONDS} s`);
+
+    const sorts = Array.from(
+      { length: 4 },
+      () => runPlugin(namespace, ["connect", "main"], { input: SORT, limitMs: LIMIT_MS }),
+    );
+    t.strictSame((await Promise.all(sorts)).map(({ stderr }) => stderr), ["", "", "", ""]);
+    fits("four large sorts");
+
+    await sql(database, "main-0", "FLUSH BINARY LOGS");
+    await sql(database, "main-0", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 SECOND");
+    await patchSpec(database, { members: 2 });
+    await untilApplied(database, LIMIT_MS);
+    const clones = "SELECT STATE FROM performance_schema.clone_status";
+    t.strictSame(await sql(database, "main-1", clones), ["Completed"]);
+    fits("a clone");
+
+    await apply(backup(database, "full", { storageProvider: storage(s3, "keys") }));
+    await waitUntilComplete(database, ["mysqlbackups", "full"], LIMIT_MS);
+    fits("a backup");
+    t.equal((await serverPids(database)).get("main-0"), pid, "mysqld was never killed");
+  });
+}

@@ -1,0 +1,35 @@
+// Finds the processes of a Cluster's containers. The host's /proc shows those of all nodes.
+
+import { readdirSync, readFileSync } from "node:fs";
+import { type Database, getPods } from "./database.ts";
+
+/** The host's process ID of each member's mysqld, by Pod name. */
+export async function serverPids(database: Database): Promise<Map<string, number>> {
+  const pods = await getPods(database);
+  const found = new Map<string, number>();
+  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
+    try {
+      if (readFileSync(`/proc/${pid}/comm`, "utf8").trim() !== "mysqld") continue;
+      const cgroups = readFileSync(`/proc/${pid}/cgroup`, "utf8");
+      const pod = pods.find(({ metadata }) => cgroups.includes(metadata.uid));
+      if (pod !== undefined) found.set(pod.metadata.name, Number(pid));
+    } catch {
+      // The process has exited meanwhile.
+    }
+  }
+  return found;
+}
+
+/** The folder of a process's cgroup for a controller of cgroup v1; undefined under cgroup v2. */
+export function cgroupFolder(pid: number, controller: string): string | undefined {
+  const cgroups = readFileSync(`/proc/${pid}/cgroup`, "utf8");
+  const path = new RegExp(`^\\d+:${controller}:(.*)$`, "m").exec(cgroups)?.[1];
+  return path && `/sys/fs/cgroup/${controller}${path}`;
+}
+
+/** The process's memory that the kernel cannot reclaim, in MiB. */
+export function unreclaimableMib(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  const sizes = [...status.matchAll(/^(?:RssAnon|RssShmem|VmPTE):\s+(\d+) kB$/gm)];
+  return sizes.reduce((sum, [, kib]) => sum + Number(kib), 0) / 1024;
+}
