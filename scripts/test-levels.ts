@@ -73,9 +73,9 @@ const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
   { name: "contract", run: contract },
-  { name: "runtimes", run: onOtherRuntimes },
   { name: "integration", run: integration },
   { name: "operator", run: operator },
+  { name: "runtimes", run: onOtherRuntimes },
   { name: "e2e", run: endToEnd },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },

@@ -15,7 +15,7 @@ export type Retry = {
 export const RETRIES: readonly Retry[] = [
   {
     files: "test/contract/kube-connections.test.ts",
-    reason: "a timeout can expire on Node.js 22 while the end-to-end tests use both cores",
+    reason: "on a busy machine a timeout can expire on Node.js 22",
   },
   {
     files: "test/contract/kube-connections-real.test.ts",

@@ -27,8 +27,9 @@ function of(steps: Steps, value: unknown, path?: string): Change {
 
 function claimChanges(template: string): Change[] {
   const spec = `spec.${template}.spec`;
-  // Without a volume there is none for a backup.
-  const { [template]: _, initFrom: _from, ...without } = fullSpec as Record<string, unknown>;
+  // initFrom and volumeAutoExpansion need a volume.
+  const { initFrom: _from, volumeAutoExpansion: _expansion, ...rest } = fullSpec;
+  const { [template]: _, ...without } = rest as Record<string, unknown>;
   return [
     { name: `${template} added`, before: without, after: fullSpec, path: `spec.${template}` },
     { name: `${template} removed`, before: fullSpec, after: without, path: `spec.${template}` },
