@@ -167,9 +167,9 @@ function integration(whenLast: () => void): Promise<Count> {
   return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS, whenLast });
 }
 
-function operator(whenLast: () => void): Promise<Count> {
+function operator(): Promise<Count> {
   const patterns = ["test/integration/!(agent|agent-*).test.ts"];
-  return onServers({ ...SERVERS, jobs: 2, patterns, runtime: NODE, whenLast });
+  return onServers({ ...SERVERS, jobs: 2, patterns, runtime: NODE });
 }
 
 async function onOtherRuntimes(): Promise<Count> {
