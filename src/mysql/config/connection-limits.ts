@@ -9,6 +9,7 @@
 //     connections that are opened after it is set.
 
 import type { Session } from "../session.ts";
+import { parseSizeWithSuffix } from "./variable-value.ts";
 
 export type ConnectionLimits = {
   /** The value of max_connections. */
@@ -42,6 +43,17 @@ export function raisedConnectionLimits({ perAccount, total }: ConnectionLimits):
     total: Math.min(total + RESERVE_CONNECTIONS, MAX_CONNECTIONS_UPPER_BOUND),
     perAccount: Math.min(perAccount || Infinity, RESERVE_PER_ACCOUNT),
   };
+}
+
+/** True if the variable is a connection limit, and has the temporary value for this configured one. */
+export function isRaisedConnectionLimit(
+  { name, value }: { readonly name: string; readonly value: string },
+  configured: string,
+): boolean {
+  const limit = Number(parseSizeWithSuffix(configured));
+  const { perAccount, total } = raisedConnectionLimits({ total: limit, perAccount: limit });
+  return name === "max_connections" && Number(value) === total ||
+    name === "max_user_connections" && Number(value) === perAccount;
 }
 
 const CONNECTION_USE_SQL = `

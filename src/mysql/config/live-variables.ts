@@ -2,7 +2,7 @@
 // effect as a restart, apart from the sessions that are already open.
 
 import { type Session, sqlErrno, SqlError, type SqlValue } from "../session.ts";
-import { raisedConnectionLimits } from "./connection-limits.ts";
+import { isRaisedConnectionLimit } from "./connection-limits.ts";
 import { canonicalVariableName, normalizeOptionName } from "./enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 import { roundingStepOf } from "./overrides.ts";
@@ -123,12 +123,9 @@ export function findUnappliedVariables(
     const variable = variables.find((one) => one.name === name);
     if (variable === undefined || value === undefined) return variable === undefined;
     const type = { ...variable, step: roundingStepOf(variable, variables) };
-    const limit = Number(parseSizeWithSuffix(value));
     // The agent raises the connection limits at once if the new ones are already used up.
-    const { perAccount, total } = raisedConnectionLimits({ total: limit, perAccount: limit });
-    const isRaised = name === "max_connections" && Number(variable.value) === total ||
-      name === "max_user_connections" && Number(variable.value) === perAccount;
-    return !isRaised && !isEquivalentVariableValue(type, value, variable.value);
+    return !isRaisedConnectionLimit(variable, value) &&
+      !isEquivalentVariableValue(type, value, variable.value);
   }).map(({ name }) => name);
 }
 

@@ -3,7 +3,7 @@
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
 // adjusts some configured values in undocumented ways.
 
-import { raisedConnectionLimits } from "./connection-limits.ts";
+import { isRaisedConnectionLimit } from "./connection-limits.ts";
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
 import { parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
@@ -112,13 +112,9 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
  * True for a connection limit that the agent has temporarily derived from the expected value.
  * SET_USER alone is not enough: it also names the agent after the agent has restored an override.
  */
-function isConnectionReserve({ name, value }: VariableWithOrigin, wanted: ExpectedValue): boolean {
-  return [wanted.value, wanted.started ?? ""].some((expected) => {
-    const limit = Number(parseSizeWithSuffix(expected));
-    const { total, perAccount } = raisedConnectionLimits({ total: limit, perAccount: limit });
-    return name === "max_connections" && Number(value) === total ||
-      name === "max_user_connections" && Number(value) === perAccount;
-  });
+function isConnectionReserve(variable: VariableWithOrigin, wanted: ExpectedValue): boolean {
+  return [wanted.value, wanted.started ?? ""]
+    .some((expected) => isRaisedConnectionLimit(variable, expected));
 }
 
 function expectedValues(
