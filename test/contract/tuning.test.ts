@@ -1,7 +1,7 @@
 // On a real server: variables change without a restart, the buffer pool follows the memory, and the
 // slow query log reaches the agent's log.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
@@ -13,6 +13,7 @@ import { ServerSizer } from "../../src/agent/tasks/sizing/server-sizer.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { type LogFields, silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { acquireAgentTaskLock } from "../../src/mysql/binlog/binary-logs.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -215,6 +216,25 @@ await t.test("slow queries are logged, at a limited rate", async (t) => {
     "5.000000",
   ], "the user's own setting stays");
   t.equal(await valueOf("gtid_executed"), gtids, "without a transaction");
+});
+
+await t.test("the slow log does not overwrite a threshold that is being applied", async (t) => {
+  await offer("innodb_io_capacity = 300");
+  t.ok(await approve());
+  await until("the log", async () => await valueOf("slow_query_log") === "1");
+  // This session acts like the agent between its SET and its update of my.cnf.
+  await withSession(server, async (session) => {
+    await acquireAgentTaskLock(session, "sizes");
+    await session.query("SET GLOBAL long_query_time = 7");
+    await waitFor("the logger to wait for the lock", 60_000, async () => {
+      pollTask(slow, { cluster: { paused: false, spec: world.spec } }, clock);
+      const waits = "SELECT 1 FROM performance_schema.processlist WHERE state = 'User lock'";
+      return (await server.query(waits)).length > 0 || await valueOf("long_query_time");
+    }, 20);
+    writeFileSync(`${runDirectory}/my.cnf`, "[mysqld]\nlong_query_time = 7\n");
+  });
+  await until("the end of the log", async () => await valueOf("slow_query_log") === "0");
+  t.equal(await valueOf("long_query_time"), "7.000000");
 });
 
 await t.test("top shows who waits for whom", async (t) => {

@@ -149,7 +149,7 @@ export class LiveSettingsApplier implements Task {
     { names, wanted, written }: PendingSettings,
   ): Promise<Verdict> {
     const { log, pending, runDirectory, sizer } = this.#options;
-    // This lock also keeps the sizing from setting the same variables meanwhile.
+    // This lock also keeps the sizing and the slow log from setting the same variables meanwhile.
     await acquireAgentTaskLock(session, "sizes");
     if (names.includes("max_binlog_size")) await waitForBinaryLogMutex(session);
     const before = this.#unconfirmed;

@@ -8,6 +8,7 @@ import { existsSync } from "node:fs";
 import { open, rename, rm, stat, truncate } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
+import { acquireAgentTaskLock } from "../../../mysql/binlog/binary-logs.ts";
 import { parseOptionValues } from "../../../mysql/config/live-variables.ts";
 import type { Session } from "../../../mysql/session.ts";
 import {
@@ -25,7 +26,7 @@ import type { LocalServerObserver } from "../../observe/local.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type SlowQueryLoggerOptions = ContextFields<"log"> & {
-  readonly local: Pick<LocalServerObserver, "session">;
+  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
   /** The mount point of the log's volume. */
   readonly directory: string;
   /** Reads the my.cnf of this Pod. */
@@ -78,7 +79,8 @@ export class SlowQueryLogger implements Task {
     await this.#printOldFile();
     if (thresholdSeconds === undefined) this.#obstacle = undefined;
     if (thresholdSeconds === undefined && !existsSync(this.#file)) return INTERVAL_MS;
-    const options = parseOptionValues(await this.#options.readMyCnf());
+    const myCnf = await this.#options.readMyCnf();
+    const options = parseOptionValues(myCnf);
     const conflicts = SLOW_LOG_VARIABLES.filter((name) => options.has(name));
     const state = await readSlowLogState(session);
     if (thresholdSeconds !== undefined) {
@@ -86,19 +88,32 @@ export class SlowQueryLogger implements Task {
     }
     const isOwn = state.file === this.#file;
     if (thresholdSeconds === undefined || this.#obstacle !== undefined) {
-      if (isOwn) await stopSlowLog(session, conflicts);
+      if (isOwn) await this.#change(myCnf, (locked) => stopSlowLog(locked, conflicts));
       await this.#rotate(() => Promise.resolve());
     } else if (
       !isOwn || !state.isOn || Math.abs(state.thresholdSeconds - thresholdSeconds) > 1e-6
     ) {
-      await this.#rotate(async () => {
-        await startSlowLog(session, { file: this.#file, thresholdSeconds });
-        await reopenSlowLog(session);
-      });
+      await this.#change(myCnf, (locked) =>
+        this.#rotate(async () => {
+          await startSlowLog(locked, { file: this.#file, thresholdSeconds });
+          await reopenSlowLog(locked);
+        }));
     } else if ((await readStart(this.#file))?.includes("# Time: ") !== false) {
       await this.#rotate(() => reopenSlowLog(session));
     }
     return INTERVAL_MS;
+  }
+
+  /**
+   * Runs `change` unless my.cnf has changed. The agent applies a user's setting to mysqld before it
+   * writes my.cnf, and holds the lock for both, so `change` cannot overwrite that setting.
+   */
+  async #change(myCnf: string, change: (session: Session) => Promise<void>): Promise<void> {
+    const { local, readMyCnf } = this.#options;
+    await local.withSession(async (session) => {
+      await acquireAgentTaskLock(session, "sizes");
+      if (await readMyCnf() === myCnf) await change(session);
+    });
   }
 
   /** Moves the file aside, lets `reopen` make mysqld start a new one, and prints the old one. */
