@@ -27,6 +27,8 @@
 #   agent                  CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
 #                          sysbench with our sizing, 696730c's, MOCO's and Percona's; 30 minutes
+#   sql-overhead [--runs 2] [--seconds 30]
+#                          the throughput that agents and archive cost, and after a rolling restart
 #
 # The compared programs are built or installed into the cache once. All benchmarks need root on
 # Debian and an otherwise idle machine: a shared CPU distorts CPU times too.
@@ -113,12 +115,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | rolling | sql | backup | operator | switchover | watch) ;;
+  agent | cluster | failover | handover | outage | rolling | sql | sql-overhead | backup | operator | switchover | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | failover | handover | outage | rolling | sql)
+  agent | cluster | failover | handover | outage | rolling | sql | sql-overhead)
     on_cluster "$@"
     exit ;;
   backup) need_programs zstd:zstd ;;

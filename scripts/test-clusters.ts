@@ -60,9 +60,11 @@ export async function longFaults(): Promise<Count> {
     HISTORY_SEEDS: "3",
     DISK_FROZEN_SECONDS: "300",
     API_DOWN_SECONDS: "600",
+    MEMORY_LIMITS: "1 2 4",
+    MEMORY_SECONDS: "600",
   };
   const env = { ...longer, ...process.env as Record<string, string>, ...TEST_ENV };
-  const files = { ...FILES, limitSeconds: 3600, env };
+  const files = { ...FILES, limitSeconds: 5400, env };
   const onThreeNodes = await inCluster(async () => {
     const mostlyWait = ["history", "creation", "disk"].map(file);
     const total = await runFiles({ ...files, patterns: mostlyWait, jobs: 3 });
@@ -77,7 +79,7 @@ export async function longFaults(): Promise<Count> {
       "long/churn",
       "long/churn-archive",
       "long/tuning",
-      "long/memory",
+      "memory",
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));

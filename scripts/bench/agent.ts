@@ -1,12 +1,12 @@
 // bench.sh agent: the CPU, memory and API writes of an idle Cluster's agents during one minute.
 
-import { readdirSync, readFileSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import { AGENT_PORT } from "../../src/api/agent/pod-paths.ts";
 import { type Database, getPods, manifest, waitUntilRight } from "../../test/e2e/database.ts";
 import { wholeAt } from "../../test/e2e/healing.ts";
 import { apply, kubectl, kubectlJson } from "../../test/e2e/kubectl.ts";
+import { agentPids } from "../../test/e2e/processes.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 import { table } from "./report.ts";
 import { MEMBERS, remove, runWithExitCode } from "./stage.ts";
@@ -14,25 +14,6 @@ import { cpuSeconds, dayAndMachine, residentMb } from "./usage.ts";
 
 const MINUTE = 60_000;
 const database: Database = { namespace: "bench-agent", name: "main" };
-
-/** The agents' process ids by Pod name. The host's /proc shows the processes of all containers. */
-function agents(): Map<string, number> {
-  const found = new Map<string, number>();
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
-    try {
-      const [argv, env] = ["cmdline", "environ"].map((file) =>
-        readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0")
-      );
-      const pod = env?.find((line) => line.startsWith("POD_NAME="))?.slice("POD_NAME=".length);
-      const isOurs = env?.includes(`POD_NAMESPACE=${database.namespace}`) &&
-        argv?.includes("agent");
-      if (isOurs && pod !== undefined) found.set(pod, Number(pid));
-    } catch {
-      // The process has exited meanwhile.
-    }
-  }
-  return found;
-}
 
 /**
  * The resourceVersions of all objects that agents write. If they are unchanged, nothing was
@@ -74,7 +55,7 @@ await runWithExitCode(async () => {
     return now === await versions() || "something was written";
   });
   const pods = (await getPods(database)).map(({ metadata }) => metadata.name);
-  const found = agents();
+  const found = agentPids(database);
   const readCpu = () => pods.map((pod) => cpuSeconds(found.get(pod) ?? 0));
   const writtenBefore = await versions();
   const startedBefore = await shellRuns(pods);

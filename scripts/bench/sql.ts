@@ -3,12 +3,19 @@
 
 import { statSync, writeFileSync } from "node:fs";
 import process from "node:process";
-import { type Database, manifest, primaryOf, sql } from "../../test/e2e/database.ts";
-import { untilApplied } from "../../test/e2e/day-two.ts";
-import { apply, kubectl } from "../../test/e2e/kubectl.ts";
+import { primaryOf, sql } from "../../test/e2e/database.ts";
 import { cgroupFolder, serverPids, unreclaimableMib } from "../../test/e2e/processes.ts";
-import { installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
+import { sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
+import {
+  catchUp,
+  createLoadedCluster,
+  DATA,
+  database,
+  MEMORY_GIB,
+  onPrimary,
+  PODS,
+} from "./sql-cluster.ts";
 import {
   judgeRates,
   MYSQL_DEFAULTS,
@@ -24,9 +31,6 @@ type Workload = { readonly name: string; readonly access?: string; readonly isSl
 
 const flags = readFlags("seconds", "only");
 const SECONDS = Number(flags["seconds"] ?? 10);
-const MEMORY_GIB = 3;
-/** About 570 MB of data. */
-const DATA = { "tables": 4, "table-size": 600_000 };
 const BULK_ROWS = 200_000;
 /** What the smallest general-purpose volumes of the large clouds allow. */
 const SLOW_DISK_IOPS = 3_000;
@@ -37,12 +41,8 @@ const WORKLOADS: readonly Workload[] = [
   { name: "bulk load" },
 ];
 
-const database: Database = { namespace: "bench-sql", name: "main" };
-const PODS = ["main-0", "main-1", "main-2"];
 const titleOf = ({ access, isSlowDisk, name }: Workload): string =>
   [name, access, isSlowDisk && "slow disk"].filter(Boolean).join(", ");
-const onPrimary = async (statement: string): Promise<string[]> =>
-  await sql(database, await primaryOf(database), statement);
 
 async function statusOf(pod: string, name: string): Promise<number> {
   const [row = ""] = await sql(database, pod, `SHOW GLOBAL STATUS LIKE '${name}'`);
@@ -78,18 +78,6 @@ function limitDisks(pids: readonly number[], iops: number): void {
       writeFileSync(file, `${device} ${iops / 2}`);
     }
   }
-}
-
-/** Waits until every member has the primary's transactions, and returns the seconds that it took. */
-async function catchUp(): Promise<number> {
-  const start = Date.now();
-  const [gtids = ""] = await onPrimary("SELECT REPLACE(@@gtid_executed, '\\n', '')");
-  await waitFor("the secondaries", 600_000, async () => {
-    const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids}', 20)`;
-    const late = await Promise.all(PODS.map((pod) => sql(database, pod, wait)));
-    return late.flat().every((code) => code === "0") || "behind";
-  });
-  return (Date.now() - start) / 1000;
 }
 
 async function play({ access, name }: Workload) {
@@ -131,26 +119,16 @@ async function measure(workload: Workload, configuration: string): Promise<Sampl
   }
 }
 
-/** Creates and loads the Cluster, and returns the values that its agents have chosen. */
-async function createCluster(): Promise<Variables> {
-  await kubectl(["create", "namespace", database.namespace]);
-  await apply(manifest(database, {
-    resources: { server: { limits: { memory: `${MEMORY_GIB}Gi` } } },
-    volumeClaimTemplate: { spec: { resources: { requests: { storage: "20Gi" } } } },
-  }));
-  await untilApplied(database, 300_000);
-  await onPrimary("CREATE DATABASE sbtest");
-  const options = { ...DATA, threads: 2 };
-  await sysbench(database, { workload: "oltp_read_write", command: "prepare", options });
-  await catchUp();
+/** The values that the agents have chosen. */
+async function readOurVariables(): Promise<Variables> {
   const names = Object.keys(MYSQL_DEFAULTS);
   const [row = ""] = await onPrimary(`SELECT ${names.map((name) => `@@global.${name}`).join()}`);
   return Object.fromEntries(row.split("\t").map((value, index) => [names[index], value]));
 }
 
 await runWithExitCode(async () => {
-  await installSysbench();
-  const ours = await createCluster();
+  await createLoadedCluster();
+  const ours = await readOurVariables();
   const canSlowDisks = cgroupFolder(process.pid, "blkio") !== undefined;
   const workloads = WORKLOADS.filter((one) =>
     new RegExp(flags["only"] ?? "").test(titleOf(one)) && (canSlowDisks || !one.isSlowDisk)

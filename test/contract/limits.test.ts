@@ -163,7 +163,7 @@ await t.test("caches follow the memory limit, unless the user has set them", asy
     await becomes(t, server, [CACHE, 128 * MIB]);
     await becomes(t, server, ["max_binlog_size", MIB]);
   }
-  t.equal(await variable(first, "temptable_max_ram"), 56 * MIB);
+  t.equal(await variable(first, "temptable_max_ram"), 16 * MIB);
   world.memory = { limit: 2048 * MIB };
   await becomes(t, first, ["temptable_max_ram", 184 * MIB]);
   await becomes(t, second, [CACHE, 184 * MIB]);

@@ -25,7 +25,10 @@ import type { Place } from "./secrets.ts";
 import { waitFor } from "./wait.ts";
 
 /** Where Pods reach it; the machine's own network is not touched. */
-export async function s3ForPods(t: Test, more: Partial<S3ServerOptions> = {}): Promise<S3Server> {
+export async function s3ForPods(
+  t: { readonly teardown: (end: () => Promise<void>) => void },
+  more: Partial<S3ServerOptions> = {},
+): Promise<S3Server> {
   const within = inNamespace(`${process.env["PREFIX"] ?? "mo"}-cp`);
   const options = { port: 9000, address: IPV4.api, within, buckets: ["backups"], ...more };
   const server = await startS3Server(options);

@@ -20,6 +20,25 @@ export async function serverPids(database: Database): Promise<Map<string, number
   return found;
 }
 
+/** The host's process ID of each member's agent, by Pod name. */
+export function agentPids(database: Database): Map<string, number> {
+  const found = new Map<string, number>();
+  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
+    try {
+      const [argv, env] = ["cmdline", "environ"].map((file) =>
+        readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0")
+      );
+      const pod = env?.find((line) => line.startsWith("POD_NAME="))?.slice("POD_NAME=".length);
+      const isOurs = env?.includes(`POD_NAMESPACE=${database.namespace}`) &&
+        argv?.includes("agent");
+      if (isOurs && pod !== undefined) found.set(pod, Number(pid));
+    } catch {
+      // The process has exited meanwhile.
+    }
+  }
+  return found;
+}
+
 /** The folder of a process's cgroup for a controller of cgroup v1; undefined under cgroup v2. */
 export function cgroupFolder(pid: number, controller: string): string | undefined {
   const cgroups = readFileSync(`/proc/${pid}/cgroup`, "utf8");

@@ -35,6 +35,24 @@ export const MYSQL_DEFAULT_SIZES = {
   max_connections: 151,
 } as const;
 
+/**
+ * Start options for a limit below SMALL_MEMORY_BYTES. With their defaults, these buffers take about
+ * 200 MiB more, and 151 busy connections would not fit into 1 GiB.
+ */
+const SMALL_SERVER_OPTIONS = {
+  innodb_log_buffer_size: 8 * MIB,
+  key_buffer_size: MIB,
+  performance_schema_accounts_size: 30,
+  performance_schema_digests_size: 1_000,
+  performance_schema_error_size: 0,
+  performance_schema_events_stages_history_long_size: 500,
+  performance_schema_events_statements_history_long_size: 500,
+  performance_schema_events_transactions_history_long_size: 500,
+  performance_schema_events_waits_history_long_size: 500,
+  performance_schema_hosts_size: 30,
+  performance_schema_max_prepared_statements_instances: 1_000,
+};
+
 export const SIZED_VARIABLES = [
   "group_replication_message_cache_size",
   "innodb_buffer_pool_size",
@@ -87,9 +105,21 @@ export function decideServerSizes(input: SizingInput): ServerSizes {
       GIB,
     ),
     replica_pending_jobs_size_max: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, 128 * MIB),
-    temptable_max_ram: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, temptableDefault),
+    // Each connection keeps 1 MiB of this memory once it has used a temporary table.
+    temptable_max_ram: isSmall(input.memory)
+      ? 16 * MIB
+      : clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, temptableDefault),
     ...fixed,
   };
+}
+
+/** The options that save memory in a small container. They take effect when mysqld starts. */
+export function decideSmallServerOptions(memory: ContainerMemory): Record<string, number> {
+  return isSmall(memory) ? SMALL_SERVER_OPTIONS : {};
+}
+
+function isSmall({ limit = Infinity }: ContainerMemory): boolean {
+  return limit < SMALL_MEMORY_BYTES;
 }
 
 function decideBufferPool(memory: number, { fixed, layout }: SizingInput): number {

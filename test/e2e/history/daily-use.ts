@@ -11,6 +11,7 @@ import { waitFor } from "../wait.ts";
 import { connectToPrimary, type History, STEP_TIMEOUT_MS } from "./history.ts";
 import type { Operation } from "./operations.ts";
 import { requestSwitchover, waitForPrimary } from "./switchover.ts";
+import { TUNING, volumeGibibytes } from "./tuning.ts";
 
 /** A second application, with a schema that the ledger does not cover. */
 const OTHER = { user: "other", password: "only-for-this-test" };
@@ -30,7 +31,7 @@ const BLOCKERS = [
   "LOCK TABLES other.t WRITE; DO SLEEP(900)",
 ];
 const FEW_CONNECTIONS = 40;
-/** Of 4 MB each. The logs' share of the 1Gi volume is 256 MiB. */
+/** Of 4 MB each, for each GiB of the volume. The logs' share of it is 256 MiB. */
 const CHURN_UPDATES = 75;
 
 const needsSecondary: Operation["weight"] = ({ members }) => members > 1 ? 3 : 0;
@@ -96,6 +97,7 @@ export const DAILY_USE = {
     },
   },
   "binary logs outgrow their share": { weight: () => 1, seconds: 40, run: outgrowLogShare },
+  ...TUNING,
 } satisfies Record<string, Operation>;
 
 async function waitForWarning({ database }: History, wanted: string): Promise<void> {
@@ -157,7 +159,7 @@ async function outgrowLogShare({ database, pods }: History): Promise<void> {
     (await sql(database, pod, "SHOW BINARY LOGS"))[0]?.split("\t")[0];
   const before = await Promise.all(pods.map(oldestLog));
   const primary = await primaryOf(database);
-  for (let left = CHURN_UPDATES; left > 0; left--) {
+  for (let left = CHURN_UPDATES * await volumeGibibytes(database); left > 0; left--) {
     await sql(database, primary, "UPDATE other.t SET n = n + 1");
   }
   for (const [index, pod] of pods.entries()) {

@@ -26,7 +26,7 @@ t.test("buffer pool, redo log, connections, message cache, applier queue, tempor
     Object.entries(decideServerSizes({ memory, fixed, volumeBytes: volume * GIB }))
       .map(([name, value]) => name === "max_connections" ? value : value / MIB);
   t.strictSame(sizes({ limit: 0 }), [128, 100, 151, 128, 16, 16], "the least");
-  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 151, 128, 48, 48]);
+  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 151, 128, 48, 16]);
   t.strictSame(sizes({ limit: 2 * GIB }), [384, 256, 151, 144, 128, 144]);
   t.strictSame(sizes({ limit: 4 * GIB }), [1920, 1792, 208, 208, 128, 208]);
   t.strictSame(sizes({ limit: 8 * GIB }), [4736, 4608, 368, 368, 128, 368]);
@@ -79,6 +79,14 @@ t.test("the options for mysqld's start", (t) => {
   t.strictSame(start(4, { innodb_buffer_pool_chunk_size: "8G" }), [208, 1920 * MIB, 1]);
   t.strictSame(start(4, { [POOL]: "3G" }), [151], "the user's buffer pool");
   t.equal(start(4, { innodb_dedicated_server: "ON" }).length, 1);
+  const logBuffer = (memory: ContainerMemory) =>
+    planStartOptions({ memory, volumeBytes: GIB, options: options() })
+      .get("innodb_log_buffer_size");
+  t.strictSame(
+    [{ limit: GIB }, { limit: 1.5 * GIB }, { request: GIB }].map(logBuffer),
+    [8 * MIB, undefined, undefined],
+    "only a small limit gets smaller buffers",
+  );
   t.end();
 });
 

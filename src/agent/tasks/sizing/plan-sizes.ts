@@ -8,6 +8,7 @@ import {
   type ContainerMemory,
   decideBufferPoolInstances,
   decideServerSizes,
+  decideSmallServerOptions,
   estimateLeastMemory,
   MYSQL_DEFAULT_SIZES,
   type ServerSizes,
@@ -76,7 +77,8 @@ export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
     largestChunk,
   );
   const sizes = decideServerSizes({ ...input, layout: { chunkBytes, instances } });
-  const start = new Map([[CONNECTIONS, sizes[CONNECTIONS]]]);
+  const start = new Map(Object.entries(decideSmallServerOptions(memory)))
+    .set(CONNECTIONS, sizes[CONNECTIONS]);
   if (isSetByOptions(POOL, options)) return start;
   return start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
 }

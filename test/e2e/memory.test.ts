@@ -1,22 +1,21 @@
 // The automatic sizes fit the memory limit under the heaviest ordinary use: max_connections busy
 // clients, large sorts, a clone and a backup. MEMORY_LIMITS lists the limits in GiB, and
-// MEMORY_SECONDS is the duration of the load. A limit of 1 GiB fails: mysqld needs 1.2 GiB for this
-// load even with its smallest caches.
+// MEMORY_SECONDS is the duration of the load. The level `long` uses "1 2 4" and 600.
 
 import { existsSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
-import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "../backups.ts";
-import { type Database, manifest, sql } from "../database.ts";
-import { untilApplied } from "../day-two.ts";
-import { apply, patchSpec } from "../kubectl.ts";
-import { restrictedNamespace } from "../namespace.ts";
-import { serverPids, unreclaimableMib } from "../processes.ts";
-import { runPlugin } from "../run-plugin.ts";
-import { installSysbench, sysbench } from "../sysbench.ts";
+import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "./backups.ts";
+import { type Database, manifest, sql } from "./database.ts";
+import { untilApplied } from "./day-two.ts";
+import { apply, patchSpec } from "./kubectl.ts";
+import { restrictedNamespace } from "./namespace.ts";
+import { serverPids, unreclaimableMib } from "./processes.ts";
+import { runPlugin } from "./run-plugin.ts";
+import { installSysbench, sysbench } from "./sysbench.ts";
 
-const LIMITS = (process.env["MEMORY_LIMITS"] ?? "2 4").split(" ").map(Number);
-const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 600);
+const LIMITS = (process.env["MEMORY_LIMITS"] ?? "1").split(" ").map(Number);
+const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 20);
 const LIMIT_MS = 600_000;
 /** The agents and the test need some of the connections. */
 const OWN_CONNECTIONS = 8;
