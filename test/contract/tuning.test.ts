@@ -231,7 +231,8 @@ await t.test("the slow log does not overwrite a threshold that is being applied"
       const waits = "SELECT 1 FROM performance_schema.processlist WHERE state = 'User lock'";
       return (await server.query(waits)).length > 0 || await valueOf("long_query_time");
     }, 20);
-    writeFileSync(`${runDirectory}/my.cnf`, "[mysqld]\nlong_query_time = 7\n");
+    world.lines += "\nlong_query_time = 7";
+    writeFileSync(`${runDirectory}/my.cnf`, `[mysqld]\n${world.lines}\n`);
   });
   await until("the end of the log", async () => await valueOf("slow_query_log") === "0");
   t.equal(await valueOf("long_query_time"), "7.000000");

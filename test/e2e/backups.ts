@@ -5,7 +5,6 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { zstdDecompressSync } from "node:zlib";
-import type { Test } from "tap";
 import { inNamespace } from "../../fixtures/kubernetes/network.ts";
 import { IPV4 } from "../../fixtures/kubernetes/plan.ts";
 import {
