@@ -238,6 +238,12 @@ await t.test("the slow log does not overwrite a threshold that is being applied"
   t.equal(await valueOf("long_query_time"), "7.000000");
 });
 
+await t.test("a variable and its cap are raised together", async (t) => {
+  await offer("innodb_io_capacity = 30000", "innodb_io_capacity_max = 40000");
+  t.ok(await approve());
+  t.equal(await valueOf("innodb_io_capacity"), "30000");
+});
+
 await t.test("top shows who waits for whom", async (t) => {
   await server.query("CREATE DATABASE shop");
   await server.query("CREATE TABLE shop.t (id INT PRIMARY KEY, n INT)");

@@ -24,11 +24,15 @@ const IDLE_CONNECTION_BYTES = MIB;
 const MIN_MESSAGE_CACHE_BYTES = 128 * MIB;
 /** mysqld's default limit on open files leaves room for about twice this many connections. */
 const MAX_CONNECTIONS = 2_000;
+/** MySQL's default of 151 busy connections needs a limit of this size. */
+const DEFAULT_CONNECTIONS_MEMORY_BYTES = 1.25 * GIB;
+/** The number of busy connections that fits into a limit of 1 GiB. */
+const FEWEST_CONNECTIONS = 100;
 
 /** How long after mysqld's start other operations wait for the buffer pool to be reloaded. */
 export const WARM_UP_MINUTES = 5;
 
-/** MySQL's own defaults. The sizing never chooses less. */
+/** MySQL's own defaults. The sizing chooses less only for the connections of a small container. */
 export const MYSQL_DEFAULT_SIZES = {
   innodb_buffer_pool_size: 128 * MIB,
   innodb_redo_log_capacity: 100 * MIB,
@@ -37,7 +41,7 @@ export const MYSQL_DEFAULT_SIZES = {
 
 /**
  * Start options for a limit below SMALL_MEMORY_BYTES. With their defaults, these buffers take about
- * 200 MiB more, and 151 busy connections would not fit into 1 GiB.
+ * 200 MiB more, and a busy server would not fit into 1 GiB.
  */
 const SMALL_SERVER_OPTIONS = {
   innodb_log_buffer_size: 8 * MIB,
@@ -93,10 +97,13 @@ export function decideServerSizes(input: SizingInput): ServerSizes {
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   const redoLog = roundDown(Math.min(volumeBytes / 12, pool, 8 * GIB), 256 * MIB);
   const connections = Math.min(spare(memory) / 2 / BUSY_CONNECTION_BYTES, MAX_CONNECTIONS);
+  const fewestConnections = (limit ?? Infinity) < DEFAULT_CONNECTIONS_MEMORY_BYTES
+    ? FEWEST_CONNECTIONS
+    : MYSQL_DEFAULT_SIZES.max_connections;
   return {
     innodb_buffer_pool_size: pool,
     innodb_redo_log_capacity: Math.max(redoLog, MYSQL_DEFAULT_SIZES.innodb_redo_log_capacity),
-    max_connections: Math.max(Math.floor(connections), MYSQL_DEFAULT_SIZES.max_connections),
+    max_connections: Math.max(Math.floor(connections), fewestConnections),
     // Any write workload eventually fills the message cache, so it follows the request if there is
     // no limit. The other two caches are used only on demand, and then keep their default sizes.
     group_replication_message_cache_size: clampAndRoundToMiB(

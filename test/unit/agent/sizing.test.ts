@@ -25,8 +25,9 @@ t.test("buffer pool, redo log, connections, message cache, applier queue, tempor
   const sizes = (memory: ContainerMemory, fixed: Partial<ServerSizes> = {}, volume = 100) =>
     Object.entries(decideServerSizes({ memory, fixed, volumeBytes: volume * GIB }))
       .map(([name, value]) => name === "max_connections" ? value : value / MIB);
-  t.strictSame(sizes({ limit: 0 }), [128, 100, 151, 128, 16, 16], "the least");
-  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 151, 128, 48, 16]);
+  t.strictSame(sizes({ limit: 0 }), [128, 100, 100, 128, 16, 16], "the least");
+  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 100, 128, 48, 16]);
+  t.strictSame(sizes({ limit: 1.25 * GIB }), [128, 100, 151, 128, 80, 16]);
   t.strictSame(sizes({ limit: 2 * GIB }), [384, 256, 151, 144, 128, 144]);
   t.strictSame(sizes({ limit: 4 * GIB }), [1920, 1792, 208, 208, 128, 208]);
   t.strictSame(sizes({ limit: 8 * GIB }), [4736, 4608, 368, 368, 128, 368]);
@@ -111,7 +112,26 @@ const memory = { limit: 4 * GIB };
 const rows: Row[] = [
   { name: "nothing to do", expected: [none, none, none] },
   { name: "more memory", memory, expected: [1920, 1792, 208] },
-  { name: "less memory", memory: { limit: GIB }, expected: [128, 100, none] },
+  { name: "less memory", memory: { limit: GIB }, expected: [128, 100, 100] },
+  {
+    name: "started with the buffers for a larger limit",
+    memory: { limit: GIB },
+    has: { performance_schema_error_size: 5000 },
+    expected: [128, 100, 100],
+    reason: "SizingPending",
+  },
+  {
+    name: "started with the buffers for a smaller limit",
+    has: { performance_schema_error_size: 0 },
+    expected: [none, none, none],
+    reason: "SizingPending",
+  },
+  {
+    name: "the user's Performance Schema",
+    options: options({ performance_schema_error_size: "0" }),
+    has: { performance_schema_error_size: 0 },
+    expected: [none, none, none],
+  },
   { name: "the Pod is unreadable", memory: undefined, expected: [none, none, none] },
   { name: "a full volume", memory, freeBytes: 4 * GIB, expected: [1920, none, 208] },
   { name: "set with SQL", memory, bySql: POOL, expected: [none, none, 400] },
@@ -142,6 +162,14 @@ const rows: Row[] = [
   {
     name: "a Pod of an older operator",
     isEnabled: false,
+    has: MYSQL_DEFAULT_SIZES,
+    expected: [none, none, none],
+    reason: "SizingPending",
+  },
+  {
+    name: "a Pod of an older operator keeps its connections, and warns",
+    isEnabled: false,
+    memory: { limit: GIB },
     has: MYSQL_DEFAULT_SIZES,
     expected: [none, none, none],
     reason: "SizingPending",

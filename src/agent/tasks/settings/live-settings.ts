@@ -164,7 +164,15 @@ export class LiveSettingsApplier implements Task {
       log.warn("mysqld rejects the settings at run time; they need a restart", { names, err });
       return "impossible";
     }
-    const unapplied = findUnappliedVariables(assignments, await readVariablesWithOrigins(session));
+    const findUnapplied = async (): Promise<string[]> =>
+      findUnappliedVariables(assignments, await readVariablesWithOrigins(session));
+    let unapplied = await findUnapplied();
+    if (unapplied.length > 0) {
+      // mysqld caps some variables by others that it may have set later in the statement, such as
+      // innodb_io_capacity by innodb_io_capacity_max.
+      await setVariables(session, assignments.filter(({ name }) => unapplied.includes(name)));
+      unapplied = await findUnapplied();
+    }
     if (unapplied.length > 0) {
       log.warn("mysqld did not take the settings; they need a restart", { names: unapplied });
       return "impossible";

@@ -24,9 +24,17 @@ const CONNECTIONS = "max_connections";
 const MESSAGE_CACHE = "group_replication_message_cache_size";
 const INSTANCES = "innodb_buffer_pool_instances";
 const CHUNK = "innodb_buffer_pool_chunk_size";
+/** This variable is 0 in a server that started with the options for a small container. */
+const ERROR_SIZE = "performance_schema_error_size";
 export const BINLOG_SIZE_VARIABLE = "max_binlog_size";
 /** The variables that planSizes needs. */
-export const SIZING_VARIABLES = [...SIZED_VARIABLES, BINLOG_SIZE_VARIABLE, INSTANCES, CHUNK];
+export const SIZING_VARIABLES = [
+  ...SIZED_VARIABLES,
+  BINLOG_SIZE_VARIABLE,
+  INSTANCES,
+  CHUNK,
+  ERROR_SIZE,
+];
 
 /** What is known without a running server. */
 export type PodSizingFacts = {
@@ -122,7 +130,9 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
   const ideal = decideServerSizes({ ...input, layout: undefined });
   const findings = memory === undefined ? [] : [
     ...overcommitWarnings(decided, input),
-    ...isEnabled ? [] : pendingSizingWarnings(decided, decideServerSizes(input)),
+    ...isEnabled
+      ? startOptionWarnings(facts, memory)
+      : pendingSizingWarnings(decided, decideServerSizes(input)),
   ];
   const needsRestart = isEnabled && memory !== undefined &&
     decided[POOL] - ideal[POOL] >= MYSQL_DEFAULT_SIZES[POOL];
@@ -173,10 +183,31 @@ function overcommitWarnings(sizes: ServerSizes, input: SizingInput): Finding[] {
 }
 
 function pendingSizingWarnings(now: ServerSizes, later: ServerSizes): Finding[] {
+  const when = "when the Pod is next restarted or its memory is resized";
+  if (later[CONNECTIONS] < now[CONNECTIONS]) {
+    const message = `automatic sizing will lower ${CONNECTIONS} to ${later[CONNECTIONS]} ${when}, ` +
+      "because more busy connections do not fit the memory limit. To keep " +
+      `${now[CONNECTIONS]}, set spec.mysqld.${CONNECTIONS} or raise the limit`;
+    return [{ reason: "SizingPending", message }];
+  }
   const names = ([POOL, REDO_LOG, CONNECTIONS] as const).filter((name) => later[name] > now[name]);
   if (names.length === 0) return [];
-  const message = `automatic sizing will raise ${names.join(", ")} when the Pod is next ` +
-    "restarted or its memory is resized. To start now, request a rolling restart";
+  const message = `automatic sizing will raise ${names.join(", ")} ${when}. ` +
+    "To start now, request a rolling restart";
+  return [{ reason: "SizingPending", message }];
+}
+
+/** Warns if mysqld started with the buffers for another memory limit than it has now. */
+function startOptionWarnings(facts: ServerSizingFacts, memory: ContainerMemory): Finding[] {
+  const errorSize = facts.variables.get(ERROR_SIZE)?.value;
+  if (errorSize === undefined || facts.options.has(ERROR_SIZE)) return [];
+  const isSmall = ERROR_SIZE in decideSmallServerOptions(memory);
+  if (isSmall === (Number(errorSize) === 0)) return [];
+  const effect = isSmall
+    ? "larger memory limit. They take 200 MiB more, so it may run out of memory"
+    : "smaller memory limit, so it records fewer statistics";
+  const message = "mysqld started with the log buffer and Performance Schema for a " +
+    `${effect}. Request a rolling restart`;
   return [{ reason: "SizingPending", message }];
 }
 

@@ -60,7 +60,8 @@ export class VolumeGrowthObserver implements Task {
   get findings(): readonly Finding[] {
     const maximum = quantityValue(this.#maxSize ?? 0) ?? 0;
     if (this.#request === undefined || this.#request.capacity < maximum) return [];
-    const message = "the data volume is filling up and has reached its maximum of " +
+    const message = "the data volume has little free space, or would fill within seven hours at " +
+      "the last hour's growth, and has reached its maximum of " +
       `${this.#maxSize}. Raise spec.volumeAutoExpansion.maxSize, or delete data`;
     return [{ reason: "VolumeAtMaximum", message }];
   }
