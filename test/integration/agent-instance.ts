@@ -4,7 +4,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freezeProcess } from "../../fixtures/mysqld/server.ts";
@@ -26,6 +26,7 @@ import { loadConnection } from "../../src/access/connection.ts";
 import { type AgentOptions, API_REQUEST_TIMEOUT_MS, startAgent } from "../../src/run-agent.ts";
 import { agentKubeconfig } from "./agent-kubeconfig.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
+import { readServerPid } from "./server-pid.ts";
 
 export const PASSWORDS = { root: "r'oo\"t\\pw", agent: "agent-pw-0815" };
 const DIE_WITH_PARENT = existsSync("/usr/bin/setpriv")
@@ -240,7 +241,7 @@ exec ${SHELL} "$@"`,
   }
 
   async signalServer(signal: "SIGKILL" | "SIGSTOP" | "SIGCONT"): Promise<void> {
-    const pid = Number(await readFile(join(this.#root, "run", "mysqld.pid"), "utf8"));
+    const pid = await readServerPid(this.#root);
     if (signal === "SIGSTOP") await freezeProcess(pid);
     else process.kill(pid, signal);
   }

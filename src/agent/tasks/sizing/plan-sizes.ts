@@ -185,7 +185,8 @@ function overcommitWarnings(sizes: ServerSizes, input: SizingInput): Finding[] {
 function pendingSizingWarnings(now: ServerSizes, later: ServerSizes): Finding[] {
   const when = "when the Pod is next restarted or its memory is resized";
   if (later[CONNECTIONS] < now[CONNECTIONS]) {
-    const message = `automatic sizing will lower ${CONNECTIONS} to ${later[CONNECTIONS]} ${when}, ` +
+    const message =
+      `automatic sizing will lower ${CONNECTIONS} to ${later[CONNECTIONS]} ${when}, ` +
       "because more busy connections do not fit the memory limit. To keep " +
       `${now[CONNECTIONS]}, set spec.mysqld.${CONNECTIONS} or raise the limit`;
     return [{ reason: "SizingPending", message }];
