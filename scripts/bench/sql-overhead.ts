@@ -3,6 +3,7 @@
 // restarts the members.
 
 import process from "node:process";
+import { describeError } from "../../src/base/errors.ts";
 import { s3ForPods, secretsOf, storage } from "../../test/e2e/backups.ts";
 import { primaryOf } from "../../test/e2e/database.ts";
 import { untilApplied } from "../../test/e2e/day-two.ts";
@@ -20,13 +21,13 @@ type Steady = { readonly rate: number; readonly agentCores: number };
 const flags = readFlags("seconds");
 const SECONDS = Number(flags["seconds"] ?? 30);
 /** The load must outlast the rolling restart up to its switchover. */
-const RESTART_LOAD_SECONDS = 150;
+const RESTART_LOAD_SECONDS = 600;
 const AFTER_SWITCHOVER_SECONDS = 10;
 const MIN_SHARE_AFTER_SWITCHOVER = 0.8;
 const MAX_OVERHEAD = 0.03;
 
-function load(time: number, more: Record<string, string | number> = {}): Promise<SysbenchResult> {
-  const options = { ...DATA, "threads": 8, time, "rand-type": "uniform", ...more };
+function load(time: number): Promise<SysbenchResult> {
+  const options = { ...DATA, "threads": 8, time, "rand-type": "uniform" };
   return sysbench(database, { workload: "oltp_read_write", options });
 }
 
@@ -41,18 +42,16 @@ async function measureSteady(): Promise<Steady> {
 
 /** Changes spec.archive under load, and returns the rate just after the switchover. */
 async function measureRestart(archive: object | null): Promise<number> {
-  const [first, start] = [await primaryOf(database), Date.now()];
-  const options = { "report-interval": 1, "mysql-ignore-errors": "all" };
-  const running = load(RESTART_LOAD_SECONDS, options);
+  const first = await primaryOf(database);
   await patchSpec(database, { archive, paused: false });
-  const limitMs = (RESTART_LOAD_SECONDS - AFTER_SWITCHOVER_SECONDS - 2) * 1000;
-  await waitFor("the switchover", limitMs, async () => {
-    return await primaryOf(database) !== first || `${first} is the primary`;
-  }, 500);
-  const second = Math.floor((Date.now() - start) / 1000);
-  const rates = (await running).intervals.slice(second, second + AFTER_SWITCHOVER_SECONDS);
+  // sysbench exits when the old primary refuses its first write.
+  const end = await load(RESTART_LOAD_SECONDS).then(() => "the load ended first", describeError);
+  await waitFor("the switchover", 30_000, async () => {
+    return await primaryOf(database) !== first || `${first} is the primary; ${end}`;
+  }, 100);
+  const { perSecond } = await load(AFTER_SWITCHOVER_SECONDS);
   await untilApplied(database, 300_000);
-  return rates.reduce((sum, rate) => sum + rate, 0) / AFTER_SWITCHOVER_SECONDS;
+  return perSecond;
 }
 
 const cleanups: (() => unknown)[] = [];

@@ -23,8 +23,6 @@ export type SysbenchResult = {
   readonly perSecond: number;
   readonly p99Ms: number;
   readonly reconnects: number;
-  /** With the option `report-interval`: the rate in each interval. */
-  readonly intervals: readonly number[];
 };
 
 /** Installs Debian's sysbench if it is missing. */
@@ -66,6 +64,5 @@ function parseSysbenchOutput(text: string): SysbenchResult {
     perSecond: number(/transactions: +\d+ +\(([\d.]+) per sec/),
     p99Ms: number(/99th percentile: +([\d.]+)/),
     reconnects: number(/reconnects: +(\d+)/),
-    intervals: [...text.matchAll(/^\[ \d+s \].* tps: ([\d.]+)/gm)].map(([, tps]) => Number(tps)),
   };
 }
