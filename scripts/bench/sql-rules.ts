@@ -16,6 +16,7 @@ export const MYSQL_DEFAULTS: Variables = {
   max_connections: 151,
   group_replication_message_cache_size: 1024 * MIB,
   binlog_transaction_compression: "OFF",
+  replica_parallel_workers: 4,
 };
 
 /** The other configurations, for a container with this much memory. */

@@ -4,6 +4,7 @@
 import { statSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { primaryOf, sql } from "../../test/e2e/database.ts";
+import { untilApplied } from "../../test/e2e/day-two.ts";
 import { cgroupFolder, serverPids, unreclaimableMib } from "../../test/e2e/processes.ts";
 import { sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
@@ -47,6 +48,21 @@ const titleOf = ({ access, isSlowDisk, name }: Workload): string =>
 async function statusOf(pod: string, name: string): Promise<number> {
   const [row = ""] = await sql(database, pod, `SHOW GLOBAL STATUS LIKE '${name}'`);
   return Number(row.split("\t")[1]);
+}
+
+/** The applier reads its variables when a member joins. The agent rejoins a member that has left. */
+async function rejoinSecondaries(): Promise<void> {
+  const primary = await primaryOf(database);
+  for (const pod of PODS.filter((one) => one !== primary)) {
+    await sql(database, pod, "STOP GROUP_REPLICATION");
+    await waitFor(`${pod} to rejoin`, 120_000, async () => {
+      const online = "SELECT COUNT(*) FROM performance_schema.replication_group_members " +
+        "WHERE MEMBER_STATE = 'ONLINE'";
+      const [count] = await sql(database, primary, online);
+      return Number(count) === PODS.length || `${count} members are ONLINE`;
+    });
+  }
+  await untilApplied(database, 60_000);
 }
 
 /** Sets the variables on all members, and reads the data into each buffer pool as far as it fits. */
@@ -139,6 +155,7 @@ await runWithExitCode(async () => {
   for (let run = 1; run <= runs; run++) {
     for (const [name, variables] of run % 2 === 1 ? all : all.toReversed()) {
       await configure(variables);
+      await rejoinSecondaries();
       for (const workload of workloads) samples.push(await measure(workload, name));
       const rates = samples.slice(-workloads.length).map(({ rate }) => rate.toFixed(0));
       process.stdout.write(`run ${run}, ${name}: ${rates.join(", ")} a second\n`);

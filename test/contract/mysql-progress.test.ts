@@ -43,4 +43,17 @@ t.test("incremental recovery", async (t) => {
   release();
   await stage.eventually(4102, "MEMBER_STATE = 'ONLINE'", 2);
   t.equal(await readJoinProgress(reader), undefined, "it is up to date");
+
+  await joiner.query("STOP GROUP_REPLICATION");
+  const [account] = await reader.query(
+    "SELECT User_name name FROM mysql.slave_master_info WHERE Channel_name = 'group_replication_recovery'",
+  );
+  await three.query("REVOKE REPLICATION SLAVE ON *.* FROM ?", [String(account?.name)]);
+  await joiner.query("START GROUP_REPLICATION");
+  await waitFor("the donor's refusal", 30_000, async () => {
+    const progress = String(await readJoinProgress(reader));
+    return /^recovery: cannot read from a donor \(error \d+\)/.test(progress) || progress;
+  });
+  await joiner.query("STOP GROUP_REPLICATION");
+  t.equal(await readJoinProgress(reader), undefined, "an old error is not reported");
 });

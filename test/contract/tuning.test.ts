@@ -169,7 +169,10 @@ await t.test("anything else needs a restart, and changes nothing", async (t) => 
     "event_scheduler = OFF",
     "max_connections = 100000",
   ];
-  for (const line of others) t.equal(await offer("wait_timeout = 99", line), "impossible", line);
+  for (const line of others) {
+    t.equal(await offer("wait_timeout = 99", line), "impossible", line);
+    t.strictSame(live.report.needRestart, [line.split(" ")[0]], "the report names only that one");
+  }
   t.equal(await offer("wait_timeout = 99", "innodb_doublewrite = ON"), "possible");
   t.notOk(await approve(), "a value that only a restart accepts");
   t.equal(await valueOf("wait_timeout"), "28800");

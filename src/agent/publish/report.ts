@@ -29,6 +29,7 @@ export type InstanceReportTaskFields = {
   /** A hash of the mysqld configuration from which the agent computed the `pending` list. */
   readonly pendingBy?: string;
   readonly liveSettings?: InstanceReport["liveSettings"];
+  readonly needRestart?: readonly string[] | undefined;
   readonly sizing?: InstanceReport["sizing"];
   readonly warmingUp?: boolean;
   readonly neededVolumeBytes?: number | undefined;
@@ -93,9 +94,10 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
 }
 
 function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> {
-  const { liveSettings, neededVolumeBytes, sizing, warmingUp } = input;
+  const { liveSettings, neededVolumeBytes, needRestart, sizing, warmingUp } = input;
   return {
     ...(liveSettings !== undefined && { liveSettings }),
+    ...(needRestart !== undefined && { needRestart: [...needRestart] }),
     ...(sizing !== undefined && { sizing }),
     ...(warmingUp && { warmingUp }),
     ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),

@@ -85,6 +85,7 @@ const instanceReportSchema = z.object({
   // Whether the agent can apply all `pending` settings without a restart. Older agents cannot, and
   // leave this field out.
   liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
+  needRestart: z.array(z.string()).optional(), // the `pending` settings that make it "impossible"
   sizing: sizingReportSchema.optional(),
   warmingUp: z.boolean().optional(), // true while mysqld reloads its buffer pool after a restart
   neededVolumeBytes: z.number().optional(), // set when spec.volumeAutoExpansion should expand

@@ -256,7 +256,7 @@ function findPendingOperations(
   const template = ownedStatefulSet(snapshot)?.spec.template;
   if (template === undefined) return [];
   return [
-    ...pendingResizes(instances, template),
+    ...pendingResizes(instances, template, snapshot.now),
     ...pendingVolumeExpansions(snapshot),
     ...unreadySidecarWarnings(instances),
   ];

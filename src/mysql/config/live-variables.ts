@@ -22,6 +22,12 @@ export type LiveChangeInput = {
   readonly automatic: Readonly<Record<string, number>>;
 };
 
+export type LiveChangePlan = {
+  readonly assignments: readonly Assignment[];
+  /** The names of the options that only a restart can apply. */
+  readonly needRestart: readonly string[];
+};
+
 /** Variables that MySQL lets SET GLOBAL change, but that still need a restart. */
 const NEEDS_RESTART: readonly RegExp[] = [
   // The replication threads read these when they start.
@@ -53,8 +59,8 @@ export function parseOptionValues(text: string): Map<string, string> {
   );
 }
 
-/** Pure: the assignments that apply the changes, or undefined if a change needs a restart. */
-export function planLiveChanges(input: LiveChangeInput): Assignment[] | undefined {
+/** Pure: the assignments that apply the changes, and the changes that are known to need a restart. */
+export function planLiveChanges(input: LiveChangeInput): LiveChangePlan {
   const { automatic, names, variables, wanted } = input;
   const values = parseOptionValues(wanted);
   const current = new Map(variables.map(({ name, value }) => [name, value]));
@@ -72,25 +78,32 @@ export function planLiveChanges(input: LiveChangeInput): Assignment[] | undefine
   const connections = assignments.find(({ name }) => name === "max_connections")?.value ?? "";
   const files = Number(parseSizeWithSuffix(connections)) + SPARE_FILES +
     Number(current.get("innodb_open_files"));
-  if (files > Number(current.get("open_files_limit"))) return undefined;
-  return assignments.every(isLive) ? assignments : undefined;
+  const lacksFiles = files > Number(current.get("open_files_limit"));
+  const needRestart = assignments
+    .filter((one) => !isLive(one) || lacksFiles && one.name === "max_connections")
+    .map(({ name }) => name);
+  return { assignments, needRestart };
 }
 
 /**
- * Asks the server whether all of the variables are dynamic. MySQL lists that nowhere, but it checks
- * all assignments of a SET before it performs any. So this SET ends with an invalid assignment.
+ * Asks the server which of the variables are not dynamic. MySQL lists that nowhere, but it checks
+ * all assignments of a SET before it performs any. So each SET ends with an invalid assignment.
  * @throws SqlError
  */
-export async function areDynamic(session: Session, names: readonly string[]): Promise<boolean> {
-  const assignments = names.map((name) => `GLOBAL ${name} = @@global.${name}`);
-  try {
-    await session.query(`SET ${assignments.join(", ")}, SESSION time_zone = 'none'`);
-    return true;
-  } catch (error) {
-    if (isRejection(error)) return false;
-    if (sqlErrno(error) === ER_UNKNOWN_TIME_ZONE) return true;
-    throw error;
+export async function findStaticVariables(
+  session: Session,
+  names: readonly string[],
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const name of names) {
+    try {
+      await session.query(`SET GLOBAL ${name} = @@global.${name}, SESSION time_zone = 'none'`);
+    } catch (error) {
+      if (isRejection(error)) found.push(name);
+      else if (sqlErrno(error) !== ER_UNKNOWN_TIME_ZONE) throw error;
+    }
   }
+  return found;
 }
 
 /** Sets all of the variables, or none. The names must be the server's own. @throws SqlError */

@@ -77,8 +77,8 @@ async function readChannelLag(session: Session, channel: string): Promise<number
 /**
  * Returns a short text that describes this server's progress in catching up with the group. Returns
  * undefined if the server is not catching up. There are three phases: a clone (with stage and
- * percentage), incremental recovery (with lag), and applying the relay log. The numbers are rounded
- * coarsely, because every change of the text causes a write to the Kubernetes API.
+ * percentage), incremental recovery (with lag or error), and applying the relay log. The numbers
+ * are rounded coarsely, because every change of the text causes a write to the Kubernetes API.
  * @throws SqlError
  */
 export async function readJoinProgress(session: Session): Promise<string | undefined> {
@@ -91,11 +91,27 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   }
   const seconds = await readChannelLag(session, "group_replication_recovery");
   if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
+  const errno = await readDonorError(session);
+  if (errno !== undefined) {
+    return `recovery: cannot read from a donor (error ${errno}). See mysqld's log`;
+  }
   // A lag value alone does not prove progress, because a failed applier worker still reports the
   // transaction that it stopped at. So also check that the applier is running.
   const isApplying = await readApplierLagSeconds(session) !== undefined &&
     (await readApplierBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
+}
+
+/** A member stays RECOVERING for many minutes while it retries a donor that refuses it. */
+async function readDonorError(session: Session): Promise<number | undefined> {
+  const [row] = await session.query(
+    `SELECT LAST_ERROR_NUMBER errno
+       FROM performance_schema.replication_connection_status c,
+            performance_schema.replication_group_members
+      WHERE c.CHANNEL_NAME = 'group_replication_recovery' AND SERVICE_STATE <> 'ON'
+        AND LAST_ERROR_NUMBER <> 0 AND MEMBER_ID = @@server_uuid AND MEMBER_STATE = 'RECOVERING'`,
+  );
+  return row === undefined ? undefined : Number(row.errno);
 }
 
 function formatRoughDuration(seconds: number): string {

@@ -9,10 +9,11 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import { acquireAgentTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
 import {
-  areDynamic,
   type Assignment,
+  findStaticVariables,
   findUnappliedVariables,
   isRejection,
+  type LiveChangePlan,
   planLiveChanges,
   replaceOptions,
   setVariables,
@@ -38,6 +39,7 @@ type LiveSettingsOptions = ContextFields<"clock" | "log"> & {
 };
 
 type Verdict = "possible" | "impossible" | "applied";
+type Outcome = { readonly verdict: Verdict; readonly needRestart?: readonly string[] };
 
 const UNCONFIRMED_FILE = "unconfirmed-settings.json";
 /** For this long after a change, the agent looks for the next step once a second. */
@@ -53,7 +55,7 @@ export class LiveSettingsApplier implements Task {
     "Request a rolling restart to apply the change",
   );
   #pending: PendingSettings | undefined;
-  #checked: { readonly key: string; readonly verdict: Verdict } | undefined;
+  #checked: Outcome & { readonly key: string } | undefined;
   /**
    * The variables that were set, but not confirmed in my.cnf. They stay pending even if the user
    * reverts the change, because mysqld may still have the new values.
@@ -79,6 +81,7 @@ export class LiveSettingsApplier implements Task {
       pending: this.#pending?.names ?? [],
       pendingBy: this.#pending?.by ?? "",
       liveSettings: verdict === "applied" ? "possible" : verdict ?? "unchecked",
+      needRestart: verdict === "impossible" ? this.#checked?.needRestart : undefined,
     };
   }
 
@@ -122,32 +125,34 @@ export class LiveSettingsApplier implements Task {
 
   async #round(pending: PendingSettings, isApproved: boolean): Promise<number> {
     const { clock, local } = this.#options;
-    const verdict = await this.#failure.track(local.withSession(async (session) => {
-      const assignments = await this.#plan(session, pending);
-      if (assignments === undefined) return "impossible";
-      return isApproved ? await this.#apply(session, assignments, pending) : "possible";
+    const outcome = await this.#failure.track(local.withSession<Outcome>(async (session) => {
+      const { assignments, needRestart } = await this.#plan(session, pending);
+      if (needRestart.length > 0) return { verdict: "impossible", needRestart };
+      return isApproved ? this.#apply(session, assignments, pending) : { verdict: "possible" };
     }));
-    this.#checked = { key: keyOf(pending), verdict };
+    this.#checked = { key: keyOf(pending), ...outcome };
     this.#checkedAt = clock.monotonic();
     return 0;
   }
 
-  async #plan(session: Session, pending: PendingSettings): Promise<Assignment[] | undefined> {
+  async #plan(session: Session, pending: PendingSettings): Promise<LiveChangePlan> {
     const { names, wanted } = pending;
-    const assignments = planLiveChanges({
+    const { assignments, needRestart } = planLiveChanges({
       names,
       wanted,
       variables: await readVariablesWithOrigins(session),
       automatic: await this.#options.sizer.sizesFor(session, wanted),
     });
-    return assignments && await areDynamic(session, names) ? assignments : undefined;
+    const others = names.filter((name) => !needRestart.includes(name));
+    const fixed = await findStaticVariables(session, others);
+    return { assignments, needRestart: [...needRestart, ...fixed].sort() };
   }
 
   async #apply(
     session: Session,
     assignments: readonly Assignment[],
     { names, wanted, written }: PendingSettings,
-  ): Promise<Verdict> {
+  ): Promise<Outcome> {
     const { log, pending, runDirectory, sizer } = this.#options;
     // This lock also keeps the sizing and the slow log from setting the same variables meanwhile.
     await acquireAgentTaskLock(session, "sizes");
@@ -162,7 +167,7 @@ export class LiveSettingsApplier implements Task {
       // The server's message may quote a value, which could be secret.
       const err = describeError(error).replace(/value of '.*/s, "value");
       log.warn("mysqld rejects the settings at run time; they need a restart", { names, err });
-      return "impossible";
+      return { verdict: "impossible", needRestart: names };
     }
     const findUnapplied = async (): Promise<string[]> =>
       findUnappliedVariables(assignments, await readVariablesWithOrigins(session));
@@ -175,14 +180,14 @@ export class LiveSettingsApplier implements Task {
     }
     if (unapplied.length > 0) {
       log.warn("mysqld did not take the settings; they need a restart", { names: unapplied });
-      return "impossible";
+      return { verdict: "impossible", needRestart: unapplied };
     }
     await replaceFile(`${runDirectory}/my.cnf`, replaceOptions(written, wanted, names), 0o644);
     await this.#setUnconfirmed([]);
     log.info("server variables changed without a restart", { names });
     pending.hurry();
     sizer.noteChange();
-    return "applied";
+    return { verdict: "applied" };
   }
 
   async #setUnconfirmed(names: readonly string[]): Promise<void> {

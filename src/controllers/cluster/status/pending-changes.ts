@@ -87,6 +87,10 @@ export function describePendingChanges(
     `Not yet applied to ${members.join(", ")}`,
     ...ADVICE_BY_CHANGE_KIND.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
   ];
+  const needRestart = findSettingsThatNeedRestart(snapshot);
+  if (needRestart.length > 0) {
+    sentences.push(`A restart is needed for ${needRestart.join(", ")}`);
+  }
   if (rollout !== undefined) sentences.push(describeRollout(rollout));
   else if (changes.some(isAppliedByRestart)) sentences.push(describeManualRestart(snapshot));
   const cloneSettings = changes.filter((change) => VARIABLES_THAT_MUST_MATCH_FOR_CLONE.has(change));
@@ -97,6 +101,14 @@ export function describePendingChanges(
     );
   }
   return describeChangedSettings(pending) + sentences.join(". ");
+}
+
+/** The changed settings that an agent could not set at run time. */
+function findSettingsThatNeedRestart({ reports }: ClusterSnapshot): string[] {
+  const names = [...reports.values()].flatMap(({ liveSettings, needRestart = [] }) =>
+    liveSettings === "impossible" ? needRestart : []
+  );
+  return [...new Set(names)].filter(isAppliedByRestart).sort();
 }
 
 export function describeRollout({ blocker, isLive, members }: Rollout): string {

@@ -7,6 +7,7 @@ import type { PersistentVolumeClaim, Pod, StatefulSet } from "../../../../src/ap
 import { APPLY_SETTINGS_ANNOTATION, MEMORY_TARGET_ANNOTATION } from "../../../../src/api/labels.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import { deriveGrownVolumeSize } from "../../../../src/controllers/cluster/operations/in-place/expand-volumes.ts";
+import { describePendingChanges } from "../../../../src/controllers/cluster/status/pending-changes.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { temporaryDataVolume } from "../../../../src/controllers/jobs/job-pod.ts";
@@ -93,6 +94,17 @@ t.test("changed variables", (t) => {
   t.match(next({ ...after, priorityClassName: "high" }, [primary, first, last]), restart);
   const resources = { server: { requests: { cpu: "100m", memory: "4Gi" } } };
   t.match(next({ ...after, resources }, [primary, first, last]), restart, "together with a resize");
+  t.end();
+});
+
+t.test("status names the variable that needs the restart", (t) => {
+  const pending = ["back_log", "wait_timeout"];
+  const messageWith = (report: Report) =>
+    describePendingChanges(snapshotOf(DATA_VOLUME, { pods: all(DATA_VOLUME, report) }), undefined);
+  const needRestart = ["back_log"];
+  const named = /\. A restart is needed for back_log\. /;
+  t.match(messageWith({ pending, needRestart, liveSettings: "impossible" }), named);
+  t.notMatch(messageWith({ pending, needRestart, liveSettings: "unchecked" }), named, "outdated");
   t.end();
 });
 

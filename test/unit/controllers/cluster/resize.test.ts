@@ -185,6 +185,15 @@ t.test("a deferred resize is reported, and becomes a restart after five minutes"
   t.match(waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
 });
 
+t.test("a restart is suggested only for a resize error that lasts", async (t) => {
+  const after = (minutes: number) =>
+    planFor({ ...AFTER, members: 1 }, [
+      made(0, BEFORE, AFTER, `PodResizeInProgress Error ${minutes}`),
+    ]);
+  t.match(after(1), { waits: [{ message: /The kubelet will retry$/ }], recheckAfterMs: 5_000 });
+  t.match(after(2).waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
+});
+
 t.test("a resize is not done before the kubelet has seen it", async (t) => {
   const pod = made(2, BEFORE, AFTER);
   const status = { ...pod.status, observedGeneration: 1 };

@@ -45,6 +45,8 @@ const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
  * missing member.
  */
 const MIN_MEMBERS_FOR_RESTART = 3;
+/** A failed resize usually succeeds within this time, so no restart is suggested before it ends. */
+const KUBELET_RETRY_MS = 120_000;
 
 /**
  * The patch that abandons the in-place resize of a Pod, so that a rolling restart applies the new
@@ -148,10 +150,15 @@ function planTargetWithdrawal(pod: Pod, template: Template): KubeWrite[] {
 export function pendingResizes(
   instances: readonly Instance[],
   template: Template,
+  now: number,
 ): PendingOperation[] {
   return instances.flatMap(({ name, pod }): PendingOperation[] => {
-    const { message: cause, reason } = pod && findPodResizeCondition(pod) || {};
+    const { lastTransitionTime, message: cause, reason } = pod && findPodResizeCondition(pod) || {};
     if (pod === undefined || reason !== "Deferred" && reason !== "Error") return [];
+    const summary = `${name} is not resized yet: ${cause ?? reason}`;
+    if (reason === "Error" && now - (parseTime(lastTransitionTime) ?? 0) < KUBELET_RETRY_MS) {
+      return [{ reason: "ResizePending", message: `${summary}. The kubelet will retry` }];
+    }
     const restarts = reason === "Deferred" && instances.length >= MIN_MEMBERS_FOR_RESTART &&
       hasOutdatedHash(pod, template);
     const { namespace } = pod.metadata;
@@ -161,8 +168,7 @@ export function pendingResizes(
     const remedy = reason === "Deferred"
       ? "Free up capacity on the node, or revert spec.resources"
       : "Wait for the kubelet to retry, or revert spec.resources";
-    const message = `${name} is not resized yet: ${cause ?? reason}. ${remedy}. ${otherwise}`;
-    return [{ reason: "ResizePending", message }];
+    return [{ reason: "ResizePending", message: `${summary}. ${remedy}. ${otherwise}` }];
   });
 }
 
