@@ -123,7 +123,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     answer([]);
   }],
   [
-    /SELECT STAGE stage|applier_status_by_worker/,
+    /SELECT STAGE stage|applier_status_by_worker|^SELECT LAST_ERROR_NUMBER errno/,
     (_, answer) => {
       answer([]);
     },
