@@ -110,7 +110,7 @@ await t.test("the buffer pool follows the memory", async (t) => {
   const startOptions = () => readFileSync(`${runDirectory}/sizes`, "utf8");
   t.match(startOptions(), `innodb_buffer_pool_size ${384 * 2 ** 20}\n`);
   for (
-    const [gib, mib, connections] of [[4, 1920, "208"], [2, 384, "151"]] as const
+    const [gib, mib, connections] of [[4, 1664, "208"], [2, 384, "151"]] as const
   ) {
     world.limit = gib * GIB;
     await hasPool(mib);
@@ -148,6 +148,19 @@ await t.test("dynamic variables are set after approval, in every spelling", asyn
   t.strictSame(await values(), before, "removing the lines restores the defaults and the sizing");
 });
 
+await t.test("removing a line restores a value that was set with SET PERSIST", async (t) => {
+  await server.query("SET PERSIST max_connections = 77, PERSIST wait_timeout = 88");
+  for (const lines of [["max_connections = 200", "wait_timeout = 99"], []]) {
+    await offer(...lines);
+    t.ok(await approve());
+  }
+  t.strictSame([await valueOf("max_connections"), await valueOf("wait_timeout")], ["77", "88"]);
+  for (const name of ["max_connections", "wait_timeout"]) {
+    await server.query(`RESET PERSIST ${name}`);
+    await server.query(`SET GLOBAL ${name} = DEFAULT`);
+  }
+});
+
 await t.test("a flag that is removed from optimizer_switch gets its default", async (t) => {
   for (const flags of ["mrr=off,skip_scan=off", "mrr=off"]) {
     await offer(`optimizer_switch = ${flags}`);
@@ -175,6 +188,9 @@ await t.test("anything else needs a restart, and changes nothing", async (t) => 
   }
   t.equal(await offer("wait_timeout = 99", "innodb_doublewrite = ON"), "possible");
   t.notOk(await approve(), "a value that only a restart accepts");
+  t.equal(await offer("wait_timeout = 99", "sql_mode = NO_SUCH_MODE"), "possible");
+  t.notOk(await approve(), "a value that mysqld rejects by name");
+  t.strictSame(live.report.needRestart, ["sql_mode"]);
   t.equal(await valueOf("wait_timeout"), "28800");
   await offer();
   await approve();

@@ -64,9 +64,11 @@ export function planLiveChanges(input: LiveChangeInput): LiveChangePlan {
   const { automatic, names, variables, wanted } = input;
   const values = parseOptionValues(wanted);
   const current = new Map(variables.map(({ name, value }) => [name, value]));
+  // Once its line is removed, a variable gets the value that a restart would give it.
+  const persisted = new Map(variables.map(({ name, persisted }) => [name, persisted]));
   const assignments = names.map((name) => ({
     name,
-    value: values.get(name) ?? automatic[name]?.toString(),
+    value: values.get(name) ?? persisted.get(name) ?? automatic[name]?.toString(),
   }));
   // An option such as skip_NAME or maximum_NAME also affects the variable NAME.
   const hasOtherSpelling = (name: string): boolean =>

@@ -14,6 +14,11 @@ const BASE_MEMORY_BYTES = 512 * MIB;
 const SMALL_MEMORY_BYTES = 1.5 * GIB;
 /** The buffer pool's share of the memory above SMALL_MEMORY_BYTES. */
 const BUFFER_POOL_SHARE = 0.7;
+/**
+ * A bulk load's certification data grows for up to two minutes, and mysqld keeps that memory. Larger
+ * servers get longer loads, so 1/8 of the memory above `fromBytes` is not given to any cache.
+ */
+const CERTIFICATION_RESERVE = { fromBytes: 2 * GIB, share: 1 / 8, maxBytes: 256 * MIB };
 /** InnoDB's page descriptors and hash tables add about 5% to the buffer pool. */
 const BUFFER_POOL_OVERHEAD = 1.05;
 /** The memory that is set aside for one busy connection. */
@@ -96,8 +101,8 @@ export type SizingInput = {
 export function decideServerSizes(input: SizingInput): ServerSizes {
   const { fixed, memory: { limit, request }, volumeBytes } = input;
   const memory = limit ?? request ?? 0;
-  const pool = fixed.innodb_buffer_pool_size ?? decideBufferPool(memory, input);
-  const spare = (total = Infinity): number => total - pool - BASE_MEMORY_BYTES;
+  const pool = fixed.innodb_buffer_pool_size ?? decideBufferPool(usableMemory(memory), input);
+  const spare = (total = Infinity): number => usableMemory(total) - pool - BASE_MEMORY_BYTES;
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   const redoLog = roundDown(Math.min(volumeBytes / 12, pool, 8 * GIB), 256 * MIB);
@@ -133,6 +138,11 @@ export function decideSmallServerOptions(memory: ContainerMemory): Record<string
 /** The number of applier workers, or undefined for MySQL's default. */
 export function decideApplierWorkers({ limit, request }: ContainerMemory): number | undefined {
   return (limit ?? request ?? 0) < SMALL_MEMORY_BYTES ? undefined : APPLIER_WORKERS;
+}
+
+function usableMemory(bytes: number): number {
+  const { fromBytes, maxBytes, share } = CERTIFICATION_RESERVE;
+  return bytes - clampAndRoundToMiB((bytes - fromBytes) * share, 0, maxBytes);
 }
 
 function isSmall({ limit = Infinity }: ContainerMemory): boolean {

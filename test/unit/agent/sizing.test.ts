@@ -29,19 +29,19 @@ t.test("buffer pool, redo log, connections, message cache, applier queue, tempor
   t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 100, 128, 48, 16]);
   t.strictSame(sizes({ limit: 1.25 * GIB }), [128, 100, 151, 128, 80, 16]);
   t.strictSame(sizes({ limit: 2 * GIB }), [384, 256, 151, 144, 128, 144]);
-  t.strictSame(sizes({ limit: 4 * GIB }), [1920, 1792, 208, 208, 128, 208]);
-  t.strictSame(sizes({ limit: 8 * GIB }), [4736, 4608, 368, 368, 128, 368]);
-  t.strictSame(sizes({ limit: 200 * GIB }), [142_336, 8192, 2000, 1024, 128, 4096]);
+  t.strictSame(sizes({ limit: 4 * GIB }), [1664, 1536, 208, 208, 128, 208]);
+  t.strictSame(sizes({ limit: 8 * GIB }), [4608, 4608, 352, 352, 128, 352]);
+  t.strictSame(sizes({ limit: 200 * GIB }), [142_208, 8192, 2000, 1024, 128, 4096]);
   t.strictSame(sizes({ request: 640 * MIB }), [128, 100, 151, 128, 128, 1024], "the default");
-  t.strictSame(sizes({ request: 4 * GIB }), [1920, 1792, 208, 208, 128, 1024], "without a limit");
+  t.strictSame(sizes({ request: 4 * GIB }), [1664, 1536, 208, 208, 128, 1024], "without a limit");
   t.strictSame(sizes({}), [128, 100, 151, 1024, 128, 1024], "without a request either");
   t.equal(sizes({ limit: 8 * GIB }, {}, 10)[1], 768, "the redo log on a small volume");
   t.strictSame(
     sizes({ limit: 16 * GIB }, { [POOL]: 14 * GIB }),
-    [14_336, 8192, 192, 192, 128, 192],
+    [14_336, 8192, 160, 160, 128, 160],
     "beside the user's buffer pool",
   );
-  t.equal(sizes({ limit: 4 * GIB }, { max_connections: 600 })[0], 896, "room for connections");
+  t.equal(sizes({ limit: 4 * GIB }, { max_connections: 600 })[0], 640, "room for connections");
   t.end();
 });
 
@@ -68,16 +68,16 @@ t.test("the options for mysqld's start", (t) => {
     })
       .values(),
   ];
-  t.strictSame(start(4), [208, 1920 * MIB, 1]);
-  t.strictSame(start(32), [1312, 34 * 640 * MIB, 5], "whole chunks for each instance");
-  t.strictSame(start(4, { innodb_buffer_pool_instances: "8" }), [320, GIB, 8], "rounded down");
+  t.strictSame(start(4), [208, 1664 * MIB, 1]);
+  t.strictSame(start(32), [1280, 34 * 640 * MIB, 5], "whole chunks for each instance");
+  t.strictSame(start(4, { innodb_buffer_pool_instances: "8" }), [288, GIB, 8], "rounded down");
   t.strictSame(start(2, { innodb_buffer_pool_instances: "8" }), [151, 384 * MIB, 1]);
   t.strictSame(
     start(4, { innodb_buffer_pool_instances: "64" }),
-    [208, 1920 * MIB, 64],
+    [208, 1664 * MIB, 64],
     "small chunks",
   );
-  t.strictSame(start(4, { innodb_buffer_pool_chunk_size: "8G" }), [208, 1920 * MIB, 1]);
+  t.strictSame(start(4, { innodb_buffer_pool_chunk_size: "8G" }), [208, 1664 * MIB, 1]);
   t.strictSame(start(4, { [POOL]: "3G" }), [151], "the user's buffer pool");
   t.equal(start(4, { innodb_dedicated_server: "ON" }).length, 1);
   const logBuffer = (memory: ContainerMemory) =>
@@ -119,7 +119,7 @@ const none = undefined;
 const memory = { limit: 4 * GIB };
 const rows: Row[] = [
   { name: "nothing to do", expected: [none, none, none] },
-  { name: "more memory", memory, expected: [1920, 1792, 208] },
+  { name: "more memory", memory, expected: [1664, 1536, 208] },
   { name: "less memory", memory: { limit: GIB }, expected: [128, 100, 100] },
   {
     name: "started with the buffers for a larger limit",
@@ -141,8 +141,8 @@ const rows: Row[] = [
     expected: [none, none, none],
   },
   { name: "the Pod is unreadable", memory: undefined, expected: [none, none, none] },
-  { name: "a full volume", memory, freeBytes: 4 * GIB, expected: [1920, none, 208] },
-  { name: "set with SQL", memory, bySql: POOL, expected: [none, none, 400] },
+  { name: "a full volume", memory, freeBytes: 4 * GIB, expected: [1664, none, 208] },
+  { name: "set with SQL", memory, bySql: POOL, expected: [none, none, 368] },
   {
     name: "set in the spec, and applied by the agent",
     memory,
@@ -153,13 +153,13 @@ const rows: Row[] = [
     name: "an old-style redo log",
     memory,
     options: options({ innodb_log_file_size: "1G" }),
-    expected: [1920, none, 208],
+    expected: [1664, none, 208],
   },
   {
     name: "raised connections",
     memory,
     has: { max_connections: 351 },
-    expected: [1920, 1792, none],
+    expected: [1664, 1536, none],
   },
   {
     name: "the agent's own connections",
@@ -206,7 +206,7 @@ const rows: Row[] = [
     name: "several instances that fit",
     memory,
     has: { [POOL]: 8 * GIB, innodb_buffer_pool_instances: 2 },
-    expected: [1792, 1792, 224],
+    expected: [1536, 1536, 224],
   },
 ];
 

@@ -167,7 +167,8 @@ export class LiveSettingsApplier implements Task {
       // The server's message may quote a value, which could be secret.
       const err = describeError(error).replace(/value of '.*/s, "value");
       log.warn("mysqld rejects the settings at run time; they need a restart", { names, err });
-      return { verdict: "impossible", needRestart: names };
+      const rejected = names.filter((name) => err.includes(`'${name}'`));
+      return { verdict: "impossible", needRestart: rejected.length > 0 ? rejected : names };
     }
     const findUnapplied = async (): Promise<string[]> =>
       findUnappliedVariables(assignments, await readVariablesWithOrigins(session));

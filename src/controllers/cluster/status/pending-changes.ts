@@ -12,6 +12,7 @@ import {
   VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../model/server-settings.ts";
 import { deriveInstances } from "../model/instances.ts";
+import { differsAtMostInSettings } from "../model/live-settings.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { canBeResizedInPlace, hasOutdatedHash } from "../operations/in-place/resize-resources.ts";
 import { differsFromPodTemplate } from "../operations/replace-stuck-pods.ts";
@@ -49,9 +50,7 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
   const instances = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot);
   const outdated = instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-    const needsNewPod = differsFromPodTemplate(pod, snapshot) && !isResizedInPlace(pod, snapshot);
-    const template = needsNewPod ? ["the Pod template"] : [];
-    const changes = [...report?.pending ?? [], ...template];
+    const changes = [...report?.pending ?? [], ...describeTemplateChange(pod, snapshot)];
     return changes.length === 0 ? [] : [{ name, changes }];
   });
   return {
@@ -60,10 +59,12 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
   };
 }
 
-function isResizedInPlace(pod: Pod, snapshot: ClusterSnapshot): boolean {
+function describeTemplateChange(pod: Pod, snapshot: ClusterSnapshot): string[] {
   const template = ownedStatefulSet(snapshot)?.spec.template;
-  return template !== undefined && hasOutdatedHash(pod, template) &&
-    canBeResizedInPlace(pod, template);
+  if (template === undefined || !differsFromPodTemplate(pod, snapshot)) return [];
+  if (!hasOutdatedHash(pod, template)) return ["the Pod template"];
+  if (canBeResizedInPlace(pod, template)) return [];
+  return [differsAtMostInSettings(pod, template) ? "spec.mysqld" : "the Pod template"];
 }
 
 /**
