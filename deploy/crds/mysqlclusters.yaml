@@ -687,7 +687,7 @@ spec:
                   description: "Whether all members accept writes. Conflicting transactions on different members fail at commit. Routing through a Service does not prevent such conflicts. Immutable. Default: false."
                 mysqld:
                   type: object
-                  description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. Dynamic variables change without a restart. Default: none.'
+                  description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote fractions, and words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. Dynamic variables change without a restart. Default: none.'
                   x-kubernetes-validations:
                     - rule: self.all(k, k.matches('^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$'))
                       message: a variable name is not in the form that SHOW VARIABLES prints; use lower case, digits and underscores, such as max_connections

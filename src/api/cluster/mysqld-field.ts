@@ -60,7 +60,7 @@ export const mysqldVariablesSchema = withValidationRules(
   rules,
 ).describe(
   "MySQL server variables, which override the my.cnf in spec.config. Each value is a " +
-    'number or one line of text. Quote words such as "ON", which YAML reads as booleans. ' +
+    'number or one line of text. Quote fractions, and words such as "ON", which YAML reads as booleans. ' +
     "Variables that the operator manages are rejected. Dynamic variables change without a " +
     "restart. Default: none.",
 );

@@ -249,6 +249,9 @@ function checkAgainstPeers(instance: Instance, all: readonly Instance[]): Instan
     const seen = other.report.members.find(({ host }) => host.split(".")[0] === name);
     const expelled = seen === undefined && isNewer;
     if (expelled || (seen?.state === "UNREACHABLE" && (isNewer || ownViewId === peerViewId))) {
+      if (expelled && instance.pod?.metadata.deletionTimestamp !== undefined) {
+        return { ...instance, state: "Unreachable", message: "its Pod is stopping" };
+      }
       const symptom = `${other.name} ${expelled ? "sees it outside the group" : "cannot reach it"}`;
       return { ...instance, state: "Unreachable", message: afterWaitReason(report, symptom) };
     }

@@ -111,7 +111,8 @@ function ready(facts: ClusterConditionInput): ConditionState {
     return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
   }
   if (primaries.length === 0) {
-    return no("NoPrimary", `${count}. ${NO_PRIMARY_MESSAGE}. ${describeUnhealthyMembers(facts)}`);
+    const sentences = [count, NO_PRIMARY_MESSAGE, describeUnhealthyMembers(facts)];
+    return no("NoPrimary", sentences.filter((sentence) => sentence !== "").join(". "));
   }
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);

@@ -97,6 +97,23 @@ t.test("changed variables", (t) => {
   t.end();
 });
 
+t.test("status does not call a change of spec.mysqld a change of the Pod template", (t) => {
+  const messageFor = (spec: Spec) => {
+    const pods = all(DATA_VOLUME, {}).map((pod) => {
+      const labels = { ...pod.metadata.labels, "controller-revision-hash": "old" };
+      return { ...pod, metadata: { ...pod.metadata, labels } };
+    });
+    const cluster = aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped());
+    const live = liveObjects(cluster).map((one) =>
+      one.kind === "StatefulSet" ? { ...one, status: { updateRevision: "new" } } : one
+    );
+    return describePendingChanges(aSnapshot({ cluster, live, pods }), undefined);
+  };
+  t.match(messageFor({ mysqld: { wait_timeout: 9 } }), /^Changed: spec\.mysqld\. /);
+  t.match(messageFor({ priorityClassName: "high" }), /^Changed: the Pod template\. /);
+  t.end();
+});
+
 t.test("status names the variable that needs the restart", (t) => {
   const pending = ["back_log", "wait_timeout"];
   const messageWith = (report: Report) =>

@@ -28,6 +28,16 @@ t.test("why an instance waits is in one word, too, while its agent can be believ
   t.end();
 });
 
+t.test("a member that leaves because its Pod stops is not reported as expelled", async (t) => {
+  const waiting = { reason: "WaitingForView", message: "expelled", since: "" } as const;
+  const pod = anOnlinePod(0, 3, { waiting, viewId: "1:3" });
+  const pods = [
+    { ...pod, metadata: { ...pod.metadata, deletionTimestamp: "2026-01-01T12:00:00Z" } },
+    anOnlinePod(1, 3, { viewId: "1:4", members: [] }),
+  ];
+  t.equal(deriveInstances("main", 2, aSnapshot({ pods }))[0]?.message, "its Pod is stopping");
+});
+
 t.test("a symptom does not hide the agent's wait reason", async (t) => {
   const waiting = { reason: "DiskStalled", message: "writes hang", since: "" } as const;
   const messageOf = (...pods: Pod[]) =>
