@@ -57,6 +57,9 @@ type Node = Schema & {
 /** Markdown tables by marker name. */
 type Tables = Readonly<Record<string, string>>;
 
+/** Descriptions by condition type. */
+type Meanings = Readonly<Record<string, string>>;
+
 /** The tables of each reference page, by the page's path from the root of the repository. */
 export function renderTables(): Map<string, Tables> {
   return new Map([
@@ -80,11 +83,6 @@ function statusTables(): Tables {
   const operatorReasons = Object.entries(CLUSTER_CONDITION_REASONS).filter(([reason]) =>
     !(reason in WAIT_REASONS)
   );
-  const events = Object.entries(CLUSTER_EVENT_DEFINITIONS).map(([reason, { type, when }]) => [
-    code(reason),
-    type,
-    when,
-  ]);
   return {
     "columns": columnTable(clusterCrdDefinition),
     "conditions": conditionTable(CLUSTER_CONDITION_TYPES),
@@ -93,16 +91,17 @@ function statusTables(): Tables {
     "status": statusTable(clusterStatusSchema, [
       "bootstrap",
       "recovery",
+      "recoveryWindow",
       "history",
       "trial",
       "warnings",
     ]),
-    "events": table(["reason", "type", "when"], events),
+    "events": eventTable(),
     "backup-status": statusTable(backupStatusSchema),
     "backup-conditions": conditionTable(BACKUP_CONDITION_TYPES),
     "backup-reasons": reasonTable(BACKUP_CONDITION_REASONS),
     "restore-status": statusTable(restoreStatusSchema, ["restoredTo"]),
-    "restore-conditions": conditionTable(RESTORE_CONDITION_TYPES),
+    "restore-conditions": conditionTable(RESTORE_CONDITION_TYPES, BACKUP_CONDITION_TYPES),
     "restore-reasons": reasonTable(RESTORE_CONDITION_REASONS),
     "schedule-status": statusTable(scheduleStatusSchema),
     "schedule-conditions": conditionTable(SCHEDULE_CONDITION_TYPES),
@@ -131,9 +130,26 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 const escape = (cell: string): string => cell.replaceAll("|", "\\|");
 const code = (text: string): string => `\`${text}\``;
 
-function conditionTable(types: Readonly<Record<string, string>>): string {
-  const rows = Object.entries(types).map(([type, meaning]) => [code(type), meaning]);
+/** Omits the conditions that have the same meaning in `listedAbove`. */
+function conditionTable(types: Meanings, listedAbove: Meanings = {}): string {
+  const rows = Object.entries(types)
+    .filter(([type, meaning]) => listedAbove[type] !== meaning)
+    .map(([type, meaning]) => [code(type), meaning]);
   return table(["condition", "True means"], rows);
+}
+
+/** Events that are named after a condition reason share one row per type. */
+function eventTable(): string {
+  const groups = Map.groupBy(
+    Object.entries(CLUSTER_EVENT_DEFINITIONS),
+    ([reason, { type }]) => reason in CLUSTER_CONDITION_REASONS ? type : reason,
+  );
+  const rows = [...groups.values()].map((events) => {
+    const { type, when } = events[0]![1];
+    const shared = "the [reason](#reasons) of the same name applies";
+    return [events.map(([reason]) => code(reason)).join(", "), type, events[1] ? shared : when];
+  });
+  return table(["reason", "type", "when"], rows);
 }
 
 function reasonTable(reasons: Readonly<Record<string, string>>): string {
@@ -208,5 +224,7 @@ function describeWithDefault({ default: value, description = "" }: Node): string
 /** The field's description, followed by its enum values unless the description names them all. */
 function describeWithValues({ description = "", enum: values = [] }: Node): string {
   if (values.every((value) => description.includes(String(value)))) return description;
-  return `${description} Values: ${values.join(", ")}.`;
+  const isWaitReason = values.every((value) => String(value) in WAIT_REASONS);
+  const list = isWaitReason ? "the agents' [reasons](#reasons)" : values.join(", ");
+  return `${description} Values: ${list}.`;
 }

@@ -4,7 +4,11 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
-import type { ConditionReason, ConditionType } from "../../../../src/api/conditions.ts";
+import {
+  CLUSTER_CONDITION_REASONS,
+  type ConditionReason,
+  type ConditionType,
+} from "../../../../src/api/conditions.ts";
 import type { KubeWriteResults } from "../../../../src/controllers/write/apply.ts";
 import type { ClusterClassification } from "../../../../src/controllers/cluster/model/verdict.ts";
 import {
@@ -180,13 +184,14 @@ t.test("the Event for a wait is rate-limited by its wait reason", async (t) => {
 
 t.test("the reference's table of Events is the catalogue", async (t) => {
   const readme = readFileSync("deploy/docs/reference/status.md", "utf8");
-  for (const [reason, { type, when }] of Object.entries(CLUSTER_EVENT_DEFINITIONS)) {
-    t.match(readme, `| \`${reason}\` | ${type} | ${when} |`, reason);
-  }
   const section = readme.split("### Events")[1]?.split("\n## ")[0] ?? "";
-  t.equal(
-    section.match(/^\| `/gm)?.length,
-    Object.keys(CLUSTER_EVENT_DEFINITIONS).length,
-    "no further rows",
+  const listed = [...section.matchAll(/^\| (`.+`) \| (\w+) \| (.+) \|$/gm)].flatMap(
+    ([, reasons = "", type, when]) =>
+      reasons.split(", ").map((reason) => `${reason} ${type} ${when}`),
   );
+  const defined = Object.entries(CLUSTER_EVENT_DEFINITIONS).map(([reason, { type, when }]) => {
+    const shared = "the [reason](#reasons) of the same name applies";
+    return `\`${reason}\` ${type} ${reason in CLUSTER_CONDITION_REASONS ? shared : when}`;
+  });
+  t.strictSame(listed.sort(), defined.sort());
 });
