@@ -157,6 +157,10 @@ export function reasonToRestart(
   const wanted = annotationsOf(spec.template);
   const podHash = own[POD_SPEC_HASH_ANNOTATION];
   if (podHash === undefined) return undefined;
+  const refused = report?.liveSettings === "impossible"
+    ? report.needRestart?.filter(isAppliedByRestart) ?? []
+    : [];
+  if (refused.length > 0) return `${refused.join(", ")} cannot be set while mysqld runs`;
   const isOutdated = wanted[POD_SPEC_HASH_ANNOTATION] !== undefined &&
     wanted[POD_SPEC_HASH_ANNOTATION] !== podHash;
   if (isOutdated && !(pod && canBeResizedInPlace(pod, spec.template))) {

@@ -71,7 +71,8 @@ export function describeUpdateInProgress(
   const adjusting = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot)
     .find((one) => resized.some((pod) => pod === one.pod) && isServerResizing(one));
   return adjusting
-    ? `${summary}. Waiting for ${adjusting.name} to resize its buffer pool`
+    ? `${summary}. Waiting for ${adjusting.name} to resize its buffer pool, ` +
+      "which an open transaction can delay"
     : summary;
 }
 

@@ -90,6 +90,10 @@ t.test("changed variables", (t) => {
   const restart = [/^main-2 is restarted/];
   const refusing = podOf(0, DATA_VOLUME, { ...pending, liveSettings: "impossible" });
   t.match(next(after, [refusing, first, last]), restart, "one member needs a restart");
+  const clamped = { ...pending, liveSettings: "impossible" as const, needRestart: pending.pending };
+  t.strictSame(next(after, all(DATA_VOLUME, clamped)), [
+    "main-2 is restarted: max_connections cannot be set while mysqld runs",
+  ]);
   t.match(next(after, all(DATA_VOLUME, { liveSettings: undefined })), restart, "older agents");
   t.match(next({ ...after, priorityClassName: "high" }, [primary, first, last]), restart);
   const resources = { server: { requests: { cpu: "100m", memory: "4Gi" } } };
