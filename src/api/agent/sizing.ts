@@ -15,6 +15,7 @@ export const sizingReportSchema = z.object({
   // "Done": the values were read back from mysqld. "Resizing": they are still changing.
   // "NeedsRestart": the buffer pool cannot become small enough while mysqld runs.
   state: z.enum(["Done", "Resizing", "NeedsRestart"]),
+  isPoolResizing: z.boolean().optional(), // true while InnoDB resizes the buffer pool
   values: z.record(z.string(), z.number()), // the sized variables, as mysqld reports them
 });
 

@@ -199,6 +199,7 @@ export class ServerSizer implements Task {
     this.#sizing = pod.memory && {
       memory: memoryBytes(pod.memory),
       state: needsRestart ? "NeedsRestart" : isDone ? "Done" : "Resizing",
+      ...(isResizing && { isPoolResizing: true }),
       values: Object.fromEntries(values),
     };
     // InnoDB refuses a new buffer pool size during a resize. On a full disk, changing

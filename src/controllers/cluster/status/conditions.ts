@@ -31,6 +31,7 @@ import {
   type ConditionState,
   deriveProgressConditions,
   describeOutdatedPods,
+  describeResizingBufferPools,
   describeUpdateInProgress,
   doesPlanUpdateStatefulSet,
 } from "./progress.ts";
@@ -255,6 +256,7 @@ function applied(
     ...filterByConditionImpact(problems, "unapplied"),
     ...withReason("MembersNotOnline", switchover),
     ...withReason("Updating", pending === undefined ? describeOutdatedPods(snapshot, plan) : []),
+    ...withReason("Updating", describeResizingBufferPools(instances)),
   ];
   if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");
   return no(all[0].reason, describeProblems(all));

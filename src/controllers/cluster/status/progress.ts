@@ -6,7 +6,7 @@
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
-import { deriveInstances } from "../model/instances.ts";
+import { deriveInstances, type Instance } from "../model/instances.ts";
 import { isServerResizing } from "../operations/in-place/resize-memory.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
@@ -60,20 +60,32 @@ export function describeUpdateInProgress(
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
   if (expansion !== undefined) return expansion.message;
+  return describeResize(snapshot);
+}
+
+function describeResize(snapshot: ClusterSnapshot): string | undefined {
   const wanted = ownedStatefulSet(snapshot)?.spec.template.metadata?.annotations
     ?.[POD_SPEC_HASH_ANNOTATION];
   const resized = snapshot.pods.filter(({ metadata }) =>
-    (metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
+    wanted !== undefined && (metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
   );
-  if (wanted === undefined || resized.length === 0) return undefined;
-  const summary = `Resizing ${resized.map(({ metadata }) => metadata.name).join(", ")} in place`;
+  const names = resized.map(({ metadata }) => metadata.name).join(", ");
   // Naming this step also changes the Cluster, which makes the agent read its Pod without delay.
-  const adjusting = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot)
-    .find((one) => resized.some((pod) => pod === one.pod) && isServerResizing(one));
-  return adjusting
-    ? `${summary}. Waiting for ${adjusting.name} to resize its buffer pool, ` +
-      "which an open transaction can delay"
-    : summary;
+  // InnoDB cannot cancel a resize, so one can still be running after the change was reverted.
+  const adjusting = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot).find((one) =>
+    isServerResizing(one) &&
+    (resized.some((pod) => pod === one.pod) || one.report?.sizing?.isPoolResizing)
+  );
+  return [
+    names && `Resizing ${names} in place`,
+    adjusting &&
+    `Waiting for ${adjusting.name} to resize its buffer pool, which an open transaction can delay`,
+  ].filter(Boolean).join(". ") || undefined;
+}
+
+export function describeResizingBufferPools(instances: readonly Instance[]): string[] {
+  return instances.filter((one) => isServerResizing(one) && one.report?.sizing?.isPoolResizing)
+    .map(({ name }) => `${name} is still resizing its buffer pool`);
 }
 
 /** Names the Pods that were created from another spec and have not been updated in place yet. */

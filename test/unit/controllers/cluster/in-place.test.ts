@@ -168,6 +168,22 @@ t.test("memory", (t) => {
   t.end();
 });
 
+t.test("Applied is False while the shrink of a reverted resize is still running", (t) => {
+  const appliedWith = (sizing: object) => {
+    const report = { sizing: { memory: 640 << 20, state: "Resizing", values: {}, ...sizing } };
+    const snapshot = snapshotOf(DATA_VOLUME, { pods: all(DATA_VOLUME, report as Report) });
+    const plan = planCluster(snapshot, OPTIONS);
+    const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+    return conditions.filter(({ type }) => ["Applied", "Reconciling"].includes(type));
+  };
+  t.match(appliedWith({ isPoolResizing: true }), [
+    { status: "False", message: /main-0 is still resizing/ },
+    { status: "True", message: /main-0 to resize/ },
+  ]);
+  t.match(appliedWith({ state: "Done" }), [{ status: "True" }, { status: "False" }]);
+  t.end();
+});
+
 t.test("Applied is False from the first reconcile of a resize, and asks for no restart", (t) => {
   const after = {
     ...DATA_VOLUME,
