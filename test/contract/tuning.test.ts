@@ -197,14 +197,15 @@ await t.test("anything else needs a restart, and changes nothing", async (t) => 
 });
 
 await t.test("a value that mysqld does not keep stays pending until it is undone", async (t) => {
-  await offer("wait_timeout = 99", "innodb_io_capacity = 4000000000");
-  t.notOk(await approve(), "mysqld lowers the value to innodb_io_capacity_max");
+  await offer("wait_timeout = 99", "innodb_max_dirty_pages_pct_lwm = 95");
+  t.notOk(await approve(), "mysqld lowers the value to innodb_max_dirty_pages_pct");
   t.equal(await valueOf("wait_timeout"), "99");
   await offer();
-  t.strictSame(live.report.pending, ["innodb_io_capacity", "wait_timeout"]);
+  t.strictSame(live.report.pending, ["innodb_max_dirty_pages_pct_lwm", "wait_timeout"]);
   await offer("innodb_io_capacity = 300");
   t.ok(await approve());
   t.equal(await valueOf("wait_timeout"), "28800");
+  t.equal(await valueOf("innodb_io_capacity_max"), "600", "as after a restart");
 });
 
 await t.test("slow queries are logged, at a limited rate", async (t) => {
@@ -297,4 +298,19 @@ await t.test("top shows who waits for whom", async (t) => {
     async () => new RegExp(`metadata +shop.t +${id} `).test(await top()),
   );
   t.notMatch(await top(), "424242");
+});
+
+await t.test("a restarted agent does not shrink the caches before it has read its Pod", async (t) => {
+  const unread = { ...poll(), memory: undefined };
+  const restarted = new ServerSizer({
+    ...parts,
+    clock: { ...clock, monotonic: () => now },
+    resources: { ...parts.resources, poll: () => unread },
+  });
+  let [now, rounds] = [0, 0];
+  const view = { local: await local.observe(AbortSignal.timeout(30_000)), cluster: undefined };
+  for (now of [0, 9_000, 11_000]) {
+    restarted.poll(view as never, { hurry() {}, startIfDue: () => void rounds++ });
+    t.equal(rounds, now > 10_000 ? 1 : 0);
+  }
 });

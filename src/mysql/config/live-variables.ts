@@ -43,6 +43,7 @@ const NEEDS_RESTART: readonly RegExp[] = [
 /** mysqld computes the defaults of these at startup, so SET GLOBAL cannot restore them. */
 const COMPUTED_DEFAULT =
   /^(thread_cache_size|table_definition_cache|innodb_(io_capacity(_max)?|parallel_read_threads|log_writer_threads))$|_file$/;
+const IO_MAXIMUM = "innodb_io_capacity_max";
 /** File descriptors that mysqld needs besides those for connections and tablespaces. */
 const SPARE_FILES = 200;
 const ER_UNKNOWN_TIME_ZONE = 1298;
@@ -84,7 +85,18 @@ export function planLiveChanges(input: LiveChangeInput): LiveChangePlan {
   const needRestart = assignments
     .filter((one) => !isLive(one) || lacksFiles && one.name === "max_connections")
     .map(({ name }) => name);
-  return { assignments, needRestart };
+  const isMaximumSet = values.has(IO_MAXIMUM) || persisted.get(IO_MAXIMUM) !== undefined;
+  const derived = isMaximumSet ? [] : deriveIoMaximum(assignments, current.get("version"));
+  return { assignments: [...assignments, ...derived], needRestart };
+}
+
+/** At startup, InnoDB sets the maximum to twice the capacity. MySQL 8.0 uses at least 2,000. */
+function deriveIoMaximum(assignments: readonly Assignment[], version = ""): Assignment[] {
+  const text = assignments.find(({ name }) => name === "innodb_io_capacity")?.value;
+  const capacity = Number(parseSizeWithSuffix(text ?? ""));
+  if (!(capacity > 0)) return [];
+  const least = version.startsWith("8.0.") ? 2_000 : 0;
+  return [{ name: IO_MAXIMUM, value: String(Math.max(2 * capacity, least)) }];
 }
 
 /**

@@ -44,6 +44,8 @@ type ServerSizerOptions = ContextFields<"clock" | "log"> & {
 
 const CHECK_INTERVAL_MS = 60_000;
 const RECHECK_DELAY_MS = 2_000;
+/** A restarted agent waits this long for its Pod before it falls back to the smallest caches. */
+const FIRST_READ_MS = 10_000;
 /** A resize of the buffer pool that takes longer than this is reported. */
 const SLOW_RESIZE_MS = 60_000;
 const SLOW_RESIZE_WARNING: Finding = {
@@ -65,6 +67,7 @@ export class ServerSizer implements Task {
   #messageCacheSize: number | undefined;
   /** The memory that the Pod had when this agent first read it. */
   #firstMemory: number | undefined;
+  #firstPollAt: number | undefined;
   #resizingSince: number | undefined;
   #sizing: SizingReport | undefined;
   #findings: readonly Finding[] = [];
@@ -106,7 +109,7 @@ export class ServerSizer implements Task {
   }
 
   poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
-    const { resources, local: { session } } = this.#options;
+    const { clock, resources, local: { session } } = this.#options;
     // Each step of a resize changes the Cluster's status, which the agent watches.
     if (cluster?.resourceVersion !== this.#clusterVersion) resources.hurry();
     this.#clusterVersion = cluster?.resourceVersion;
@@ -116,6 +119,9 @@ export class ServerSizer implements Task {
       this.#messageCacheSize = cluster.groupReplication.messageCacheSize;
     }
     if (local.server === "down") this.#sizing = undefined;
+    this.#firstPollAt ??= clock.monotonic();
+    const isStarting = clock.monotonic() - this.#firstPollAt < FIRST_READ_MS;
+    if (isStarting && granted.memory === undefined) return;
     // Check at once if an input has changed, or after a reconnect: mysqld may have restarted.
     const facts = JSON.stringify([granted, this.#messageCacheSize]);
     const hasChanged = this.#last?.session !== session || this.#last?.facts !== facts;
