@@ -156,10 +156,21 @@ const rows: Row[] = [
     expected: [1664, none, 208],
   },
   {
-    name: "raised connections",
+    name: "an administrator's connections",
+    memory,
+    has: { max_connections: 350 },
+    expected: [1664, 1536, none],
+  },
+  {
+    name: "temporarily raised connections",
+    has: { max_connections: 351 },
+    expected: [none, none, none],
+  },
+  {
+    name: "a resize while the connections are raised",
     memory,
     has: { max_connections: 351 },
-    expected: [1664, 1536, none],
+    expected: [1664, 1536, 208],
   },
   {
     name: "the agent's own connections",

@@ -3,6 +3,7 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { memoryBytes } from "../../../api/agent/sizing.ts";
 import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
+import { raisedConnectionLimits } from "../../../mysql/config/connection-limits.ts";
 import {
   type BufferPoolLayout,
   type ContainerMemory,
@@ -125,9 +126,10 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
     ...lacksSpace && { [REDO_LOG]: current(REDO_LOG) },
     [BINLOG_SIZE_VARIABLE]: file,
   };
+  const connections = findAutomaticConnections(facts);
   const mayChange = (name: string): boolean =>
     name === MESSAGE_CACHE && facts.messageCacheSize !== undefined ||
-    !isUsers(name) && (name !== CONNECTIONS || hasAutomaticConnections(facts));
+    !isUsers(name) && (name !== CONNECTIONS || (connections ?? sizes[name]) !== sizes[name]);
   const changes = Object.entries(sizes)
     .filter(([name, size]) => variables.has(name) && size !== current(name) && mayChange(name));
   const ideal = decideServerSizes({ ...input, layout: undefined });
@@ -143,13 +145,17 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
 }
 
 /**
- * True if max_connections has the value that the agent or MySQL chose. The account that last set
- * the variable does not tell, because the agent also restores an administrator's value after it has
- * raised the limit temporarily.
+ * The value that the agent or MySQL chose for max_connections, without the agent's temporary raise.
+ * Undefined if the user has set another. The account that last set the variable does not tell,
+ * because the agent also restores an administrator's value after it has raised the limit.
  */
-export function hasAutomaticConnections({ ownConnections, variables }: ServerSizingFacts): boolean {
+export function findAutomaticConnections(
+  { ownConnections, variables }: ServerSizingFacts,
+): number | undefined {
   const value = Number(variables.get(CONNECTIONS)?.value);
-  return value === MYSQL_DEFAULT_SIZES[CONNECTIONS] || ownConnections.includes(value);
+  const chosen = [...ownConnections, MYSQL_DEFAULT_SIZES[CONNECTIONS]];
+  const raised = (total: number): number => raisedConnectionLimits({ total, perAccount: 0 }).total;
+  return chosen.includes(value) ? value : chosen.find((one) => raised(one) === value);
 }
 
 function isSetByOptions(name: string, options: ReadonlyMap<string, string>): boolean {

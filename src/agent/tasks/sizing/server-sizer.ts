@@ -24,7 +24,7 @@ import type {
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 import {
   BINLOG_SIZE_VARIABLE,
-  hasAutomaticConnections,
+  findAutomaticConnections,
   planSizes,
   planStartOptions,
   type PodSizingFacts,
@@ -187,9 +187,9 @@ export class ServerSizer implements Task {
     const facts = await this.#serverFacts(session, pod);
     const { isResizing } = await readBufferPoolActivity(session);
     const { changes, findings, needsRestart, sizes } = planSizes(facts);
-    if (hasAutomaticConnections(facts)) {
-      const values = [facts.variables.get("max_connections")?.value, sizes["max_connections"]];
-      await this.#files.recordOwnConnections(values.map(Number));
+    const connections = findAutomaticConnections(facts);
+    if (connections !== undefined) {
+      await this.#files.recordOwnConnections([connections, Number(sizes["max_connections"])]);
     }
     const now = this.#options.clock.monotonic();
     this.#resizingSince = isResizing ? this.#resizingSince ?? now : undefined;

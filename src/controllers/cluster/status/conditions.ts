@@ -32,6 +32,7 @@ import {
   deriveProgressConditions,
   describeOutdatedPods,
   describeResizingBufferPools,
+  describeSupersededSettings,
   describeUpdateInProgress,
   doesPlanUpdateStatefulSet,
 } from "./progress.ts";
@@ -257,6 +258,7 @@ function applied(
     ...withReason("MembersNotOnline", switchover),
     ...withReason("Updating", pending === undefined ? describeOutdatedPods(snapshot, plan) : []),
     ...withReason("Updating", describeResizingBufferPools(instances)),
+    ...withReason("Updating", pending === undefined ? describeSupersededSettings(snapshot) : []),
   ];
   if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");
   return no(all[0].reason, describeProblems(all));

@@ -4,7 +4,7 @@
 // Stalled. At most one of them is True; if neither is, the tools use Ready.
 
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
-import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
+import { APPLY_SETTINGS_ANNOTATION, POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
 import { deriveInstances, type Instance } from "../model/instances.ts";
 import { isServerResizing } from "../operations/in-place/resize-memory.ts";
@@ -60,7 +60,7 @@ export function describeUpdateInProgress(
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
   if (expansion !== undefined) return expansion.message;
-  return describeResize(snapshot);
+  return describeResize(snapshot) ?? describeSupersededSettings(snapshot)[0];
 }
 
 function describeResize(snapshot: ClusterSnapshot): string | undefined {
@@ -81,6 +81,20 @@ function describeResize(snapshot: ClusterSnapshot): string | undefined {
     adjusting &&
     `Waiting for ${adjusting.name} to resize its buffer pool, which an open transaction can delay`,
   ].filter(Boolean).join(". ") || undefined;
+}
+
+/**
+ * Names the members that were told to apply settings which the user has since changed or reverted.
+ * Until the ConfigMap reaches such a member, its report cannot show the difference.
+ */
+export function describeSupersededSettings(
+  { configHash, pods, reports }: ClusterSnapshot,
+): string[] {
+  return pods.filter(({ metadata: { annotations, name } }) => {
+    const approved = annotations?.[APPLY_SETTINGS_ANNOTATION];
+    return approved !== undefined && approved !== (configHash ?? approved) &&
+      approved === reports.get(name)?.pendingBy;
+  }).map(({ metadata }) => `Waiting for the changed ConfigMap to reach ${metadata.name}`);
 }
 
 export function describeResizingBufferPools(instances: readonly Instance[]): string[] {

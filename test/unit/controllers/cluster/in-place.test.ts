@@ -184,6 +184,22 @@ t.test("Applied is False while the shrink of a reverted resize is still running"
   t.end();
 });
 
+t.test("Applied is False while a member may still have settings that were reverted", (t) => {
+  const appliedWith = (pendingBy: string) => {
+    const approved = podOf(2, DATA_VOLUME, { pendingBy }, { [APPLY_SETTINGS_ANNOTATION]: "old" });
+    const pods = [...all(DATA_VOLUME, {}).slice(0, 2), approved];
+    const snapshot = snapshotOf(DATA_VOLUME, { pods });
+    const plan = planCluster(snapshot, OPTIONS);
+    const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+    return conditions.filter(({ type }) => ["Applied", "Reconciling"].includes(type));
+  };
+  t.match(appliedWith("old"), [{ status: "False", message: /to reach main-2/ }, {
+    status: "True",
+  }]);
+  t.match(appliedWith("now"), [{ status: "True" }, { status: "False" }]);
+  t.end();
+});
+
 t.test("Applied is False from the first reconcile of a resize, and asks for no restart", (t) => {
   const after = {
     ...DATA_VOLUME,

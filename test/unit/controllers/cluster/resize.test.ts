@@ -194,6 +194,17 @@ t.test("a restart is suggested only for a resize error that lasts", async (t) =>
   t.match(after(2).waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
 });
 
+t.test("a shrink below mysqld's memory use becomes a restart after five minutes", async (t) => {
+  const after = (minutes: number) => {
+    const pod = made(2, BEFORE, AFTER, `PodResizeInProgress Error ${minutes}`);
+    Object.assign(pod.status?.conditions?.at(-1) ?? {}, { message: "below current usage (1234)" });
+    return planFor(AFTER, [made(0, BEFORE), made(1, BEFORE), pod]);
+  };
+  t.match(after(4).waits, [{ message: /below current usage\. .*After 5 minutes/ }]);
+  t.strictSame(after(4).actions, []);
+  t.match(after(5).actions, [{ reason: /cannot resize main-2: the Pod will be restarted/ }]);
+});
+
 t.test("a resize is not done before the kubelet has seen it", async (t) => {
   const pod = made(2, BEFORE, AFTER);
   const status = { ...pod.status, observedGeneration: 1 };

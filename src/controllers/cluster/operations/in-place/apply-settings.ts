@@ -42,7 +42,8 @@ export function planLiveSettings(
     if (report.pending?.some(changePreventsRejoin)) return [];
     if (!report.pending?.some(isAppliedByRestart)) {
       const isMarked = own[POD_SPEC_HASH_ANNOTATION] === hashes[POD_SPEC_HASH_ANNOTATION];
-      return isMarked ? [] : annotate(pod, hashes, `${name} has the desired settings`);
+      const annotations = { ...hashes, [APPLY_SETTINGS_ANNOTATION]: null };
+      return isMarked ? [] : annotate(pod, annotations, `${name} has the desired settings`);
     }
     const isNext = rollout.isLive === true && rollout.blocker === undefined &&
       rollout.members[0]?.pod === pod;

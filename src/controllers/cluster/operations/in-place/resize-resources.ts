@@ -35,8 +35,8 @@ type ContainerResources = {
 };
 
 /**
- * If the kubelet defers a resize for this long, the Pod is recreated instead, so that the scheduler
- * can pick another node.
+ * If the kubelet defers or fails a resize for this long, the Pod is recreated instead. The scheduler
+ * can then pick another node, and a new mysqld no longer holds the memory that the old one kept.
  */
 const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
 /**
@@ -122,10 +122,13 @@ export function planNextPodResize(
   const condition = findPodResizeCondition(pod);
   if (condition !== undefined) {
     const since = parseTime(condition.lastTransitionTime) ?? now;
-    const isOverdue = condition.reason === "Deferred" &&
+    const isOverdue = (condition.reason === "Deferred" || condition.reason === "Error") &&
       instances.length >= MIN_MEMBERS_FOR_RESTART &&
       now - since >= DEFERRED_RESIZE_TIMEOUT_MINUTES * 60_000;
-    const reason = `the node of ${name} lacks capacity for the resize: the Pod will be restarted`;
+    const cause = condition.reason === "Error"
+      ? `the kubelet cannot resize ${name}`
+      : `the node of ${name} lacks capacity for the resize`;
+    const reason = `${cause}: the Pod will be restarted`;
     return isOverdue || condition.reason === "Infeasible"
       ? [{ ...change, body: FALL_BACK_TO_RESTART_PATCH, reason }]
       : [];
@@ -155,19 +158,20 @@ export function pendingResizes(
   return instances.flatMap(({ name, pod }): PendingOperation[] => {
     const { lastTransitionTime, message: cause, reason } = pod && findPodResizeCondition(pod) || {};
     if (pod === undefined || reason !== "Deferred" && reason !== "Error") return [];
-    const summary = `${name} is not resized yet: ${cause ?? reason}`;
+    // The kubelet quotes the current memory use, and each changed message would emit an Event.
+    const steadyCause = cause?.replace(/(?<=usage) \(\d+\)/g, "");
+    const summary = `${name} is not resized yet: ${steadyCause ?? reason}`;
     if (reason === "Error" && now - (parseTime(lastTransitionTime) ?? 0) < KUBELET_RETRY_MS) {
       return [{ reason: "ResizePending", message: `${summary}. The kubelet will retry` }];
     }
-    const restarts = reason === "Deferred" && instances.length >= MIN_MEMBERS_FOR_RESTART &&
-      hasOutdatedHash(pod, template);
+    const restarts = instances.length >= MIN_MEMBERS_FOR_RESTART && hasOutdatedHash(pod, template);
     const { namespace } = pod.metadata;
     const otherwise = restarts
       ? `After ${DEFERRED_RESIZE_TIMEOUT_MINUTES} minutes the member is restarted instead`
       : `To restart the member instead: kubectl -n ${namespace} delete pod ${name}`;
     const remedy = reason === "Deferred"
       ? "Free up capacity on the node, or revert spec.resources"
-      : "Wait for the kubelet to retry, or revert spec.resources";
+      : "Unless a retry of the kubelet succeeds, revert spec.resources";
     return [{ reason: "ResizePending", message: `${summary}. ${remedy}. ${otherwise}` }];
   });
 }
