@@ -125,7 +125,11 @@ function top(
   [name = ""]: readonly string[],
   { replica }: PluginCommandOptions,
 ): PluginCommandResult {
-  const args = prepareMysqlClient(kubectl, getCluster(kubectl, name), { replica });
+  const cluster = getCluster(kubectl, name);
+  if (replica && cluster.spec?.members === 1) {
+    return { text: `${name} has no secondary; omit --replica\n`, code: 1 };
+  }
+  const args = prepareMysqlClient(kubectl, cluster, { replica });
   if (args === undefined) return noMemberOnline(name);
   return { text: renderTop(kubectl.run(args, TOP_SQL)) };
 }

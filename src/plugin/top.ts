@@ -12,6 +12,8 @@ const COSTLIEST_DIGESTS = `
    WHERE IFNULL(DIGEST_TEXT, '') NOT REGEXP 'performance_schema|mysql_innodb_cluster|@@|^SHOW|^SET'
    ORDER BY SUM_TIMER_WAIT DESC LIMIT 10`;
 
+// The blocker is found by its transaction. For a row that was just inserted, BLOCKING_THREAD_ID
+// names the waiter, because InnoDB records that lock only when another thread needs it.
 const LOCK_WAITS = `
   SELECT waiter.PROCESSLIST_ID connection, waiter.PROCESSLIST_USER user,
          waiter.PROCESSLIST_TIME seconds, kind, object, holder.PROCESSLIST_ID blocked_by,
@@ -19,8 +21,10 @@ const LOCK_WAITS = `
          (SELECT LEFT(DIGEST_TEXT, 60) FROM performance_schema.events_statements_current
            WHERE THREAD_ID = waiter.THREAD_ID ORDER BY EVENT_ID DESC LIMIT 1) statement
     FROM (SELECT 'row' kind, CONCAT_WS('.', OBJECT_SCHEMA, OBJECT_NAME) object,
-                 REQUESTING_THREAD_ID waiting, BLOCKING_THREAD_ID holding
+                 REQUESTING_THREAD_ID waiting, owner.THREAD_ID holding
             FROM performance_schema.data_lock_waits waits
+            LEFT JOIN information_schema.INNODB_TRX ON trx_id = BLOCKING_ENGINE_TRANSACTION_ID
+            LEFT JOIN performance_schema.threads owner ON owner.PROCESSLIST_ID = trx_mysql_thread_id
             JOIN performance_schema.data_locks locks
               ON locks.ENGINE = waits.ENGINE AND ENGINE_LOCK_ID = REQUESTING_ENGINE_LOCK_ID
            UNION

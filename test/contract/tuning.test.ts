@@ -273,7 +273,8 @@ await t.test("top shows who waits for whom", async (t) => {
   const [holder, writer, changer] = sessions as [typeof sessions[0], ...typeof sessions];
   const [{ id } = {}] = await holder.query("SELECT CONNECTION_ID() id");
   await holder.query("BEGIN");
-  await holder.query("UPDATE shop.t SET n = 1");
+  // InnoDB records no lock for this row until another transaction waits for it.
+  await holder.query("INSERT INTO shop.t VALUES (2, 0)");
   const top = async (): Promise<string> => {
     const lines: string[] = [];
     for (const statement of TOP_SQL.split(";").filter((one) => one.trim() !== "")) {

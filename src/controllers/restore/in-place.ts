@@ -35,6 +35,9 @@ import {
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
 
+const UNSCHEDULABLE_REMEDY = "One node must be able to mount both that member's volume and any " +
+  "volume of the backup. The Cluster stays stopped meanwhile; delete this Restore to start it again";
+
 const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan => (
   { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS, ...more }
 );
@@ -161,8 +164,12 @@ export function planPhysicalRestoreProgress(
     );
   }
   if (outcome.state === "running") {
+    const isUnschedulable = pods.some(({ status }) =>
+      status?.conditions?.some((one) => one.type === "PodScheduled" && one.status === "False")
+    );
+    const remedy = isUnschedulable ? `. ${UNSCHEDULABLE_REMEDY}` : "";
     return running(
-      `${what} is restoring the data to the first member${describeJobProblems(outcome)}`,
+      `${what} is restoring the data to the first member${describeJobProblems(outcome)}${remedy}`,
     );
   }
   if (members.length > 0) return running("The data is restored; waiting for all members to stop");

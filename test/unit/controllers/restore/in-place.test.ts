@@ -82,6 +82,17 @@ t.test("a Cluster begins anew, step by step", async (t) => {
       ...["Running", /^Job back-load is restoring the data/, "Job"] as const,
     ],
     [
+      "no node can mount both volumes",
+      given({
+        ...{ cluster: waits, jobs: [aCopy("running")] },
+        pods: [{
+          ...aTry(RESTORE_CONTAINER, 1),
+          status: { phase: "Pending", conditions: [{ type: "PodScheduled", status: "False" }] },
+        }],
+      }),
+      ...["Running", /cannot be scheduled.*delete this Restore to start it again$/, ""] as const,
+    ],
+    [
       "the Job fails",
       given({
         ...{ cluster: waits, jobs: [aCopy("failed")] },
