@@ -13,7 +13,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { MYSQLDUMP_FLAGS } from "../../src/backup/dump-text.ts";
+import { MYSQLDUMP_FLAGS } from "../../src/mysql/dump/mysqldump-flags.ts";
 import { Stage } from "../../test/contract/mysqlsh-stage.ts";
 import { NODE } from "./clients.ts";
 import { measureReplay, TRANSACTIONS_PER_SECOND } from "./replay.ts";

@@ -10,6 +10,8 @@ import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
+import { MYSQLDUMP_FLAGS } from "../mysql/dump/mysqldump-flags.ts";
+import { DumpError } from "../mysql/dump/statement-reader.ts";
 import { buildStatementsToEnableEvents } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
@@ -19,9 +21,8 @@ import { choosePrimary } from "./create/donor.ts";
 import {
   assertDumpComplete,
   DUMP_COMPLETED_LINE,
-  DumpTailBuffer,
+  DumpEndCheck,
   GtidPurgedLineFilter,
-  MYSQLDUMP_FLAGS,
 } from "./dump-text.ts";
 import { findMember, withMemberSession } from "./group.ts";
 import { describeUploadSizeProblem } from "./create/read-back.ts";
@@ -227,16 +228,17 @@ async function checkDump(
   }
   const refusal = (why: string): string =>
     `the dump at ${path} ${why}, so nothing was loaded: restore another Backup`;
-  const tail = new DumpTailBuffer();
+  const ending = new DumpEndCheck();
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
-      for await (const chunk of text) tail.push(chunk);
+      for await (const chunk of text) ending.push(chunk);
     });
   } catch (cause) {
     const isGzipError = cause instanceof Error && "code" in cause && /^Z_/.test(String(cause.code));
-    throw isGzipError ? new Error(refusal(`is damaged (${cause.message})`)) : cause;
+    const isDamaged = isGzipError || cause instanceof DumpError;
+    throw isDamaged ? new Error(refusal(`is damaged (${cause.message})`)) : cause;
   }
-  if (!tail.isComplete) {
+  if (!ending.end()) {
     throw new Error(
       refusal(`is incomplete (it does not end with the line "${DUMP_COMPLETED_LINE}")`),
     );

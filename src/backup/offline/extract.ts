@@ -17,7 +17,7 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
 import { MULTIPART_PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
-import { DumpTailBuffer } from "../dump-text.ts";
+import { DumpEndCheck } from "../dump-text.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
 import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
@@ -212,12 +212,12 @@ async function extractDump(
       if (part.length < MULTIPART_PART_BYTES) return;
     }
   }
-  const tail = new DumpTailBuffer();
+  const ending = new DumpEndCheck();
   const file = await open(join(staging, DUMP_FILE), "wx", 0o600);
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
       for await (const chunk of text) {
-        tail.push(chunk);
+        ending.push(chunk);
         await file.writeFile(chunk);
       }
     });
@@ -228,7 +228,7 @@ async function extractDump(
   } finally {
     await file.close();
   }
-  if (!tail.isComplete) {
+  if (!ending.end()) {
     throw new Error(`the dump at ${location} is incomplete: mysqldump's closing line is missing`);
   }
   return { type: "dump", location, output, commands: renderDumpLoadCommands(output) };

@@ -3,7 +3,7 @@
 import t from "tap";
 import {
   assertDumpComplete,
-  DumpTailBuffer,
+  DumpEndCheck,
   GtidPurgedLineFilter,
 } from "../../../src/backup/dump-text.ts";
 import { Chance } from "../../model/chance.ts";
@@ -67,13 +67,13 @@ t.test("assertDumpComplete()", (t) => {
 
 function isComplete(text: string, chance: Chance): boolean {
   const data = Buffer.from(text);
-  const tail = new DumpTailBuffer();
+  const check = new DumpEndCheck();
   for (let at = 0; at < data.length;) {
     const length = 1 + chance.below(data.length / 4);
-    tail.push(data.subarray(at, at + length));
+    check.push(data.subarray(at, at + length));
     at += length;
   }
-  return tail.isComplete;
+  return check.end();
 }
 
 t.test("a dump is complete only with its closing line, wherever it is cut", async (t) => {
