@@ -79,6 +79,7 @@ export async function longFaults(): Promise<Count> {
       "long/churn",
       "long/churn-archive",
       "long/tuning",
+      "long/import",
       "memory",
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));

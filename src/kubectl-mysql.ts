@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
+import { DumpError } from "./mysql/dump/statement-reader.ts";
 import { PLUGIN_COMMANDS } from "./plugin/commands.ts";
 import { Kubectl, KubectlError } from "./plugin/kubectl.ts";
 
@@ -21,6 +22,8 @@ const PLUGIN_FLAGS = {
   follow: { type: "boolean", short: "f", default: false },
   help: { type: "boolean", short: "h", default: false },
   schedule: text,
+  database: text,
+  definer: text,
 } as const;
 
 const usage = (): string =>
@@ -28,7 +31,7 @@ const usage = (): string =>
     `  ${`${words} ${names}`.padEnd(28)}${summary}`
   ).join("\n");
 
-function main(args: string[]): number {
+async function main(args: string[]): Promise<number> {
   const { positionals, values } = parseArgs({
     args,
     allowPositionals: true,
@@ -45,18 +48,20 @@ function main(args: string[]): number {
   }
   const flags = (Object.keys(KUBECTL_FLAGS) as (keyof typeof KUBECTL_FLAGS)[])
     .flatMap((name) => values[name] === undefined ? [] : [`--${name}=${values[name]}`]);
-  const { follow, replica, schedule } = values;
-  const outcome = command.run(new Kubectl(flags), names, { follow, replica, schedule });
+  const { database, definer, follow, replica, schedule } = values;
+  const options = { database, definer, follow, replica, schedule };
+  const outcome = await command.run(new Kubectl(flags), names, options);
   (outcome.code ? process.stderr : process.stdout).write(outcome.text);
   return outcome.code ?? 0;
 }
 
 try {
-  process.exitCode = main(process.argv.slice(2));
+  process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  const isKnown = error instanceof KubectlError ||
+  const isFailure = error instanceof KubectlError || error instanceof DumpError;
+  const isKnown = isFailure ||
     error instanceof TypeError && String(Reflect.get(error, "code")).startsWith("ERR_PARSE_ARGS");
   if (!isKnown) throw error;
   process.stderr.write(`${error.message}\n`);
-  process.exitCode = error instanceof KubectlError ? 1 : 2;
+  process.exitCode = isFailure ? 1 : 2;
 }

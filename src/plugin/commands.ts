@@ -7,23 +7,30 @@ import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Event } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
+import { systemClock } from "../base/clock.ts";
 import type { KubeObject } from "../kube/object.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus, renderRecoveryPlan } from "./status-text.ts";
 import { renderTop, TOP_SQL } from "./top.ts";
+import { exportDump } from "./transfer/export.ts";
+import { importDump } from "./transfer/import.ts";
+import { connectThroughKubectl } from "./transfer/members.ts";
+import { createProgress } from "./transfer/progress.ts";
 
 export type PluginCommandOptions = {
   readonly replica: boolean;
   readonly follow: boolean;
   readonly schedule: string | undefined;
+  readonly database: string | undefined;
+  readonly definer: string | undefined;
 };
 export type PluginCommandResult = { readonly text: string; readonly code?: number };
 type Run = (
   kubectl: Kubectl,
   names: readonly string[],
   options: PluginCommandOptions,
-) => PluginCommandResult;
+) => PluginCommandResult | Promise<PluginCommandResult>;
 type Command = { readonly names: string; readonly summary: string; readonly run: Run };
 
 /** The subcommands, keyed by their name on the command line. */
@@ -42,6 +49,16 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
     names: "CLUSTER",
     summary: "show the costliest statements and the current lock waits",
     run: top,
+  },
+  "import": {
+    names: "CLUSTER FILE",
+    summary: "load a dump into all members; accepts --database NAME and --definer USER",
+    run: transfer(importDump),
+  },
+  "export": {
+    names: "CLUSTER FILE",
+    summary: "dump all databases, or --database NAME, to a new .sql, .gz or .zst file",
+    run: transfer(exportDump),
   },
   "primary": { names: "POD", summary: "make this Pod the primary (a switchover)", run: setPrimary },
   "plan approve": {
@@ -132,6 +149,14 @@ function top(
   const args = prepareMysqlClient(kubectl, cluster, { replica });
   if (args === undefined) return noMemberOnline(name);
   return { text: renderTop(kubectl.run(args, TOP_SQL)) };
+}
+
+function transfer(run: typeof importDump | typeof exportDump): Run {
+  return async (kubectl, [name = "", file = ""], { database, definer }) => {
+    const members = connectThroughKubectl(kubectl, () => getCluster(kubectl, name));
+    const progress = createProgress(systemClock, (line) => process.stderr.write(line));
+    return { text: await run(members, { file, database, definer, progress }) };
+  };
 }
 
 function noMemberOnline(name: string): PluginCommandResult {

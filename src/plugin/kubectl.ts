@@ -1,7 +1,8 @@
 // Runs the user's kubectl, with its contexts and permissions. Its errors are passed on unchanged,
 // so the user sees which permission is missing.
 
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { type StreamingProcess, watchProcess } from "../mysql/pipe.ts";
 
 /** kubectl failed. The message is kubectl's error output. */
 export class KubectlError extends Error {
@@ -36,6 +37,11 @@ export class Kubectl {
   /** @throws KubectlError */
   get<T>(...args: readonly string[]): T {
     return JSON.parse(this.run(["get", ...args, "--output=json"]));
+  }
+
+  /** Starts kubectl, for input or output that is too large for memory. */
+  start(args: readonly string[]): StreamingProcess {
+    return watchProcess(spawn("kubectl", [...this.#flags, ...args], { stdio: "pipe" }));
   }
 
   /** Runs kubectl attached to the terminal and returns its exit code. */

@@ -13,7 +13,33 @@ import type { Kubectl } from "./kubectl.ts";
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
 const PROMPT_SCRIPT =
-  'exec 3<"$1"; rm "$1"; exec mysql --defaults-extra-file=/dev/fd/3 --host="$2"';
+  'exec 3<"$1"; rm "$1"; shift; exec mysql --defaults-extra-file=/dev/fd/3 "$@"';
+
+type ClientOptions = {
+  readonly replica?: boolean;
+  /** The Pod to connect to, instead of a Service. */
+  readonly member?: string | undefined;
+  readonly isTerminal?: boolean;
+  /** More flags for the mysql client. */
+  readonly flags?: readonly string[];
+};
+
+/** The name of an ONLINE member's Pod, in which a client program can run. */
+export function findOnlinePod({ status }: Cluster): string | undefined {
+  return status?.instances?.find(({ state }) => state === "Online")?.name;
+}
+
+/** Returns an option file with root's password, which is a secret. @throws KubectlError */
+export function readRootLogin(kubectl: Kubectl, { metadata, spec }: Cluster): string {
+  const secret = kubectl.get<{ data: Record<string, string> }>(
+    "secret",
+    rootPasswordSecretName(metadata.name, spec),
+  );
+  const password = passwordFromSecret(
+    Buffer.from(secret.data["password"] ?? "", "base64").toString(),
+  );
+  return renderOptionFile({ user: "root", password });
+}
 
 /**
  * Stores the login in a Pod, and returns the kubectl arguments that start the client once. Returns
@@ -22,22 +48,18 @@ const PROMPT_SCRIPT =
  */
 export function prepareMysqlClient(
   kubectl: Kubectl,
-  { metadata: { name }, spec, status }: Cluster,
-  { replica, isTerminal = false }: { readonly replica: boolean; readonly isTerminal?: boolean },
+  cluster: Cluster,
+  { flags = [], isTerminal = false, member, replica = false }: ClientOptions,
 ): string[] | undefined {
-  const pod = status?.instances?.find(({ state }) => state === "Online")?.name;
+  const pod = findOnlinePod(cluster);
   if (pod === undefined) return undefined;
-  const secret = kubectl.get<{ data: Record<string, string> }>(
-    "secret",
-    rootPasswordSecretName(name, spec),
-  );
-  const password = passwordFromSecret(
-    Buffer.from(secret.data["password"] ?? "", "base64").toString(),
-  );
   const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
-  const login = renderOptionFile({ user: "root", password });
+  const login = readRootLogin(kubectl, cluster);
   const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
-  const host = `${name}-${replica ? "replicas" : "primary"}`;
+  const { name } = cluster.metadata;
+  const service = `${name}-${replica ? "replicas" : "primary"}`;
+  const host = member === undefined ? service : `${member}.${name}`;
   const terminal = isTerminal ? ["--tty"] : [];
-  return [...execInServer, ...terminal, "--", "sh", "-c", PROMPT_SCRIPT, "sh", file, host];
+  const script = ["sh", "-c", PROMPT_SCRIPT, "sh", file, `--host=${host}`, ...flags];
+  return [...execInServer, ...terminal, "--", ...script];
 }

@@ -104,7 +104,9 @@ t.test("connect an application, and import data", async (t) => {
       "mysqldump --defaults-file=/dev/stdin -h main-primary -u root",
     "dump.sql": join(home, "dump.sql"),
   });
-  t.match(output, /^orders$/m);
+  t.match(output, /confirmed on main-0, main-1, main-2/);
+  const file = { "shop.sql.gz": join(home, "shop.sql.gz") };
+  t.match(await follow("deploy/docs/import.md#export", file), /Exported shop to/);
 });
 
 t.test("change a running Cluster", async (t) => {

@@ -2,7 +2,7 @@ import t from "tap";
 import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
 import type { Kubectl } from "../../../src/plugin/kubectl.ts";
 
-t.test("connect reads root's password as the agents do", (t) => {
+t.test("connect reads root's password as the agents do", async (t) => {
   for (const text of ["secret", "secret\n", "secret\r\n"]) {
     const cluster = {
       metadata: { name: "main" },
@@ -16,9 +16,14 @@ t.test("connect reads root's password as the agents do", (t) => {
       run: (_args: string[], input: string) => (sent = input, "/run/login\n"),
       runInteractive: () => 0,
     } as unknown as Kubectl;
-    const options = { replica: false, follow: false, schedule: undefined };
-    t.equal(PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], options).code, 0);
+    const options = {
+      replica: false,
+      follow: false,
+      schedule: undefined,
+      database: undefined,
+      definer: undefined,
+    };
+    t.equal((await PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], options))?.code, 0);
     t.match(sent, /^password="secret"$/m);
   }
-  t.end();
 });

@@ -1,0 +1,71 @@
+// Pure: interprets what the mysql client prints during an import.
+
+import type { ProgramExit } from "../../mysql/pipe.ts";
+import { END_MARKER, PREAMBLE_LINES } from "./script.ts";
+
+const NOT_PRIMARY = "the connection or the primary changed; check kubectl mysql status";
+const REMEDIES: Readonly<Record<string, string>> = {
+  1153: "raise max_allowed_packet in spec.mysqld",
+  1290: "if the server is read-only, the primary changed; check kubectl mysql status",
+  1418: "declare the function DETERMINISTIC, or set log_bin_trust_function_creators in spec.mysqld",
+  2006: `${NOT_PRIMARY}, and max_allowed_packet if the statement is large`,
+  2013: `${NOT_PRIMARY}, and max_allowed_packet if the statement is large`,
+  3098: "the table needs InnoDB and a primary key",
+  3100: "the statement may exceed spec.groupReplication.transactionSizeLimit",
+};
+
+/** Returns the dump's line, if the client named one, and the cause with a remedy. */
+export function describeClientError({ code, stderr }: ProgramExit): string {
+  const [, errno = "", clientLine, message] =
+    /^ERROR (\d+)(?: \(\w+\))?(?: at line (\d+))?: (.*)/m.exec(stderr) ?? [];
+  if (message === undefined) {
+    return stderr.trim() || `the client ended early, with ${code ?? "a signal"} as its exit code`;
+  }
+  const line = Number(clientLine ?? 0) - PREAMBLE_LINES;
+  const remedy = REMEDIES[errno] === undefined ? "" : ` (${REMEDIES[errno]})`;
+  return `${line > 0 ? `line ${line}: ` : ""}error ${errno}: ${message.trim()}${remedy}`;
+}
+
+const END_ROW = new RegExp(`^${END_MARKER}\\t([01])\\t([\\w:,-]*)$`);
+/** The server stored another value than the dump has. Dumps turn off the strict SQL mode. */
+const CHANGED_VALUE = /^Warning \(Code (1264|1265|1366|1406)\): (.*)/;
+/** Text that is invalid in its character set. The server cuts it at the first invalid byte. */
+const INVALID_TEXT = "1366";
+
+/** Collects the server's warnings and the row that ends the script. */
+export class ClientOutput {
+  /** The GTIDs that the primary has after the last statement. Undefined until then. */
+  gtids: string | undefined;
+  #isLogged = true;
+  #invalidText: string | undefined;
+  #changedValue: string | undefined;
+
+  push(line: string): void {
+    const [, isLogged, gtids] = END_ROW.exec(line) ?? [];
+    if (gtids !== undefined) {
+      this.gtids = gtids;
+      this.#isLogged = isLogged === "1";
+    }
+    const [, code, warning] = CHANGED_VALUE.exec(line) ?? [];
+    if (code === INVALID_TEXT) this.#invalidText ??= warning;
+    else this.#changedValue ??= warning;
+  }
+
+  /** Why the import has failed although every statement ran. */
+  describeFailure(): string | undefined {
+    if (!this.#isLogged) {
+      return "the dump turned off sql_log_bin indirectly, so some data is on the primary only; " +
+        "remove that statement and import again";
+    }
+    return this.#invalidText &&
+      `the server could not store some values, first: ${this.#invalidText}; ` +
+        "check that the file's encoding matches its SET NAMES, and import again";
+  }
+
+  describeChanges(): string[] {
+    if (this.#changedValue === undefined) return [];
+    return [
+      `The server adjusted values that do not fit their column, first: ${this.#changedValue}.`,
+    ];
+  }
+}

@@ -1,0 +1,144 @@
+// `kubectl mysql import` and `export`: each form of a dump gives all three members the source's data.
+
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync, zstdCompressSync } from "node:zlib";
+import t, { type Test } from "tap";
+import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
+import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
+import { safety } from "../safety.ts";
+import { primaryOf, rootPassword, sql } from "./database.ts";
+import * as forms from "./dump-forms.ts";
+import { kubectlArgv } from "./kubectl.ts";
+import { runPlugin } from "./run-plugin.ts";
+import { standingCluster } from "./standing.ts";
+
+const MEMBERS = ["main-0", "main-1", "main-2"];
+const SAMPLE_DATABASES = ["shop", "gröbe-Näme"];
+
+type Source = { readonly databases: string[]; readonly queries: readonly string[] };
+type Form = [name: string, content: Buffer | string, flags: string[], report: RegExp];
+
+const withCrlf = (text: string): string => text.replaceAll("\n", "\r\n");
+
+t.test("kubectl mysql import and export", async (t) => {
+  const database = await standingCluster(t);
+  const primary = await primaryOf(database);
+  const folder = t.testdir();
+  const plugin = (...args: string[]) => runPlugin(database.namespace, args, { limitMs: 120_000 });
+
+  async function query(statements: readonly string[], member = primary): Promise<string[]> {
+    const rows: string[] = [];
+    for (const statement of statements) rows.push(...await sql(database, member, statement));
+    return rows;
+  }
+
+  function importDump(content: Buffer | string, ...flags: string[]) {
+    writeFileSync(join(folder, "dump"), content);
+    return plugin("import", "main", join(folder, "dump"), ...flags);
+  }
+
+  async function mysqldump(...flags: string[]): Promise<Buffer> {
+    const [program = "", ...args] = kubectlArgv();
+    const exec = ["-n", database.namespace, "exec", "-i", primary, "-c", "agent", "--"];
+    const dump = ["mysqldump", "--defaults-file=/dev/stdin", "-h", "main-primary", "-R", "-E"];
+    const input = renderOptionFile({ user: "root", password: await rootPassword(database) });
+    const { status, stderr, stdout } = spawnSync(
+      program,
+      [...args, ...exec, ...dump, "--single-transaction", ...flags],
+      { input, maxBuffer: 2 ** 27, timeout: 120_000 },
+    );
+    if (status !== 0) throw new Error(`mysqldump failed: ${stderr}`);
+    return stdout;
+  }
+
+  /** Compares without waiting, because a successful import promises that all members are done. */
+  async function importEach(t: Test, { databases, queries }: Source, rows: Form[]): Promise<void> {
+    const expected = await query(queries);
+    for (const [name, content, flags, stdout] of rows) {
+      await query(databases.map((name) => `DROP DATABASE IF EXISTS \`${name}\``));
+      t.match(await importDump(content, ...flags), { status: 0, stdout, stderr: /Loading/ }, name);
+      const actual = await Promise.all(MEMBERS.map((member) => query(queries, member)));
+      t.strictSame(actual, MEMBERS.map(() => expected), safety(`${name}: equal on all members`));
+    }
+  }
+
+  await t.test("dumps of the real mysqldump", async (t) => {
+    const accounts = "IF EXISTS reader, buyer, owner@localhost, gone@nowhere";
+    t.teardown(() => query([`DROP USER ${accounts}`]));
+    await query([`DROP USER ${accounts}`, "CREATE USER gone@nowhere", ...EVERY_KIND]);
+    const file = join(folder, "export.sql.zst");
+    t.match(await plugin("export", "main", file), { status: 0, stdout: /gröbe-Näme, shop/ });
+    const everything = await mysqldump("--all-databases");
+    const hex = await mysqldump("--hex-blob", "--databases", ...SAMPLE_DATABASES);
+    // The list of objects includes the accounts, so this shows if a dump overwrites them.
+    await query(["DROP USER buyer"]);
+    await importEach(t, { databases: SAMPLE_DATABASES, queries: [CHECKSUMS, WHAT_IS_THERE] }, [
+      ["export, zstd", readFileSync(file), [], /^Imported \d+ statements, confirmed on main-0, /],
+      [
+        "all databases with GTIDs, gzip",
+        gzipSync(everything, { level: 1 }),
+        [],
+        /SQL_LOG_BIN[^]*GTIDs[^]*system database mysql, [^]*mysql_innodb_cluster_metadata/,
+      ],
+      ["PowerShell", Buffer.from(`\ufeff${withCrlf(String(hex))}`, "utf16le"), [], /UTF-16/],
+    ]);
+  });
+
+  await t.test("dumps of other tools", async (t) => {
+    await query(forms.LEGACY_SOURCE);
+    const keyless = /invisible primary key my_row_id to legacy\.visits \(line \d+\)\./;
+    await importEach(t, { databases: ["legacy"], queries: forms.LEGACY_CONTENT }, [
+      ["MySQL 5.7, BOM and CRLF", `\ufeff${withCrlf(forms.MYSQL_5_7)}`, [], /MyISAM tables to/],
+      ["MariaDB", forms.MARIADB, ["--database=legacy", "--definer=root"], /gone@10\.% with root/],
+      ["phpMyAdmin", forms.PHPMYADMIN, ["--database=legacy"], keyless],
+      ["Adminer, zstd", zstdCompressSync(forms.ADMINER), [], keyless],
+    ]);
+  });
+
+  await t.test(safety("a dump that fails the check writes nothing"), async (t) => {
+    const executed = () => query(["SELECT @@gtid_executed"]);
+    const before = await executed();
+    const cut = forms.MYSQL_5_7.slice(0, forms.MYSQL_5_7.indexOf("INSERT INTO `notes`"));
+    t.match(await importDump(cut), { status: 1, stderr: /truncated.*\nNothing was imported/ });
+    t.match(await importDump(forms.MARIADB, "--database=other"), {
+      status: 1,
+      stderr: /line \d+: the DEFINER gone@10\.% does not exist/,
+    });
+    t.strictSame(await executed(), before);
+  });
+
+  await t.test("a failure on the server is never reported as success", async (t) => {
+    const rows: [name: string, script: string, stderr: RegExp][] = [
+      [
+        "an SQL error",
+        "SET SQL_LOG_BIN=0;\n/* a\nb */\nDELIMITER $$\nDO\n1$$\nDELIMITER ;\n-- c\n" +
+        "INSERT INTO tickets\nVALUES (1);\n",
+        /line 9: error 1062: Duplicate entry/,
+      ],
+      [
+        "text in the wrong encoding",
+        "SET sql_mode = '';\nINSERT INTO notes VALUES (3, 'Zo\xeb!');\n",
+        /could not store some values, first: Incorrect string value/,
+      ],
+      ["a lost connection", "KILL CONNECTION_ID();\n", /line 1: error \d+/],
+      ["no binary log", "PREPARE s FROM 'SET sql_log_bin = 0'; EXECUTE s;", /on the primary only/],
+    ];
+    for (const [name, script, stderr] of rows) {
+      const result = await importDump(Buffer.from(script, "latin1"), "--database=legacy");
+      t.match(result, { status: 1, stdout: /^$/, stderr }, name);
+    }
+  });
+
+  await t.test("export keeps an existing file, and leaves none after a failure", async (t) => {
+    t.match(await plugin("export", "main", join(folder, "dump")), { status: 1, stderr: /exists/ });
+    await query(["DROP TABLE legacy.people"]);
+    const file = join(folder, "broken.sql");
+    t.match(await plugin("export", "main", file, "--database=legacy"), {
+      status: 1,
+      stderr: /the export failed: .*legacy\.names/,
+    });
+    t.strictSame([file, `${file}.partial`].filter(existsSync), []);
+  });
+});
