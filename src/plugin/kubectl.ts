@@ -2,6 +2,7 @@
 // so the user sees which permission is missing.
 
 import { spawn, spawnSync } from "node:child_process";
+import { createInterface } from "node:readline";
 import { type StreamingProcess, watchProcess } from "../mysql/pipe.ts";
 
 /** kubectl failed. The message is kubectl's error output. */
@@ -39,9 +40,17 @@ export class Kubectl {
     return JSON.parse(this.run(["get", ...args, "--output=json"]));
   }
 
-  /** Starts kubectl, for input or output that is too large for memory. */
-  start(args: readonly string[]): StreamingProcess {
-    return watchProcess(spawn("kubectl", [...this.#flags, ...args], { stdio: "pipe" }));
+  /**
+   * Starts kubectl, for input or output that is too large for memory. It is stopped when a line of
+   * its error output matches `fatalLine`, because `kubectl exec` hangs for a minute if its program
+   * exits while much input is unread.
+   */
+  start(args: readonly string[], fatalLine?: RegExp): StreamingProcess {
+    const child = spawn("kubectl", [...this.#flags, ...args], { stdio: "pipe" });
+    createInterface({ input: child.stderr }).on("line", (line) => {
+      if (fatalLine?.test(line)) child.kill();
+    });
+    return watchProcess(child);
   }
 
   /** Runs kubectl attached to the terminal and returns its exit code. */

@@ -26,7 +26,7 @@ t.test("kubectl mysql import and export", async (t) => {
   const database = await standingCluster(t);
   const primary = await primaryOf(database);
   const folder = t.testdir();
-  const plugin = (...args: string[]) => runPlugin(database.namespace, args, { limitMs: 120_000 });
+  const plugin = (...args: string[]) => runPlugin(database.namespace, args);
 
   async function query(statements: readonly string[], member = primary): Promise<string[]> {
     const rows: string[] = [];
@@ -116,6 +116,11 @@ t.test("kubectl mysql import and export", async (t) => {
         "SET SQL_LOG_BIN=0;\n/* a\nb */\nDELIMITER $$\nDO\n1$$\nDELIMITER ;\n-- c\n" +
         "INSERT INTO tickets\nVALUES (1);\n",
         /line 9: error 1062: Duplicate entry/,
+      ],
+      [
+        "an error before much more input",
+        `DO x;\n${`DO '${"a".repeat(2 ** 20)}';\n`.repeat(50)}`,
+        /line 1: error 1054/,
       ],
       [
         "text in the wrong encoding",

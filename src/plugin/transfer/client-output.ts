@@ -12,6 +12,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   2013: `${NOT_PRIMARY}, and max_allowed_packet if the statement is large`,
   3098: "the table needs InnoDB and a primary key",
   3100: "the statement may exceed spec.groupReplication.transactionSizeLimit",
+  4094: "a switchover interrupted the import; import again",
 };
 
 /** Returns the dump's line, if the client named one, and the cause with a remedy. */

@@ -117,8 +117,17 @@ async function* decode(
     if (format === "archive" || format === "gzip" || format === "zstd") {
       throw new DumpError("the file is not plain SQL, gzip or zstd; unpack it first");
     }
-    yield decoder ? Buffer.from(decoder.decode(chunk, { stream: true })) : chunk.subarray(skipped);
+    yield decoder ? convertToUtf8(decoder, chunk) : chunk.subarray(skipped);
     skipped = 0;
   }
-  if (decoder !== undefined) yield Buffer.from(decoder.decode());
+  if (decoder !== undefined) yield convertToUtf8(decoder);
+}
+
+/** Without `chunk`, ends the input. @throws DumpError */
+function convertToUtf8(decoder: InstanceType<typeof TextDecoder>, chunk?: Buffer): Buffer {
+  try {
+    return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+  } catch {
+    throw new DumpError("the file is truncated or damaged: it is not valid UTF-16");
+  }
 }

@@ -33,6 +33,7 @@ export const CLIENT_FLAGS: readonly string[] = [
   "--binary-mode",
   "--local-infile=0",
   "--comments",
+  "--skip-force",
   "--skip-reconnect",
   "--connect-timeout=30",
   "--max-allowed-packet=1G",
@@ -58,7 +59,7 @@ export function connectThroughKubectl(kubectl: Kubectl, getCluster: () => Cluste
       const cluster = getCluster();
       const args = prepareMysqlClient(kubectl, cluster, { flags, member });
       if (args === undefined) throw noMemberOnline(cluster);
-      return kubectl.start(args);
+      return kubectl.start(args, /^ERROR \d+/);
     },
     startDump(flags) {
       const cluster = getCluster();

@@ -11,7 +11,7 @@ import { standingCluster } from "../standing.ts";
 
 const MEBIBYTES = 100;
 /** Covers the differences in garbage collection between two runs. */
-const TOLERANCE = 1.2;
+const TOLERANCE = 1.15;
 const REPORT_PEAK =
   'process.on("exit", () => console.error("peak", process.resourceUsage().maxRSS));';
 
@@ -28,7 +28,10 @@ t.test("ten times the data needs no more memory", async (t) => {
   const folder = t.testdir();
   const file = join(folder, "dump.sql");
   writeFileSync(join(folder, "peak.cjs"), REPORT_PEAK);
-  process.env["NODE_OPTIONS"] = `--require=${JSON.stringify(join(folder, "peak.cjs"))}`;
+  // By default, V8 enlarges its young generation in the first minute of any busy process.
+  process.env["NODE_OPTIONS"] = `--max-semi-space-size=4 --require=${
+    JSON.stringify(join(folder, "peak.cjs"))
+  }`;
 
   async function measurePeakKib(rows: number): Promise<number> {
     await pipeline(dump(rows), createWriteStream(file));
