@@ -4,6 +4,9 @@
 
 import type { z } from "zod";
 import { clusterSpecSchema, clusterStatusSchema } from "../src/api/cluster/cluster.ts";
+import { APPLICATION_CONDITION_REASONS } from "../src/api/application/common-fields.ts";
+import { databaseSpecSchema } from "../src/api/application/database.ts";
+import { userSpecSchema, userStatusSchema } from "../src/api/application/user.ts";
 import { backupSpecSchema, backupStatusSchema } from "../src/api/backup/backup.ts";
 import { scheduleSpecSchema, scheduleStatusSchema } from "../src/api/backup/backup-schedule.ts";
 import {
@@ -39,6 +42,8 @@ const COLLAPSED_FIELDS = [
   "initFrom.until",
   "storageProvider",
   "backupTemplate",
+  "secret",
+  "initSql",
 ];
 
 /** Status fields that every kind has. The page describes them once. */
@@ -76,6 +81,8 @@ function specTables(): Tables {
     "storage": specTable(storageProviderSchema),
     "restore-spec": specTable(restoreSpecSchema),
     "schedule-spec": specTable(scheduleSpecSchema),
+    "database-spec": specTable(databaseSpecSchema),
+    "user-spec": specTable(userSpecSchema),
   };
 }
 
@@ -106,6 +113,8 @@ function statusTables(): Tables {
     "schedule-status": statusTable(scheduleStatusSchema),
     "schedule-conditions": conditionTable(SCHEDULE_CONDITION_TYPES),
     "schedule-reasons": reasonTable(SCHEDULE_CONDITION_REASONS),
+    "user-status": statusTable(userStatusSchema),
+    "user-reasons": reasonTable(APPLICATION_CONDITION_REASONS),
   };
 }
 

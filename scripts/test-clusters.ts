@@ -6,6 +6,7 @@ import { add, command, type Count, failed, NODE, run, runFiles } from "./test-fi
 /** These files create their own Clusters, so they can run in parallel. */
 const INDEPENDENT = [
   "certificates",
+  "applications",
   "shapes",
   "corrected",
   "foreign",

@@ -4,4 +4,6 @@ resources:
   - mysqlbackups.yaml
   - mysqlbackupschedules.yaml
   - mysqlclusters.yaml
+  - mysqldatabases.yaml
   - mysqlrestores.yaml
+  - mysqlusers.yaml

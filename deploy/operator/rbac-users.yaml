@@ -1,5 +1,4 @@
-# Extends the built-in roles: view can read Clusters and the backup kinds, and edit and admin can
-# change them.
+# Extends the built-in roles: view can read our kinds, and edit and admin can change them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -8,10 +7,10 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [mysql.oracle.com]
-    resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores]
+    resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
     verbs: [get, list, watch]
   - apiGroups: [mysql.oracle.com]
-    resources: [mysqlclusters/status, mysqlclusters/scale, mysqlbackups/status, mysqlbackupschedules/status, mysqlrestores/status]
+    resources: [mysqlclusters/status, mysqlclusters/scale, mysqlbackups/status, mysqlbackupschedules/status, mysqlrestores/status, mysqldatabases/status, mysqlusers/status]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -23,8 +22,20 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [mysql.oracle.com]
-    resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores]
+    resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
     verbs: [create, update, patch, delete]
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters/scale]
     verbs: [update, patch]
+---
+# Lets a Service Binding controller find a User's connection Secret.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: mysql-operator-service-binding
+  labels:
+    servicebinding.io/controller: "true"
+rules:
+  - apiGroups: [mysql.oracle.com]
+    resources: [mysqlusers]
+    verbs: [get, list, watch]

@@ -1,4 +1,4 @@
-// The condition types and reasons of all four custom resources, and helpers that set and read
+// The condition types and reasons of Clusters and the backup kinds, and helpers that set and read
 // conditions. The helpers do no I/O.
 //
 // Reasons appear in `kubectl get` and in alerts, so they are part of the API. Never rename one, and
@@ -86,7 +86,7 @@ const conditionSchema = (types: object) =>
 
 export type Condition = z.infer<ReturnType<typeof conditionSchema>>;
 
-/** The schema of `status.observedGeneration`, shared by all four custom resources. */
+/** The schema of `status.observedGeneration`, shared by all custom resources. */
 export const observedGenerationSchema = z.int()
   .describe("The last reconciled metadata.generation; -1 before the first reconcile.")
   .optional();

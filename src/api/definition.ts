@@ -13,7 +13,9 @@ import {
 } from "./cluster/cluster.ts";
 import { backupSpecSchema, backupStatusSchema } from "./backup/backup.ts";
 import { scheduleSpecSchema, scheduleStatusSchema } from "./backup/backup-schedule.ts";
-import { backups, backupSchedules, clusters, restores } from "./group.ts";
+import { databaseSpecSchema, databaseStatusSchema } from "./application/database.ts";
+import { userSpecSchema, userStatusSchema } from "./application/user.ts";
+import { backups, backupSchedules, clusters, databases, restores, users } from "./group.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "./backup/restore.ts";
 
 /** A column in the output of `kubectl get`. Columns with priority 1 appear only with `-o wide`. */
@@ -44,7 +46,7 @@ export type CrdDefinition = {
   status: z.ZodType;
 };
 
-/** The category of all four kinds, so that `kubectl get mysql` lists them. */
+/** The category of all kinds, so that `kubectl get mysql` lists them. */
 export const CRD_CATEGORY = "mysql";
 
 const column = (name: string, jsonPath: string, description: string): PrinterColumn => (
@@ -175,12 +177,45 @@ const restoreDefinition: CrdDefinition = {
   status: restoreStatusSchema,
 };
 
-/**
- * The definitions of all four custom resources, in the order in which the CRD files are generated.
- */
+const applicationColumns = (...own: PrinterColumn[]): PrinterColumn[] => [
+  column("Cluster", ".spec.cluster.name", "The Cluster."),
+  column(
+    "Status",
+    '.status.conditions[?(@.type=="Ready")].reason',
+    "Reason of the condition Ready.",
+  ),
+  ...own,
+  { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
+];
+
+const databaseDefinition: CrdDefinition = {
+  type: databases,
+  singular: "mysqldatabase",
+  shortNames: ["myd"],
+  description: "A database in a Cluster.",
+  columns: applicationColumns(),
+  rules: [],
+  spec: databaseSpecSchema,
+  status: databaseStatusSchema,
+};
+
+const userDefinition: CrdDefinition = {
+  type: users,
+  singular: "mysqluser",
+  shortNames: ["myu"],
+  description: "An account in a Cluster, with its grants and a connection Secret.",
+  columns: applicationColumns(column("Secret", ".status.binding.name", "The connection Secret.")),
+  rules: [],
+  spec: userSpecSchema,
+  status: userStatusSchema,
+};
+
+/** The definitions of all custom resources, in the order in which the CRD files are generated. */
 export const crdDefinitions: readonly CrdDefinition[] = [
   clusterCrdDefinition,
   backupDefinition,
   scheduleDefinition,
   restoreDefinition,
+  databaseDefinition,
+  userDefinition,
 ];

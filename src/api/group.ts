@@ -1,9 +1,11 @@
 // The API group and its resource types, which the Kubernetes client needs to address our objects.
 //
-// Group, version, kinds and plurals are those of oracle/mysql-operator, so that its manifests apply
-// unchanged. The fields are defined in cluster/ and backup/.
+// The kinds that oracle/mysql-operator had keep its group, version and plurals, so that its manifests
+// apply unchanged. The fields are defined in cluster/, backup/ and application/.
 
 import type { ResourceType } from "../kube/resource.ts";
+import type { Database } from "./application/database.ts";
+import type { User } from "./application/user.ts";
 import type { Backup } from "./backup/backup.ts";
 import type { BackupSchedule } from "./backup/backup-schedule.ts";
 import type { Cluster } from "./cluster/cluster.ts";
@@ -45,5 +47,23 @@ export const restores: ResourceType<Restore> = {
   version: API_VERSION,
   kind: "Restore",
   plural: "mysqlrestores",
+  namespaced: true,
+};
+
+/** The Database kind; `kubectl get mysqldatabases`. */
+export const databases: ResourceType<Database> = {
+  group: API_GROUP,
+  version: API_VERSION,
+  kind: "Database",
+  plural: "mysqldatabases",
+  namespaced: true,
+};
+
+/** The User kind; `kubectl get mysqlusers`. */
+export const users: ResourceType<User> = {
+  group: API_GROUP,
+  version: API_VERSION,
+  kind: "User",
+  plural: "mysqlusers",
   namespaced: true,
 };

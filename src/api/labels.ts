@@ -18,6 +18,8 @@ export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
  * to that Cluster even if the Pod's address is not in spec.ipAllowlist.
  */
 export const ALLOWED_CLIENT_LABEL = "mysql.oracle.com/client-of";
+/** On a Secret, set by the user: lets Users of the named Cluster take their password from it. */
+export const PASSWORD_FOR_LABEL = "mysql.oracle.com/password-for";
 /** On a Backup: the BackupSchedule that created it. oracle/mysql-operator uses the same label. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
@@ -105,6 +107,10 @@ export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
  * the Service's selector. An agent with an older view must not change the selector.
  */
 export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
+/** On a Cluster, set by the operator: the revision of the ConfigMap NAME-applications. */
+export const APPLICATIONS_REVISION_ANNOTATION = "mysql.oracle.com/applications-revision";
+/** On a Database or User with `deletionPolicy: Delete`, until the agent has dropped it in MySQL. */
+export const DROP_FINALIZER = "mysql.oracle.com/drop";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 

@@ -62,6 +62,9 @@ export const agentServiceAccountName = (clusterName: string): string => `${clust
 export const agentRoleName = (clusterName: string): string => `${clusterName}-agent`;
 export const agentRoleBindingName = (clusterName: string): string => `${clusterName}-agent`;
 export const agentLeaseName = (clusterName: string): string => `${clusterName}-agent`;
+/** The ConfigMap that lists a Cluster's Databases and Users, and the agents' Role for them. */
+export const applicationsName = (clusterName: string): string => `${clusterName}-applications`;
+export const connectionSecretName = (userName: string): string => `${userName}-connection`;
 export const disruptionBudgetName = (clusterName: string): string => clusterName;
 export const networkPolicyName = (clusterName: string): string => `${clusterName}-members`;
 /** The name of the temporary Pod that tests a spec change before a rolling restart. */

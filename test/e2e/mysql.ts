@@ -43,7 +43,18 @@ export async function ask(server: Server, statement: string): Promise<string[]> 
   }
 }
 
-async function connect(
+/** Runs a statement on a connection of its own, so the login is always tested. */
+export async function askOnce(server: Server, statement: string): Promise<string[]> {
+  const connection = await connect(server, () => {});
+  try {
+    const [rows] = await connection.query({ sql: statement, rowsAsArray: true, timeout: LIMIT_MS });
+    return Array.isArray(rows) ? rows.map((row) => (row as unknown[]).map(textOf).join("\t")) : [];
+  } finally {
+    connection.destroy();
+  }
+}
+
+export async function connect(
   { address, password, user = "root" }: Server,
   ended: () => void,
 ): Promise<Connection> {

@@ -2,6 +2,7 @@
 // must refuse a request that it takes with the whole role. That server is one of its own, which checks owners as OpenShift's does.
 
 import t from "tap";
+import { crdDefinitions } from "../../src/api/definition.ts";
 import { ApiError, isForbidden } from "../../src/kube/api-error.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import { LIMIT, World } from "../integration/operator-world.ts";
@@ -94,7 +95,7 @@ function requestsOfPeople(): KubeRequest[] {
   const below = `/apis/mysql.oracle.com/v1alpha1/namespaces/${NAMESPACE}`;
   const scale = `${below}/mysqlclusters/main/scale`;
   return [
-    ...["mysqlclusters", "mysqlbackups", "mysqlbackupschedules", "mysqlrestores"].flatMap((of) => [
+    ...crdDefinitions.map(({ type }) => type.plural).flatMap((of) => [
       dryRequest("list", `${below}/${of}`, `kubectl get ${of}`),
       dryRequest("watch", `${below}/${of}`, `kubectl get ${of} --watch`),
       dryRequest("get", `${below}/${of}/main`, `kubectl get ${of} main`),

@@ -18,7 +18,10 @@ export async function findLeakedSecrets(
 ): Promise<string[]> {
   const secrets = await kubectlJson<{ items: Item[] }>(["-n", namespace, "get", "secrets"]);
   const values = secrets.items.flatMap((secret) =>
-    Object.entries(secret.data ?? {}).map(([key, value]) => ({
+    Object.entries(secret.data ?? {}).filter(([key]) =>
+      // A connection Secret also holds host and account names.
+      secret.type !== "servicebinding.io/mysql" || ["password", "uri"].includes(key)
+    ).map(([key, value]) => ({
       name: `${secret.metadata.name}/${key}`,
       plain: Buffer.from(value, "base64").toString("utf8"),
       encoded: value,

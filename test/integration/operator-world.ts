@@ -56,6 +56,8 @@ const FILES = [
   "crds/mysqlbackupschedules.yaml",
   "crds/mysqlrestores.yaml",
   "crds/mysqlclusters.yaml",
+  "crds/mysqldatabases.yaml",
+  "crds/mysqlusers.yaml",
 ];
 
 export type WorldOptions = ServerOptions & {

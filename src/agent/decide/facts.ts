@@ -85,6 +85,8 @@ export type ClusterFacts = {
    */
   readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverInputs;
+  /** Changes whenever a Database or User changes. Undefined if the Cluster has never had one. */
+  readonly applicationsRevision?: string | undefined;
   readonly paused: boolean;
   /** True from the time the operator deliberately stops all members until all are running again. */
   readonly wasStopped: boolean;

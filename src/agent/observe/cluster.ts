@@ -13,6 +13,7 @@ import { clusters } from "../../api/group.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
   AGENT_REPORT_ANNOTATION,
+  APPLICATIONS_REVISION_ANNOTATION,
   APPROVE_PLAN_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
@@ -193,6 +194,7 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],
     upgradeCandidate: metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION],
+    applicationsRevision: metadata.annotations?.[APPLICATIONS_REVISION_ANNOTATION],
     switchover: readSwitchoverInputs(cluster),
     completedPlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
     restarts: status?.recovery?.restarts ?? [],

@@ -36,6 +36,7 @@ export type InstanceReportTaskFields = {
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: RebootAndUpgradeObstacles;
   readonly schemasEqual?: boolean;
+  readonly applications?: InstanceReport["applications"];
   readonly switchover?: InstanceReport["switchover"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
   readonly archive?: string;
@@ -80,6 +81,7 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.pending?.length ? { pending: [...input.pending] } : {}),
     ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
     ...tuningFields(input),
+    ...(input.applications && { applications: input.applications }),
     ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
     ...(input.schemasEqual && { schemasEqual: true }),

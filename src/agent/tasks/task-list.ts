@@ -21,6 +21,9 @@ import { AgentPasswordRotation } from "./accounts/agent-password.ts";
 import { ExporterAccountSync } from "./accounts/exporter-account.ts";
 import { RootPasswordRotation } from "./accounts/password-rotation.ts";
 import { PasswordRotatingConnector, type SecretBackedAccount } from "./accounts/secret-login.ts";
+import { ApplicationSync } from "./applications/application-sync.ts";
+import { ApplicationReferences } from "./applications/references.ts";
+import { RevokedConnectionCloser } from "./applications/revoked-connections.ts";
 import type { BinlogArchiver } from "./archive/archive.ts";
 import { CertificateReloader } from "./certificates.ts";
 import { ConnectionLimitRaiser } from "./connection-reserve.ts";
@@ -97,6 +100,7 @@ export function createBackgroundTasks(
       readAccounts,
       onHealthy: () => root.forgetRefusal(),
     });
+  const references = new ApplicationReferences(context);
   const tuning = createTuningTasks(context, deps);
   const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   return {
@@ -118,6 +122,8 @@ export function createBackgroundTasks(
       // primary, that login may work only after root's password has been rotated.
       rootRotation,
       new ScheduledEventEnabler({ ...context, root: rootRotation }),
+      new ApplicationSync({ ...context, root: rootRotation, openAs, references }),
+      new RevokedConnectionCloser({ ...context, local }),
       exporter,
       archive,
       new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),

@@ -21,6 +21,7 @@ import { z } from "zod";
 import { shortHash } from "../../base/hash.ts";
 import { parseJson, sameJson } from "../../base/json.ts";
 import { WAIT_REASONS, type WaitReason } from "../conditions.ts";
+import { applicationsReportSchema } from "./applications.ts";
 import { findingSchema } from "./findings.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
 import { sizingReportSchema } from "./sizing.ts";
@@ -102,6 +103,7 @@ const instanceReportSchema = z.object({
   // only when a rolling restart is about to restart its Pod. In all other cases the value is
   // "unchecked".
   switchover: z.enum(["unchecked", "clear"]).optional(),
+  applications: applicationsReportSchema.optional(), // Databases and Users (primary only)
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // true if point-in-time recovery has no backup to start from

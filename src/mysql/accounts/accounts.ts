@@ -237,7 +237,7 @@ const SQL_ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\\\",
 };
 
-function quoteSql(text: string): string {
+export function quoteSql(text: string): string {
   // deno-lint-ignore no-control-regex
   return `'${text.replace(/[\0\n\r\x1a'\\]/g, (character) => SQL_ESCAPES[character] ?? "")}'`;
 }

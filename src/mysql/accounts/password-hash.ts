@@ -14,7 +14,7 @@ const SALT_BYTES = 20;
  */
 const SHA2_HASH_PATTERN = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
 /** The server rejects every login with a longer password. */
-const MAX_PASSWORD_BYTES = 256;
+export const MAX_PASSWORD_BYTES = 256;
 
 /**
  * Hashes a password for `IDENTIFIED WITH caching_sha2_password AS '<hash>'`. The hash needs no

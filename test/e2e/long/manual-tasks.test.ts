@@ -44,7 +44,7 @@ function follow(section: string, placeholders: Record<string, string> = {}): Pro
 async function startOver(): Promise<void> {
   await type(`
     kubectl uncordon node1 node2 node3
-    kubectl delete mysqlbackupschedules,mysqlrestores,mysqlbackups,mysqlclusters --all --cascade=foreground
+    kubectl delete mysqlbackupschedules,mysqlrestores,mysqlbackups,mysqlclusters,mysqldatabases,mysqlusers --all --cascade=foreground
     kubectl delete pvc --all
     kubectl apply -f deploy/examples/cluster.yaml`);
   await waitUntilRight(MAIN, 3, 5 * MINUTE);

@@ -36,8 +36,8 @@ t.test("annotations.md names every annotation and no other", async (t) => {
   const prefix = "mysql.oracle.com/";
   const sources = globSync("src/**/*.ts", { cwd: ROOT }).map(read).join("\n");
   const defined = [...sources.matchAll(/"mysql\.oracle\.com\/([a-z-]+)"/g)].map(([, key]) => key);
-  // A finalizer, a readiness gate and a label have the same prefix.
-  const otherKeys = ["delete-volumes", "member", "client-of"];
+  // Finalizers, a readiness gate, labels and an account attribute have the same prefix.
+  const otherKeys = ["delete-volumes", "drop", "member", "client-of", "password-for", "user"];
   const annotations = defined.filter((key = "") => !otherKeys.includes(key));
   for (const key of keysNamed(/_ANNOTATION$/)) t.ok(annotations.includes(key.slice(prefix.length)));
   const named = quoted(page);

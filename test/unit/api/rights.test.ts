@@ -4,7 +4,14 @@
 import t from "tap";
 import { parse } from "yaml";
 import { parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
-import { backups, backupSchedules, clusters, restores } from "../../../src/api/group.ts";
+import {
+  backups,
+  backupSchedules,
+  clusters,
+  databases,
+  restores,
+  users,
+} from "../../../src/api/group.ts";
 import type { Role } from "../../../src/api/kinds.ts";
 import { WATCHED_OWNED_KINDS } from "../../../src/controllers/cluster/model/owned-objects.ts";
 import { renderSupportingObjects } from "../../../src/controllers/cluster/render/objects.ts";
@@ -40,6 +47,10 @@ const own: Rule[] = [
   rule(backups.group, `${restores.plural}/finalizers`, "update"),
   rule(backups.group, `${backups.plural}/status`, "patch"),
   rule(backups.group, `${backups.plural}/finalizers`, "update"),
+  rule(users.group, users.plural, "get", "list", "watch", "patch"), // patch: the finalizer
+  rule(users.group, databases.plural, "list", "watch", "patch"),
+  rule(users.group, `${users.plural}/status`, "patch"),
+  rule(users.group, `${databases.plural}/status`, "patch"),
   rule("batch", "jobs", "get", "list", "watch", "create"),
   rule("", "secrets", "get", "create"),
   rule("", "nodes", "get"), // a Role cannot grant it: limited to namespaces the operator does without

@@ -1,0 +1,196 @@
+// Pure: the statements that make an account match its User. They contain password hashes, but never
+// passwords. Each statement leaves a state from which the next plan can continue.
+
+import type { ApplicationProblem, WantedUser } from "../../../api/agent/applications.ts";
+import {
+  ACCESS_LEVELS,
+  CHANGE_CAPTURE_PRIVILEGES,
+  TABLE_PRIVILEGES,
+} from "../../../api/application/privileges.ts";
+import type { UserGrant } from "../../../api/application/user.ts";
+import { shortHash } from "../../../base/hash.ts";
+import { sameJson } from "../../../base/json.ts";
+import { identifiedAs, quoteSql } from "../../../mysql/accounts/accounts.ts";
+import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
+import {
+  ACCOUNT_ATTRIBUTE,
+  type AccountRecord,
+  type FoundAccount,
+  type FoundAccounts,
+  type NameRules,
+} from "../../../mysql/applications/read-accounts.ts";
+import { quoteIdentifier } from "../../../mysql/quote.ts";
+import { type Step, storedName } from "./plan-database.ts";
+
+export type AccountPlanInput = {
+  readonly wanted: WantedUser;
+  readonly found: FoundAccount | undefined;
+  readonly rules: NameRules;
+  /** The hash of the Secret's password. It is given if `needsPassword` and the Secret is usable. */
+  readonly hash?: string | undefined;
+};
+
+const accountOf = (name: string): string => `${quoteIdentifier(name)}@\`%\``;
+const secretVersionOf = ({ secret }: WantedUser): string | undefined =>
+  secret && `${secret.uid}/${secret.resourceVersion}`;
+
+/** MySQL merges the attribute into the existing one, so fields that are left out keep their value. */
+const attributeClause = (record: Partial<AccountRecord>): string =>
+  `ATTRIBUTE ${quoteSql(JSON.stringify({ [ACCOUNT_ATTRIBUTE]: record }))}`;
+
+export const renderRecordUpdate = (name: string, record: Partial<AccountRecord>): string =>
+  `ALTER USER ${accountOf(name)} ${attributeClause(record)}`;
+
+/** True if the account was created with SQL, and its User does not ask to adopt it. */
+export function isForeignAccount(wanted: WantedUser, found: FoundAccount | undefined): boolean {
+  return found !== undefined && found.record === undefined && !wanted.adopt;
+}
+
+const hasPasswordSetByAgent = ({ hash, plugin, record }: FoundAccount): boolean =>
+  plugin === SHA2_PLUGIN && record?.fingerprint === shortHash(hash);
+
+/** True if the agent must read the Secret, because the account may have another password. */
+export function needsPassword(wanted: WantedUser, found: FoundAccount | undefined): boolean {
+  if (wanted.secret === undefined || wanted.drop || isForeignAccount(wanted, found)) return false;
+  return found === undefined || !hasPasswordSetByAgent(found) ||
+    found.record?.owner !== wanted.uid || found.record.secret !== secretVersionOf(wanted);
+}
+
+export function planAccount(input: AccountPlanInput): Step[] {
+  const { found, hash, wanted } = input;
+  const isOwn = found?.record?.owner === wanted.uid;
+  const account = accountOf(wanted.name);
+  if (wanted.drop) return isOwn ? [{ sql: `DROP USER ${account}`, what: "drop the account" }] : [];
+  // An account is neither created nor taken over until its password is known.
+  if (isForeignAccount(wanted, found) || !isOwn && hash === undefined) return [];
+  if (found === undefined) {
+    const clauses = [identifiedAs(hash ?? ""), ...settingClauses(wanted, recordOf(input))];
+    const sql = `CREATE USER ${account} ${clauses.join(" ")}`;
+    return [{ sql, what: "create the account" }, ...planPrivileges(input)];
+  }
+  // Revoke first, so that a new password never opens the privileges of an adopted account.
+  return [...planPrivileges(input), ...planSettings(input, found), ...planOverlapEnd(input, found)];
+}
+
+function recordOf({ found, hash, wanted }: AccountPlanInput): AccountRecord {
+  const password = hash !== undefined &&
+    { secret: secretVersionOf(wanted), fingerprint: shortHash(hash) };
+  return { ...found?.record, owner: wanted.uid, ...password };
+}
+
+function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
+  return [
+    `REQUIRE ${wanted.requireTls ? "SSL" : "NONE"}`,
+    `WITH MAX_USER_CONNECTIONS ${wanted.maxConnections}`,
+    `MAX_QUERIES_PER_HOUR ${wanted.maxQueriesPerHour}`,
+    "PASSWORD EXPIRE NEVER ACCOUNT UNLOCK",
+    attributeClause(record),
+  ];
+}
+
+/** True for a rotation or an adoption. A password that was set by hand gets no overlap. */
+function keepsOldPassword(
+  { passwordOverlapMinutes, uid }: WantedUser,
+  found: FoundAccount,
+): boolean {
+  if (passwordOverlapMinutes === 0 || found.plugin !== SHA2_PLUGIN || !found.hash) return false;
+  if (found.record === undefined) return !found.isLocked;
+  return found.record.owner === uid && hasPasswordSetByAgent(found);
+}
+
+function planSettings(input: AccountPlanInput, found: FoundAccount): Step[] {
+  const { hash, wanted } = input;
+  const record = recordOf(input);
+  const alter = `ALTER USER ${accountOf(wanted.name)}`;
+  const settings = settingClauses(wanted, record).join(" ");
+  if (hash !== undefined && (hash !== found.hash || found.plugin !== SHA2_PLUGIN)) {
+    const retain = keepsOldPassword(wanted, found) ? " RETAIN CURRENT PASSWORD" : "";
+    const sql = `${alter} ${identifiedAs(hash)}${retain} ${settings}`;
+    // The secondary password of a previous owner must not become usable again.
+    const isTakenOver = found.record?.owner !== wanted.uid && found.overlapSeconds !== undefined;
+    return [...isTakenOver ? [discardStep(wanted)] : [], { sql, what: "set the password" }];
+  }
+  const isAsWanted = !found.isLocked && !found.mayExpire && sameJson(record, found.record) &&
+    found.sslType === (wanted.requireTls ? "ANY" : "") &&
+    found.maxConnections === wanted.maxConnections &&
+    found.maxQueriesPerHour === wanted.maxQueriesPerHour;
+  return isAsWanted ? [] : [{ sql: `${alter} ${settings}`, what: "set the account's options" }];
+}
+
+export const OVERLAP_END = "discard the previous password";
+
+const discardStep = ({ name }: WantedUser): Step => ({
+  sql: `ALTER USER ${accountOf(name)} DISCARD OLD PASSWORD`,
+  what: OVERLAP_END,
+});
+
+function planOverlapEnd({ hash, wanted }: AccountPlanInput, found: FoundAccount): Step[] {
+  const isOver = (found.overlapSeconds ?? -1) >= wanted.passwordOverlapMinutes * 60;
+  // If the password changes now, a new overlap may begin.
+  return isOver && (hash ?? found.hash) === found.hash ? [discardStep(wanted)] : [];
+}
+
+/** The privileges of one grant, as pairs of a scope and a privilege. */
+function privilegesOf(grant: UserGrant, rules: NameRules): [string, string][] {
+  const { access, privileges = [], table } = grant;
+  const database = storedName(grant.database, rules);
+  const pattern = rules.hasWildcards ? database.replace(/[_%]/g, "\\$&") : database;
+  const scope = table === undefined
+    ? `${quoteIdentifier(pattern)}.*`
+    : quoteIdentifier(database, storedName(table, rules));
+  const fitsScope = (name: string): boolean =>
+    table === undefined || TABLE_PRIVILEGES.some((one) => one === name);
+  const names: readonly string[] = access === undefined ? privileges : ACCESS_LEVELS[access];
+  const global = access === "ChangeCapture" ? CHANGE_CAPTURE_PRIVILEGES : [];
+  return [
+    ...names.filter(fitsScope).map((name): [string, string] => [scope, name]),
+    ...global.map((name): [string, string] => ["*.*", name]),
+  ];
+}
+
+function planPrivileges({ found, rules, wanted }: AccountPlanInput): Step[] {
+  const account = accountOf(wanted.name);
+  const held = found?.privileges ?? new Set<string>();
+  const pairs = wanted.grants.flatMap((grant) => privilegesOf(grant, rules));
+  const all = new Map(pairs.map(([scope, name]) => [`${name} ON ${scope}`, { scope, name }]));
+  const missing = [...all].filter(([key]) => !held.has(key)).map(([, privilege]) => privilege);
+  // A grant on a table that does not exist yet fails, and must not hold up the other changes.
+  const grants = [...Map.groupBy(missing, ({ scope }) => scope)].map(([scope, group]) => {
+    const list = `${group.map(({ name }) => name).join(", ")} ON ${scope}`;
+    return { sql: `GRANT ${list} TO ${account}`, what: `grant ${list}`, isOptional: true };
+  });
+  // IF EXISTS is needed because revoking a table's privilege also revokes it from the columns.
+  const revocations = [...held].filter((key) => !all.has(key)).map((key) => ({
+    sql: `REVOKE IF EXISTS ${key} FROM ${account}`,
+    what: `revoke ${key}`,
+  }));
+  return [...grants, ...revocations];
+}
+
+/** Locks the accounts whose User has been deleted. `wanted` must list all Users. */
+export function planLocks(wanted: readonly WantedUser[], { accounts }: FoundAccounts): Step[] {
+  const owners = new Map(wanted.map(({ name, uid }) => [name, uid]));
+  return [...accounts]
+    .filter(([name, { isLocked, record }]) =>
+      record !== undefined && !isLocked && owners.get(name) !== record.owner
+    )
+    .map(([name]) => ({
+      sql: `ALTER USER ${accountOf(name)} ACCOUNT LOCK`,
+      what: `lock the account ${accountOf(name)}`,
+      isOptional: true,
+    }));
+}
+
+/** The conflict with an account that was created with SQL, if there is one. */
+export function classifyAccountConflict(
+  wanted: WantedUser,
+  { accounts, otherHosts }: FoundAccounts,
+): ApplicationProblem | undefined {
+  if (wanted.drop) return undefined;
+  const host = otherHosts.get(wanted.name);
+  const message = isForeignAccount(wanted, accounts.get(wanted.name))
+    ? "The account already exists. Set spec.adopt to replace its password and privileges"
+    : host && `An account with this name exists for the host ${host}, and takes precedence ` +
+        "for clients from there. Drop or rename that account";
+  return message ? { reason: "NameConflict", message } : undefined;
+}

@@ -1,0 +1,88 @@
+// The protocol for Databases and Users between the operator and the primary's agent.
+//
+// The operator writes all Databases and Users of a Cluster into one ConfigMap, and announces each
+// new revision in an annotation of the Cluster. The agent applies them, reads the result back, and
+// puts the revision and all problems into its instance report. An entry is verified if that revision
+// is at least the entry's `since`, and no problem names the entry.
+//
+// The agent validates the ConfigMap with the same rules as the API server. Write access to the
+// ConfigMap therefore gives no more privileges than write access to Users.
+
+import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
+import { databaseSpecSchema } from "../application/database.ts";
+import { accountNameSchema, databaseNameSchema } from "../application/privileges.ts";
+import { userSpecSchema } from "../application/user.ts";
+
+export const APPLICATIONS_KEY = "applications.json";
+
+const entry = {
+  /** The name and the UID of the Kubernetes object. */
+  object: z.string(),
+  uid: z.string(),
+  /** The revision in which this entry last changed. */
+  since: z.number(),
+  /** Set while an object with `deletionPolicy: Delete` is being deleted. */
+  drop: z.boolean().optional(),
+};
+
+const { characterSet, collation } = databaseSpecSchema.shape;
+const wantedDatabaseSchema = z.object({
+  ...entry,
+  name: databaseNameSchema,
+  characterSet,
+  collation,
+});
+
+const user = userSpecSchema.shape;
+const wantedUserSchema = z.object({
+  ...entry,
+  name: accountNameSchema,
+  grants: user.grants,
+  maxConnections: user.maxConnections,
+  maxQueriesPerHour: user.maxQueriesPerHour,
+  requireTls: user.requireTls,
+  passwordOverlapMinutes: user.passwordOverlapMinutes,
+  initSql: user.initSql,
+  adopt: user.adopt,
+  /** The Secret with the password. Without it, an existing account keeps its password. */
+  secret: z.object({ name: z.string(), uid: z.string(), resourceVersion: z.string() }).optional(),
+});
+
+const wantedApplicationsSchema = z.object({
+  clusterUid: z.string(),
+  /** Grows with every change. It is based on the time, so it also grows if the ConfigMap is lost. */
+  revision: z.number(),
+  databases: z.array(wantedDatabaseSchema),
+  users: z.array(wantedUserSchema),
+});
+
+export type WantedDatabase = z.output<typeof wantedDatabaseSchema>;
+export type WantedUser = z.output<typeof wantedUserSchema>;
+export type WantedApplications = z.output<typeof wantedApplicationsSchema>;
+
+/** Returns undefined unless the whole text is valid. */
+export function parseWantedApplications(text: string | undefined): WantedApplications | undefined {
+  return wantedApplicationsSchema.safeParse(parseJson(text ?? "")).data;
+}
+
+export const applicationsReportSchema = z.object({
+  revision: z.number(),
+  /** Entries with the same problem share an item. */
+  problems: z.array(z.object({
+    uids: z.array(z.string()),
+    reason: z.enum([
+      "Pending",
+      "NameConflict",
+      "ReferenceMissing",
+      "StatementFailed",
+      "InitSqlFailed",
+    ]),
+    message: z.string(),
+  })),
+  /** The latest repairs of changes that were made with SQL. */
+  repairs: z.array(z.object({ uid: z.string(), at: z.string(), what: z.string() })),
+});
+
+export type ApplicationsReport = z.infer<typeof applicationsReportSchema>;
+export type ApplicationProblem = Omit<ApplicationsReport["problems"][number], "uids">;

@@ -1,0 +1,34 @@
+// The Database kind: a MySQL database (schema) in a Cluster.
+
+import { z } from "zod";
+import type { KubeObject } from "../../kube/object.ts";
+import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
+import { withValidationRules } from "../rule.ts";
+import { applicationStatusSchema, DELETION_POLICIES, immutableFieldRule } from "./common-fields.ts";
+import { databaseNameSchema } from "./privileges.ts";
+
+const characterSetName = z.string().max(64).regex(/^[A-Za-z0-9_]+$/);
+
+export const databaseSpecSchema = withValidationRules(
+  z.object({
+    cluster: localObjectReferenceSchema("The Cluster. Immutable."),
+    name: databaseNameSchema.describe("Name in MySQL. Immutable. Default: metadata.name.")
+      .optional(),
+    characterSet: characterSetName.describe("Default for new tables.").optional(),
+    collation: characterSetName.describe("Default for new tables.").optional(),
+    deletionPolicy: z.enum(DELETION_POLICIES)
+      .describe("Delete drops the database and its data when this object is deleted.")
+      .default("Retain"),
+  }),
+  [],
+  ["cluster", "name"].map((field) => immutableFieldRule(field, "Database")),
+).describe("The database to create, or to manage if it exists.");
+
+export const databaseStatusSchema = applicationStatusSchema.describe("Observed state. Read-only.");
+
+export type DatabaseSpec = z.output<typeof databaseSpecSchema>;
+
+export interface Database extends KubeObject {
+  spec?: z.input<typeof databaseSpecSchema>;
+  status?: z.infer<typeof databaseStatusSchema>;
+}

@@ -1,0 +1,127 @@
+// Pure: decides which Databases and Users of a Cluster are handed to its agents.
+
+import type { z } from "zod";
+import type { WantedApplications } from "../../api/agent/applications.ts";
+import { type DatabaseSpec, databaseSpecSchema } from "../../api/application/database.ts";
+import { accountNameSchema, databaseNameSchema } from "../../api/application/privileges.ts";
+import { type UserSpec, userSpecSchema } from "../../api/application/user.ts";
+import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
+import {
+  type ApplicationObject,
+  type ApplicationsSnapshot,
+  isDeleting,
+  uidOf,
+  type Verdict,
+} from "./snapshot.ts";
+
+/** An object with its validated spec, and its name in MySQL. */
+export type Accepted<S> = {
+  readonly object: ApplicationObject;
+  readonly spec: S;
+  readonly name: string;
+};
+
+export type Acceptance = {
+  readonly databases: readonly Accepted<DatabaseSpec>[];
+  readonly users: readonly Accepted<UserSpec>[];
+  /** The refused objects, by UID. */
+  readonly refusals: ReadonlyMap<string, Verdict>;
+};
+
+/** With these limits, the list fits into a ConfigMap, and the report into an annotation. */
+export const MAX_OBJECTS_PER_KIND = 1_000;
+const MAX_SPEC_BYTES_PER_KIND = 450_000;
+
+type KindRules<S> = {
+  readonly resource: string;
+  readonly specSchema: z.ZodType<S>;
+  readonly nameSchema: z.ZodType<string>;
+  /** Two objects conflict if this gives the same text for their names. */
+  readonly conflictKey: (name: string) => string;
+};
+
+const DATABASE_RULES: KindRules<DatabaseSpec> = {
+  resource: "mysqldatabase",
+  specSchema: databaseSpecSchema,
+  nameSchema: databaseNameSchema,
+  // With lower_case_table_names, two spellings name one database.
+  conflictKey: (name) => name.toLowerCase(),
+};
+const USER_RULES: KindRules<UserSpec> = {
+  resource: "mysqluser",
+  specSchema: userSpecSchema,
+  nameSchema: accountNameSchema,
+  conflictKey: (name) => name,
+};
+
+export function decideAcceptance(
+  { databases, users }: Pick<ApplicationsSnapshot, "databases" | "users">,
+  previous: WantedApplications | undefined,
+): Acceptance {
+  const listed = new Set(
+    [...previous?.databases ?? [], ...previous?.users ?? []].map((e) => e.uid),
+  );
+  // An object that is being deleted comes last, so it never drops what another object claims.
+  const rank = (object: ApplicationObject): string =>
+    [
+      Number(isDeleting(object)),
+      Number(!listed.has(uidOf(object))),
+      object.metadata.creationTimestamp,
+      object.metadata.name,
+    ].join(" ");
+  const inOrder = (objects: readonly ApplicationObject[]): ApplicationObject[] =>
+    objects.filter((object) => !isDeleting(object) || object.spec?.deletionPolicy === "Delete")
+      .map((object) => ({ object, rank: rank(object) }))
+      .sort((a, b) => a.rank < b.rank ? -1 : 1).map(({ object }) => object);
+  const refusals = new Map<string, Verdict>();
+  return {
+    databases: acceptKind(inOrder(databases), DATABASE_RULES, refusals),
+    users: acceptKind(inOrder(users), USER_RULES, refusals),
+    refusals,
+  };
+}
+
+function acceptKind<S extends { name?: string | undefined }>(
+  objects: readonly ApplicationObject[],
+  rules: KindRules<S>,
+  refusals: Map<string, Verdict>,
+): Accepted<S>[] {
+  const accepted = new Map<string, Accepted<S>>();
+  let bytes = 0;
+  const classify = (one: Accepted<S>, size: number): Verdict | undefined => {
+    const { kind } = one.object;
+    const holder = accepted.get(rules.conflictKey(one.name))?.object.metadata.name;
+    if (holder !== undefined) {
+      const message = `The ${kind} ${holder} already manages this name. Delete one of the two`;
+      return { reason: "NameConflict", message };
+    }
+    if (accepted.size < MAX_OBJECTS_PER_KIND && bytes + size <= MAX_SPEC_BYTES_PER_KIND) return;
+    const message = `A Cluster can have ${MAX_OBJECTS_PER_KIND} ${kind}s, with ` +
+      `${MAX_SPEC_BYTES_PER_KIND} bytes of specs in total. Use another Cluster`;
+    return { reason: "InvalidSpec", message };
+  };
+  for (const object of objects) {
+    const one = validate(object, rules);
+    const size = Buffer.byteLength(JSON.stringify(object.spec ?? {}));
+    const refusal = "reason" in one ? one : classify(one, size);
+    if (refusal !== undefined) refusals.set(uidOf(object), refusal);
+    if (refusal !== undefined || "reason" in one) continue;
+    accepted.set(rules.conflictKey(one.name), one);
+    bytes += size;
+  }
+  return [...accepted.values()];
+}
+
+function validate<S extends { name?: string | undefined }>(
+  object: ApplicationObject,
+  { nameSchema, resource, specSchema }: KindRules<S>,
+): Accepted<S> | Verdict {
+  const parsed = parseSpec(specSchema, object.spec, resource);
+  if (!parsed.ok) return { reason: "InvalidSpec", message: describeIssues(parsed.issues) };
+  const name = parsed.spec.name ?? object.metadata.name;
+  const issue = nameSchema.safeParse(name).error?.issues[0]?.message;
+  if (issue === undefined) return { object, spec: parsed.spec, name };
+  const message = `metadata.name cannot be the name in MySQL (${issue}). ` +
+    `Create the ${object.kind} again, with spec.name`;
+  return { reason: "InvalidSpec", message };
+}

@@ -1,0 +1,165 @@
+// The controller for Databases and Users. Its key is their Cluster, because the agents need the
+// complete list in order to tell a deleted User from an unknown one. The protocol is described in
+// api/agent/applications.ts.
+
+import type { ApplicationsReport } from "../../api/agent/applications.ts";
+import { parseInstanceReport } from "../../api/agent/instance-report.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { isConditionTrue } from "../../api/conditions.ts";
+import { clusters, databases, users } from "../../api/group.ts";
+import { configMaps, pods, roleBindings, roles } from "../../api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION, DROP_FINALIZER, RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { applicationsName } from "../../api/names.ts";
+import { describeError } from "../../base/errors.ts";
+import { sameJson } from "../../base/json.ts";
+import type { KubeObject } from "../../kube/object.ts";
+import type { ResourceType } from "../../kube/resource.ts";
+import { keyOf } from "../../kube/store.ts";
+import { Controller } from "../../runtime/controller.ts";
+import type { Stores, WatchedKind } from "../../runtime/stores.ts";
+import { clusterKeyFromLabel } from "../cluster/observe/observe.ts";
+import type { RenderSettings } from "../cluster/render/context.ts";
+import type { ControllerOptions } from "../options.ts";
+import { performWrites, type WriteContext } from "../write/apply.ts";
+import { WebhookMutationCache } from "../write/overruled.ts";
+import { WriteResponseCache } from "../write/recent-writes.ts";
+import { writeStatus } from "../write/status.ts";
+import { handOver } from "./hand-over.ts";
+import type { ApplicationObject, ApplicationsSnapshot } from "./snapshot.ts";
+import { classifyCluster, type Handover, type ObjectPlan, planObjects } from "./status.ts";
+import { POLL_INTERVAL_MS, UserSecretTracker } from "./user-secrets.ts";
+
+type Options = ControllerOptions & { readonly settings: RenderSettings };
+type Context = Options & WriteContext & { readonly signal: AbortSignal };
+/** What the controller remembers about one Cluster. Losing it costs only a few reads. */
+type Memory = { readonly tracker: UserSecretTracker; reportMissingSince?: number | undefined };
+
+const BY_CLUSTER = "cluster";
+/** A switchover or failover takes less, so it does not change the status of every object. */
+const REPORT_GRACE_MS = 30_000;
+
+const clusterKeyOf = ({ metadata, spec }: ApplicationObject): string[] =>
+  spec === undefined ? [] : [`${metadata.namespace}/${spec.cluster.name}`];
+
+/** The watches are optional, because the CRDs and permissions may be those of an older release. */
+export function kindsWatchedForApplications(namespaces: readonly string[]): WatchedKind[] {
+  const indexes = { [BY_CLUSTER]: clusterKeyOf };
+  return [databases, users].map((type) => ({ namespaces, isOptional: true, type, indexes }));
+}
+
+export function createApplicationsController(options: Options): Controller {
+  const { clock } = options;
+  const caches = {
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+  };
+  const memories = new Map<string, Memory>();
+  const isUsed = (key: string): boolean => memories.has(key);
+  const ofList = (object: KubeObject): string[] =>
+    clusterKeyFromLabel(object).filter((key) => applicationsName(key) === keyOf(object));
+  return new Controller({
+    ...options,
+    name: "applications",
+    debounceMs: 200,
+    sources: [
+      ...[databases, users].map((type) => ({ type, keys: clusterKeyOf })),
+      ...[configMaps, roles, roleBindings].map((type) => ({ type, keys: ofList })),
+      { type: clusters, keys: (cluster) => [keyOf(cluster)].filter(isUsed) },
+      { type: pods, keys: (pod) => clusterKeyFromLabel(pod).filter(isUsed) },
+    ],
+    async reconcile(key, { log, retryWithin }, signal) {
+      const context = { ...options, ...caches, log, signal };
+      const memory = memories.get(key) ?? { tracker: new UserSecretTracker(options) };
+      memories.set(key, memory);
+      const snapshot = observe(key, memory, context);
+      const hasObjects = snapshot.databases.length + snapshot.users.length > 0;
+      if (!hasObjects && snapshot.configMap === undefined) {
+        memories.delete(key);
+        return {};
+      }
+      if (hasObjects) retryWithin(POLL_INTERVAL_MS);
+      await reconcileApplications(snapshot, memory, context);
+      return {};
+    },
+  });
+}
+
+function observe(key: string, memory: Memory, context: Context): ApplicationsSnapshot {
+  const { clock, recent, stores } = context;
+  const get = <T extends KubeObject>(type: ResourceType<T>, name: string): T | undefined => {
+    const stored = stores.of(type).get(name);
+    return stored && recent.latest(stored);
+  };
+  const list = <T extends KubeObject>(type: ResourceType<T>): T[] =>
+    stores.of(type).byIndex(BY_CLUSTER, key).map((one) => recent.latest(one));
+  const cluster = get(clusters, key);
+  // A Restore replaces the accounts, so nothing that was verified before it still holds.
+  const isRestoring = cluster?.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined;
+  const report = cluster && !isRestoring ? findPrimaryReport(cluster, stores) : undefined;
+  const since = memory.reportMissingSince ?? clock.monotonic();
+  memory.reportMissingSince = report === undefined ? since : undefined;
+  return {
+    clusterName: key.slice(key.indexOf("/") + 1),
+    cluster,
+    databases: list(databases),
+    users: list(users),
+    configMap: get(configMaps, applicationsName(key)),
+    report,
+    isReportDue: !report && !isRestoring && clock.monotonic() - since < REPORT_GRACE_MS,
+    now: clock.now(),
+  };
+}
+
+/** The Cluster's status decides which Pod is the primary, because a dead Pod keeps its report. */
+function findPrimaryReport(
+  { metadata, status }: Cluster,
+  stores: Stores,
+): ApplicationsReport | undefined {
+  if (!isConditionTrue(status?.conditions, "Available")) return undefined;
+  return status?.instances?.filter(({ role }) => role === "primary").flatMap(({ name }) => {
+    const pod = stores.of(pods).get(`${metadata.namespace}/${name}`);
+    const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    return report?.applications ?? [];
+  })[0];
+}
+
+async function reconcileApplications(
+  snapshot: ApplicationsSnapshot,
+  { tracker }: Memory,
+  context: Context,
+): Promise<void> {
+  const { cluster } = snapshot;
+  const errors: unknown[] = [];
+  const failure = classifyCluster(snapshot);
+  const handover: Handover = failure !== undefined || cluster === undefined
+    ? { failure }
+    : await handOver({ ...snapshot, cluster }, { ...context, tracker }).catch((error: unknown) => {
+      errors.push(error);
+      return { failure: { reason: "ReconcileFailed", message: describeError(error) } } as const;
+    });
+  for (const plan of planObjects(snapshot, handover)) {
+    await writeObject(plan, context).catch((error: unknown) => errors.push(error));
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+async function writeObject(plan: ObjectPlan, context: Context): Promise<void> {
+  const { events, needsFinalizer, object, status } = plan;
+  const { recorder, signal } = context;
+  const type: ResourceType<ApplicationObject> = object.kind === users.kind ? users : databases;
+  const { finalizers: present = [] } = object.metadata;
+  // The finalizer comes first, so that an object which is Ready is certain to have it.
+  if (needsFinalizer !== present.includes(DROP_FINALIZER)) {
+    const others = present.filter((name) => name !== DROP_FINALIZER);
+    const body = {
+      metadata: { finalizers: needsFinalizer ? [...others, DROP_FINALIZER] : others },
+    };
+    const reason = `deletionPolicy ${object.spec?.deletionPolicy}`;
+    const write = { type: "patch", resource: type, object, body, reason } as const;
+    const { failure } = await performWrites([write], context, signal);
+    if (failure !== undefined) throw failure.error;
+  }
+  if (sameJson(object.status, status)) return;
+  await writeStatus(context, { type, object, status }, signal);
+  for (const event of events) recorder.emit(object, event);
+}

@@ -1,0 +1,163 @@
+// Pure: derives the status of a Database or User, and decides whether it needs its finalizer.
+
+import type { WantedApplications, WantedUser } from "../../api/agent/applications.ts";
+import type { UserStatus } from "../../api/application/user.ts";
+import { findCondition, type NewCondition, setCondition } from "../../api/conditions.ts";
+import { DROP_FINALIZER } from "../../api/labels.ts";
+import type { EventContent } from "../write/recorder.ts";
+import {
+  type ApplicationObject,
+  type ApplicationsSnapshot,
+  isDeleting,
+  uidOf,
+  type Verdict,
+} from "./snapshot.ts";
+import type { UserSecretState } from "./user-secrets.ts";
+
+/** What the operator has handed to the agents in this reconcile, or why it could not. */
+export type Handover = {
+  readonly wanted?: WantedApplications | undefined;
+  readonly refusals?: ReadonlyMap<string, Verdict>;
+  readonly secrets?: ReadonlyMap<string, UserSecretState>;
+  /** Applies to all objects. */
+  readonly failure?: Verdict | undefined;
+};
+
+export type ObjectPlan = {
+  readonly object: ApplicationObject;
+  readonly status: UserStatus | undefined;
+  readonly events: readonly EventContent[];
+  readonly needsFinalizer: boolean;
+};
+
+type Entry = Pick<WantedUser, "since" | "drop" | "secret">;
+type Facts = { readonly object: ApplicationObject; readonly entry: Entry | undefined };
+
+const APPLIED: Verdict = { reason: "Applied", message: "The primary matches the spec" };
+const KEEP_DATA = "To delete this object without the drop, set spec.deletionPolicy to Retain";
+
+/** Why the operator hands nothing to this Cluster's agents, if that is so. */
+export function classifyCluster(
+  { cluster, clusterName }: Pick<ApplicationsSnapshot, "cluster" | "clusterName">,
+): Verdict | undefined {
+  const state = cluster === undefined || isDeleting(cluster)
+    ? "does not exist in this namespace"
+    : cluster.spec?.paused && "is paused";
+  if (!state) return undefined;
+  return { reason: "ClusterNotReady", message: `The Cluster ${clusterName} ${state}` };
+}
+
+export function planObjects(snapshot: ApplicationsSnapshot, handover: Handover): ObjectPlan[] {
+  const { databases = [], users = [] } = handover.wanted ?? {};
+  const entries = new Map<string, Entry>([...databases, ...users].map((one) => [one.uid, one]));
+  const problems = new Map(
+    snapshot.report?.problems.flatMap(({ uids, ...verdict }) => uids.map((uid) => [uid, verdict])),
+  );
+  return [...snapshot.databases, ...snapshot.users].map((object) => {
+    const uid = uidOf(object);
+    const facts = { object, entry: entries.get(uid) };
+    const secret = handover.secrets?.get(uid);
+    const verdict = handover.failure ?? handover.refusals?.get(uid) ?? secret?.problem ??
+      classifyByReport(facts, snapshot, problems.get(uid));
+    const needsFinalizer = decideFinalizer(object, verdict, snapshot);
+    const isLeaving = isDeleting(object) && !needsFinalizer;
+    const before: UserStatus | undefined = object.status;
+    if (isLeaving || keepsStatus(facts, verdict, snapshot)) {
+      return { object, status: before, events: [], needsFinalizer };
+    }
+    const binding = secret ? secret.binding && { name: secret.binding } : before?.binding;
+    const { events, status } = deriveStatus(facts, verdict, snapshot);
+    return { object, status: { ...status, ...(binding && { binding }) }, events, needsFinalizer };
+  });
+}
+
+function classifyByReport(
+  { entry }: Facts,
+  { clusterName, report }: ApplicationsSnapshot,
+  problem: Verdict | undefined,
+): Verdict {
+  if (report === undefined) {
+    const message = `No writable primary of the Cluster ${clusterName} has verified this object. ` +
+      "See the Cluster's conditions";
+    return { reason: "ClusterNotReady", message };
+  }
+  if (entry !== undefined && entry.since <= report.revision) return problem ?? APPLIED;
+  const reason = entry?.drop ? "Deleting" : "Pending";
+  return { reason, message: "Waiting for the primary's agent" };
+}
+
+/** A short gap in the reports, or a failed request, does not make a verified object unready. */
+function keepsStatus(
+  { entry, object }: Facts,
+  { reason }: Verdict,
+  snapshot: ApplicationsSnapshot,
+): boolean {
+  const before: UserStatus | undefined = object.status;
+  if (before?.observedGeneration !== object.metadata.generation) return false;
+  const isReady = findCondition(before?.conditions, "Ready")?.status === "True";
+  if (reason === "ReconcileFailed") {
+    const { isReportDue, report } = snapshot;
+    const hasProblem = report?.problems.some(({ uids }) => uids.includes(uidOf(object)));
+    return isReady && entry === undefined && (isReportDue || hasProblem === false);
+  }
+  return reason === "ClusterNotReady" && snapshot.isReportDue && entry !== undefined &&
+    before?.secretVersion === entry.secret?.resourceVersion;
+}
+
+function decideFinalizer(
+  object: ApplicationObject,
+  { reason }: Verdict,
+  { cluster }: ApplicationsSnapshot,
+): boolean {
+  if (object.spec?.deletionPolicy !== "Delete") return false;
+  if (cluster === undefined || isDeleting(cluster)) return false;
+  if (!isDeleting(object)) return true;
+  // Kubernetes allows no new finalizer on an object that is being deleted.
+  const hasFinalizer = object.metadata.finalizers?.includes(DROP_FINALIZER) ?? false;
+  return hasFinalizer && !["Applied", "NameConflict", "InvalidSpec"].includes(reason);
+}
+
+function deriveStatus(
+  { entry, object }: Facts,
+  verdict: Verdict,
+  { now, report }: ApplicationsSnapshot,
+): Pick<ObjectPlan, "events" | "status"> {
+  const before: UserStatus | undefined = object.status;
+  const { generation: observedGeneration = 0, uid } = object.metadata;
+  const { reason } = verdict;
+  const message = isDeleting(object) ? `${verdict.message}. ${KEEP_DATA}` : verdict.message;
+  const isReady = reason === "Applied";
+  const conditions = conditionStatuses(reason).reduce(
+    (all, one) => setCondition(all, { ...one, reason, message, observedGeneration }, now),
+    before?.conditions ?? [],
+  );
+  const repair = report?.repairs.find((one) => one.uid === uid);
+  const previous = findCondition(before?.conditions, "Ready");
+  const events: EventContent[] = [];
+  if (previous?.reason !== reason || previous.message !== message) {
+    const isNormal = isReady || reason === "Pending" || reason === "Deleting";
+    events.push({ type: isNormal ? "Normal" : "Warning", reason, message });
+  }
+  if (repair !== undefined && repair.at !== before?.lastDriftRepair) {
+    const message = `The server differed from the spec, so the agent had to: ${repair.what}`;
+    events.push({ type: "Warning", reason: "DriftRepaired", message });
+  }
+  const status = {
+    observedGeneration,
+    conditions,
+    lastDriftRepair: repair?.at ?? before?.lastDriftRepair,
+    secretVersion: isReady ? entry?.secret?.resourceVersion : before?.secretVersion,
+  };
+  return { events, status };
+}
+
+function conditionStatuses(reason: Verdict["reason"]): Pick<NewCondition, "type" | "status">[] {
+  const statusOf = (holds: boolean): "True" | "False" => holds ? "True" : "False";
+  const isReady = reason === "Applied";
+  const isStalled = ["InvalidSpec", "NameConflict", "InitSqlFailed"].includes(reason);
+  return [
+    { type: "Ready", status: reason === "ClusterNotReady" ? "Unknown" : statusOf(isReady) },
+    { type: "Reconciling", status: statusOf(!isReady && !isStalled) },
+    { type: "Stalled", status: statusOf(isStalled) },
+  ];
+}

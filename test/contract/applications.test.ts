@@ -1,0 +1,243 @@
+// Databases and Users on a real mysqld: what the agent's pass changes, what it refuses, and that a
+// second pass writes nothing. The Secrets and ConfigMaps are plain maps here.
+
+import t from "tap";
+import { startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { applyApplications } from "../../src/agent/tasks/applications/apply-applications.ts";
+import { InitSqlRunner } from "../../src/agent/tasks/applications/init-sql.ts";
+import { EntryError } from "../../src/agent/tasks/applications/references.ts";
+import { RevokedConnectionCloser } from "../../src/agent/tasks/applications/revoked-connections.ts";
+import type { WantedDatabase, WantedUser } from "../../src/api/agent/applications.ts";
+import { systemClock as clock } from "../../src/base/clock.ts";
+import { silentLogger as log } from "../../src/base/log.ts";
+import { Secret } from "../../src/base/secret.ts";
+import { ACCESS_DENIED, ACCOUNT_LOCKED, type Login, sqlErrno } from "../../src/mysql/session.ts";
+import { wantedDatabase, wantedUser } from "../unit/agent/wanted-applications.ts";
+import { openTestSession, withSession } from "./mysql-session.ts";
+
+t.setTimeout(180_000);
+const [DATABASE_DENIED, TABLE_DENIED] = [1044, 1142];
+
+const server = await startMysqld({ port: 14_651, serverId: 1 });
+t.teardown(() => server.destroy());
+const root = await openTestSession(server, clock);
+t.teardown(() => root.close());
+const asRoot = async (...statements: string[]) => {
+  for (const statement of statements) await root.query(statement);
+};
+const valueOf = async (sql: string) => String(Object.values((await root.query(sql))[0] ?? {})[0]);
+
+const scripts = new Map<string, string>();
+/** In these tests, a Secret's resourceVersion is also its password. */
+const references = {
+  readPassword: ({ secret }: WantedUser) =>
+    Promise.resolve(new Secret(secret?.resourceVersion ?? "")),
+  readScript: ({ configMap }: { configMap: string }) =>
+    scripts.has(configMap)
+      ? Promise.resolve(scripts.get(configMap) ?? "")
+      : Promise.reject(new EntryError("ReferenceMissing", "no script")),
+};
+const openAs = (login: Login) => openTestSession(server, clock, login);
+const initSql = new InitSqlRunner({ clock, log, references, openAs });
+
+/** Runs a pass, checks that the next one writes nothing, and returns the problems. */
+async function sync(users: WantedUser[], databases: WantedDatabase[] = []): Promise<string[]> {
+  const wanted = { clusterUid: "c", revision: 1, users, databases };
+  const pass = () => applyApplications(wanted, { session: root, references, initSql, log });
+  const first = await pass();
+  const gtids = await valueOf("SELECT @@gtid_executed");
+  const second = await pass();
+  if (gtids !== await valueOf("SELECT @@gtid_executed")) {
+    throw new Error(`the second pass wrote: ${JSON.stringify([...second.changes])}`);
+  }
+  return [...first.problems.values()].map(({ message, reason }) => `${reason}: ${message}`);
+}
+
+/** "ok", or the number of the error. */
+async function attempt(user: string, password: string, sql = "DO 1") {
+  try {
+    const session = await openAs({ user, password: new Secret(password) });
+    await session.query(sql).finally(() => session.close());
+    return "ok";
+  } catch (error) {
+    return sqlErrno(error) ?? String(error);
+  }
+}
+
+const owner = (database: string) => ({ grants: [{ database, access: "Owner" as const }] });
+const grantsOf = async (name: string) =>
+  (await root.query("SHOW GRANTS FOR ?", [name])).map((row) => Object.values(row)[0]);
+
+await t.test("names and passwords stay text, and a grant opens only its database", async (t) => {
+  await asRoot("CREATE DATABASE shopXa", "CREATE TABLE shopXa.t (id INT PRIMARY KEY)");
+  for (const name of ["shop_a", "sho%", "a`b'c\"?;--", "größe 日本"]) {
+    const password = `${name}\\ ' ; \n x`;
+    const user = wantedUser(name, password, owner(name));
+    t.strictSame(await sync([user], [wantedDatabase(name)]), [], name);
+    const table = `\`${name.replaceAll("`", "``")}\`.t`;
+    t.equal(await attempt(name, password, `CREATE TABLE ${table} (id INT PRIMARY KEY)`), "ok");
+    t.equal(await attempt(name, password, "SELECT * FROM shopXa.t"), TABLE_DENIED);
+  }
+  t.equal(await attempt("shop_a", "wrong"), ACCESS_DENIED);
+});
+
+await t.test("every privilege that the spec lacks is revoked", async (t) => {
+  const user = wantedUser("exact", "p", { grants: [{ database: "shopXa", access: "ReadOnly" }] });
+  await sync([user]);
+  const wanted = await grantsOf("exact");
+  await asRoot(
+    "CREATE ROLE r",
+    "CREATE PROCEDURE shopXa.p() DO 1",
+    "GRANT SUPER, CONNECTION_ADMIN, SELECT ON *.* TO exact WITH GRANT OPTION",
+    "GRANT INSERT ON shopXa.* TO exact WITH GRANT OPTION",
+    "GRANT ALL ON `other\\_db`.* TO exact",
+    "GRANT UPDATE, UPDATE (id), INSERT (id), SHOW VIEW ON shopXa.t TO exact WITH GRANT OPTION",
+    "GRANT EXECUTE, ALTER ROUTINE ON PROCEDURE shopXa.p TO exact WITH GRANT OPTION",
+    "GRANT r TO exact WITH ADMIN OPTION",
+    "INSERT INTO mysql.proxies_priv (Host, User, Proxied_host, Proxied_user) VALUES ('%', 'exact', '%', 'r')",
+    "FLUSH PRIVILEGES",
+    "REVOKE SELECT ON shopXa.* FROM exact",
+    "ALTER USER exact IDENTIFIED BY 'by hand' WITH MAX_USER_CONNECTIONS 3 PASSWORD EXPIRE ACCOUNT LOCK",
+  );
+  t.strictSame(await sync([user]), []);
+  t.strictSame(await grantsOf("exact"), wanted);
+  t.equal(await attempt("exact", "p", "SELECT * FROM shopXa.t"), "ok");
+  t.equal(
+    await attempt("exact", "by hand"),
+    ACCESS_DENIED,
+    "no overlap for a password set by hand",
+  );
+  t.equal(await valueOf("SELECT max_user_connections FROM mysql.user WHERE User = 'exact'"), "0");
+});
+
+await t.test("limits, tables, change capture and partial_revokes", async (t) => {
+  const user = wantedUser("mixed", "p", {
+    maxConnections: 7,
+    maxQueriesPerHour: 9_000,
+    requireTls: true,
+    grants: [
+      { database: "shopXa", table: "later", access: "ReadWrite" },
+      { database: "shop_a", access: "ChangeCapture" },
+      { database: "shopXa", table: "t", access: "Owner" },
+    ],
+  });
+  t.match(await sync([user]), [/^StatementFailed: Cannot grant .*later' doesn't exist/]);
+  t.equal(await attempt("mixed", "p", "SELECT * FROM shop_a.t"), "ok", "the others are granted");
+  await asRoot("CREATE TABLE shopXa.later (id INT PRIMARY KEY)", "SET GLOBAL partial_revokes = ON");
+  t.strictSame(await sync([user]), []);
+  t.equal(await attempt("mixed", "p", "SELECT * FROM shop_a.t"), "ok");
+  await asRoot("SET GLOBAL partial_revokes = OFF");
+  t.strictSame(await sync([user]), []);
+  t.equal(await attempt("mixed", "p", "SHOW BINARY LOGS"), "ok");
+  t.match(
+    await valueOf("SHOW CREATE USER mixed"),
+    /REQUIRE SSL WITH .* 9000 MAX_USER_CONNECTIONS 7/,
+  );
+});
+
+await t.test("a rotation keeps the previous password until the overlap ends", async (t) => {
+  const logins = () => Promise.all(["one", "two", "three"].map((one) => attempt("rotated", one)));
+  await sync([wantedUser("rotated", "one")]);
+  await asRoot(
+    "UPDATE mysql.user SET password_last_changed = '2020-01-01' WHERE User = 'rotated'",
+    "FLUSH PRIVILEGES",
+  );
+  await sync([wantedUser("rotated", "two")]);
+  t.strictSame(await logins(), ["ok", "ok", ACCESS_DENIED]);
+  await sync([wantedUser("rotated", "three")]);
+  t.strictSame(await logins(), [ACCESS_DENIED, "ok", "ok"]);
+  await sync([wantedUser("rotated", "three", { passwordOverlapMinutes: 0 })]);
+  t.strictSame(await logins(), [ACCESS_DENIED, ACCESS_DENIED, "ok"]);
+});
+
+await t.test("an account made with SQL is changed only by adoption", async (t) => {
+  await asRoot("CREATE USER legacy IDENTIFIED BY 'old'", "GRANT ALL ON *.* TO legacy");
+  t.match(await sync([wantedUser("legacy", "new")]), [/^NameConflict: .*spec.adopt/]);
+  t.strictSame(await sync([wantedUser("legacy", "new", { drop: true })]), []);
+  t.equal(await attempt("legacy", "old", "SELECT * FROM mysql.user"), "ok");
+  t.strictSame(await sync([wantedUser("legacy", "new", { adopt: true })]), []);
+  t.equal(await attempt("legacy", "new", "SELECT * FROM mysql.user"), TABLE_DENIED);
+  t.equal(await attempt("legacy", "old"), "ok", "its clients have the overlap to switch");
+  await asRoot("CREATE USER legacy@'10.%'");
+  t.match(await sync([wantedUser("legacy", "new")]), [/^NameConflict: .* the host 10\.%/]);
+  await asRoot("DROP USER legacy@'10.%'");
+  await sync([wantedUser("legacy", "newer", { uid: "successor" })]);
+  t.strictSame(
+    await Promise.all(["old", "new", "newer"].map((one) => attempt("legacy", one))),
+    [ACCESS_DENIED, ACCESS_DENIED, "ok"],
+    "a new User of the same name inherits no password",
+  );
+});
+
+await t.test("without its Secret, an account is neither created nor changed", async (t) => {
+  await sync([wantedUser("kept", "p")]);
+  await sync(["kept", "unborn"].map((name) => wantedUser(name, "", { secret: undefined })));
+  t.equal(await attempt("kept", "p"), "ok");
+  t.equal(await valueOf("SELECT COUNT(*) FROM mysql.user WHERE User = 'unborn'"), "0");
+});
+
+await t.test("a revocation, a lock and a drop close the account's connections", async (t) => {
+  const closer = new RevokedConnectionCloser({
+    log,
+    local: { withSession: (work) => withSession(server, work) },
+  });
+  const round = () =>
+    new Promise((resolve) => {
+      const input = { isSteady: true, cluster: { applicationsRevision: "1" } };
+      closer.poll(input as never, { startIfDue: (run) => resolve(run()), hurry() {} });
+    });
+  const user = wantedUser("open", "p", owner("shopXa"));
+  const staysOpen = async (after: WantedUser[]) => {
+    await sync([user]);
+    await round();
+    const session = await openAs({ user: "open", password: new Secret("p") });
+    await sync(after);
+    await round();
+    return await session.query("DO 1").then(() => true, () => false).finally(() => session.close());
+  };
+  t.ok(await staysOpen([wantedUser("open", "q", owner("shopXa"))]), "a rotation");
+  t.notOk(await staysOpen([{ ...user, grants: [] }]), "a revocation");
+  t.notOk(await staysOpen([]), "a deleted User");
+  t.equal(await attempt("open", "p"), ACCOUNT_LOCKED);
+  t.notOk(await staysOpen([{ ...user, drop: true }]), "a drop");
+  t.equal(await valueOf("SELECT COUNT(*) FROM mysql.user WHERE User = 'open'"), "0");
+});
+
+await t.test("a database is altered to match, and dropped only on request", async (t) => {
+  const collation = () =>
+    valueOf(
+      "SELECT MAX(DEFAULT_COLLATION_NAME) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = 'd'",
+    );
+  await sync([], [wantedDatabase("d", { characterSet: "UTF8" })]);
+  t.equal(await collation(), "utf8mb3_general_ci");
+  await sync([], [wantedDatabase("d", { collation: "utf8mb4_bin" })]);
+  await sync([]);
+  t.equal(await collation(), "utf8mb4_bin");
+  const wrong = wantedDatabase("d", { characterSet: "nonsense" });
+  t.match(await sync([], [wrong]), [/^StatementFailed: .*Unknown character set/]);
+  await sync([], [wantedDatabase("d", { drop: true })]);
+  t.equal(await collation(), "null");
+});
+
+await t.test("init SQL runs once, with the account's own privileges", async (t) => {
+  const user = wantedUser("init", "p", {
+    ...owner("app"),
+    initSql: { configMap: "sql", key: "k" },
+  });
+  const run = (script?: string) => {
+    if (script !== undefined) scripts.set("sql", script);
+    return sync([user], [wantedDatabase("app")]);
+  };
+  t.match(await run(), [/^ReferenceMissing/]);
+  t.match(await run("DO 1;\nSELEKT secret;"), [/failed in line 2: syntax error\. Earlier/]);
+  const create =
+    "CREATE TABLE IF NOT EXISTS t (id SERIAL, s TEXT);\nINSERT t (s) VALUES ('ü;?');\n";
+  t.match(await run(`${create}CREATE DATABASE other;`), [
+    /^InitSqlFailed: .*line 3: Access denied/,
+  ]);
+  t.equal(await attempt("init", "p", "CREATE DATABASE other"), DATABASE_DENIED);
+  const routine = "DELIMITER //\nCREATE PROCEDURE p() BEGIN DO 1; END//\nDELIMITER ;\n";
+  t.strictSame(await run(`${routine}BEGIN;\nINSERT t (s) VALUES ('last')`), []);
+  t.strictSame(await run("INSERT t (s) VALUES ('again')"), []);
+  t.equal(await valueOf("SELECT GROUP_CONCAT(s ORDER BY id) FROM app.t"), "ü;?,last");
+});

@@ -1,0 +1,174 @@
+// Databases and Users on a three-member Cluster, applied together with it. long/applications.test.ts
+// adds 500 Users, a complete outage and a restore.
+
+import t from "tap";
+import {
+  addressesOf,
+  credentialsOf,
+  databaseManifest,
+  getObject,
+  grant,
+  readSecret,
+  untilEveryMember,
+  untilPasswordIsSet,
+  untilReason,
+  userManifest,
+} from "./applications.ts";
+import { secret } from "./backups.ts";
+import { type Database, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
+import { killServer } from "./faults.ts";
+import { apply, kubectl } from "./kubectl.ts";
+import { askOnce, connect } from "./mysql.ts";
+import { restrictedNamespace } from "./namespace.ts";
+import { waitFor } from "./wait.ts";
+
+const namespace = await restrictedNamespace(t, "applications");
+const main: Database = { namespace, name: "main" };
+const run = (...args: string[]) => kubectl(["-n", namespace, ...args], { limitMs: 120_000 });
+const onPrimary = async (statement: string) => sql(main, await primaryOf(main), statement);
+const agentMayGet = (name: string) =>
+  run(
+    "auth",
+    "can-i",
+    "get",
+    `secret/${name}`,
+    `--as=system:serviceaccount:${namespace}:main-agent`,
+  )
+    .then(() => true, (error) => /status 1/.test(String(error)) ? false : Promise.reject(error));
+const COUNT = "SELECT COUNT(*) FROM shop_db.orders";
+const shop = (access: string) =>
+  userManifest(main, "shop", { ...grant("shop_db", access), initSql: { configMap: "schema" } });
+
+await t.test("one apply creates the Cluster, the database, the account and its tables", async (t) => {
+  const data = {
+    "init.sql": "CREATE TABLE orders (id SERIAL PRIMARY KEY);\nINSERT orders VALUES ()",
+  };
+  await apply(
+    shop("Owner"),
+    databaseManifest(main, "shop", { name: "shop_db" }),
+    userManifest(main, "odd", { name: "o'd\"d` ü%", ...grant("shop_db", "ChangeCapture") }),
+    { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "schema", namespace }, data },
+    manifest(main),
+  );
+  await waitUntilRight(main, 3, 300_000);
+  for (const object of ["mysqldatabases/shop", "mysqlusers/shop", "mysqlusers/odd"]) {
+    await untilReason(main, object);
+  }
+  for (const user of ["shop", "odd"]) {
+    await untilEveryMember(main, await credentialsOf(main, user), COUNT, /^1$/);
+  }
+  const { host, password, uri } = (await readSecret(main, "shop-connection")).values;
+  t.equal(host, `main-primary.${namespace}.svc`);
+  t.ok(uri === `mysql://shop:${password}@${host}:3306/shop_db`, "the URI has every part");
+  t.equal((await getObject(main, "mysqlusers/shop")).status?.binding?.name, "shop-connection");
+});
+
+await t.test("the API server refuses what would reach our accounts", async (t) => {
+  const refused: [object, RegExp][] = [
+    [{ name: "Root" }, /belongs to MySQL or to the operator/],
+    [grant("mysql", "ReadOnly"), /belongs to MySQL or to the operator/],
+    [{ grants: [{ database: "d", privileges: ["SUPER"] }] }, /Unsupported value/],
+    [{ grants: [{ database: "d" }] }, /either access or privileges/],
+  ];
+  for (const [spec, message] of refused) {
+    await t.rejects(apply(userManifest(main, "refused", spec)), { message });
+  }
+  await t.rejects(apply(userManifest(main, "odd", { name: "other" })), { message: /immutable/ });
+  await apply(userManifest(main, "root"), userManifest(main, "twin", { name: "shop" }));
+  await untilReason(main, "mysqlusers/root", /^InvalidSpec/);
+  await untilReason(main, "mysqlusers/twin", /^NameConflict/);
+  await run("delete", "mysqlusers", "root", "twin");
+});
+
+await t.test("a User opens no other Secret", async (t) => {
+  await apply(
+    secret(namespace, "private", { password: "a private password" }),
+    userManifest(main, "own", { passwordSecret: { name: "private" } }),
+    userManifest(main, "thief", { secret: { name: "private" } }),
+  );
+  await untilReason(main, "mysqlusers/own", /^ReferenceMissing: .*password-for=main/);
+  await untilReason(main, "mysqlusers/thief", /^NameConflict/);
+  t.strictSame([await agentMayGet("private"), await agentMayGet("shop-connection")], [false, true]);
+  t.strictSame(await onPrimary("SELECT 1 FROM mysql.user WHERE User IN ('own', 'thief')"), []);
+  await run("label", "secret", "private", "mysql.oracle.com/password-for=main");
+  await untilReason(main, "mysqlusers/own");
+  await untilEveryMember(main, { user: "own", password: "a private password" }, "SELECT 1", /^1$/);
+  await run("delete", "mysqlusers", "own", "thief");
+});
+
+await t.test("a rotation refuses no login", async (t) => {
+  const addresses = await addressesOf(main);
+  let login = await credentialsOf(main, "shop");
+  const old = login;
+  const refusals: string[] = [];
+  let logins = 0;
+  let isDone = false;
+  const clients = addresses.map(async (address) => {
+    for (; !isDone; logins++) {
+      await askOnce({ address, ...login }, COUNT).catch((error) => refusals.push(String(error)));
+    }
+  });
+  try {
+    await run("delete", "secret", "shop-connection");
+    await untilPasswordIsSet(main, "shop");
+    const rotated = await credentialsOf(main, "shop");
+    await untilEveryMember(main, rotated, COUNT, /^1$/);
+    login = rotated;
+    await untilEveryMember(main, old, COUNT, /^1$/);
+  } finally {
+    isDone = true;
+    await Promise.all(clients);
+  }
+  t.ok(login.password !== old.password, "the password is new");
+  t.strictSame(refusals, [], `${logins} logins`);
+});
+
+await t.test("a new primary repairs drift and applies a revocation everywhere", async (t) => {
+  const login = await credentialsOf(main, "shop");
+  const first = await primaryOf(main);
+  await killServer(main, first);
+  await waitFor("a failover", 120_000, async () => await primaryOf(main) !== first || first);
+  await waitUntilRight(main, 3, 240_000);
+  await untilReason(main, "mysqlusers/shop");
+  await onPrimary("GRANT SUPER ON *.* TO shop");
+  await waitFor("the Event DriftRepaired", 60_000, async () => {
+    const events = await run("get", "events", "--field-selector=reason=DriftRepaired");
+    return /user\/shop .*revoke SUPER/.test(events) || events;
+  });
+  await untilEveryMember(main, login, "SHOW GRANTS", /^GRANT USAGE ON \*\.\* .*GRANT ALL/);
+
+  await apply(shop("ReadOnly"));
+  await untilReason(main, "mysqlusers/shop");
+  await untilEveryMember(main, login, "SHOW GRANTS", /,GRANT SELECT, SHOW VIEW ON [^,]*$/);
+  t.strictSame(await onPrimary(COUNT), ["1"], "the init SQL ran once");
+});
+
+await t.test("a deleted User is locked and disconnected, and data is dropped only on request", async (t) => {
+  const login = await credentialsOf(main, "odd");
+  let open = 3;
+  for (const address of await addressesOf(main)) {
+    const connection = await connect({ address, ...login }, () => {});
+    connection.query("DO SLEEP(300)").catch(() => {}).finally(() => open--);
+  }
+  await run("delete", "mysqluser/odd", "mysqldatabase/shop");
+  await waitFor("closed connections", 60_000, () => Promise.resolve(open === 0 || `${open} open`));
+  await untilEveryMember(main, login, COUNT, /Account is locked/);
+  t.strictSame(await onPrimary(COUNT), ["1"]);
+
+  const policy = { deletionPolicy: "Delete" };
+  await apply(databaseManifest(main, "shop", { name: "shop_db", ...policy }));
+  await run("patch", "mysqluser/shop", "--type=merge", "-p", JSON.stringify({ spec: policy }));
+  for (const object of ["mysqldatabases/shop", "mysqlusers/shop"]) await untilReason(main, object);
+  await run("delete", "mysqluser/shop", "mysqldatabase/shop");
+  t.strictSame(await onPrimary("SHOW DATABASES LIKE 'shop%'"), []);
+  t.strictSame(await onPrimary("SELECT 1 FROM mysql.user WHERE User = 'shop'"), []);
+});
+
+await t.test("a finalizer does not outlast its Cluster", async (t) => {
+  await apply(databaseManifest(main, "last", { deletionPolicy: "Delete" }));
+  await untilReason(main, "mysqldatabases/last");
+  await waitUntilRight(main, 3);
+  await run("delete", "mysqlcluster/main");
+  await untilReason(main, "mysqldatabases/last", /^ClusterNotReady/);
+  t.match(await run("delete", "mysqldatabase/last"), /deleted/);
+});

@@ -1,0 +1,79 @@
+// Manifests of Databases and Users, and checks of their status and their logins.
+
+import type { User } from "../../src/api/application/user.ts";
+import { read } from "./api.ts";
+import { type Database, getPods } from "./database.ts";
+import { askOnce, type Server } from "./mysql.ts";
+import { waitFor } from "./wait.ts";
+
+const manifestOf = (kind: string) => (cluster: Database, name: string, spec: object = {}) => ({
+  apiVersion: "mysql.oracle.com/v1alpha1",
+  kind,
+  metadata: { name, namespace: cluster.namespace },
+  spec: { cluster: { name: cluster.name }, ...spec },
+});
+
+export const databaseManifest = manifestOf("Database");
+export const userManifest = manifestOf("User");
+export const grant = (database: string, access: string) => ({ grants: [{ database, access }] });
+
+/** `object` is a path such as "mysqlusers/shop". */
+export const getObject = <T = User>({ namespace }: Database, object: string): Promise<T> =>
+  read(`/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/${object}`);
+
+export function reasonOf({ metadata, status }: User): string {
+  if (status?.observedGeneration !== metadata.generation) return "an older status";
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  return `${ready?.reason}: ${ready?.message}`;
+}
+
+export function untilReason(cluster: Database, object: string, wanted = /^Applied/, ms = 60_000) {
+  return waitFor(`${object} is ${wanted}`, ms, async () => {
+    const reason = reasonOf(await getObject(cluster, object));
+    return wanted.test(reason) || reason;
+  }, 100);
+}
+
+export async function readSecret({ namespace }: Database, name: string) {
+  type Secret = { metadata: { resourceVersion: string }; data: Record<string, string> };
+  const { data, metadata } = await read<Secret>(`/api/v1/namespaces/${namespace}/secrets/${name}`);
+  const values = Object.entries(data).map(([key, value]) =>
+    [key, Buffer.from(value, "base64").toString()] as const
+  );
+  return { version: metadata.resourceVersion, values: Object.fromEntries(values) };
+}
+
+export type Credentials = Pick<Server, "user" | "password">;
+
+export async function credentialsOf(cluster: Database, user: string): Promise<Credentials> {
+  const { values } = await readSecret(cluster, `${user}-connection`);
+  return { user: values["username"] ?? "", password: values["password"] ?? "" };
+}
+
+/** Waits until the password in the User's connection Secret is in effect. */
+export function untilPasswordIsSet(cluster: Database, user: string, secret = `${user}-connection`) {
+  return waitFor(`the password of ${user}`, 60_000, async () => {
+    const { version } = await readSecret(cluster, secret);
+    const found = await getObject(cluster, `mysqlusers/${user}`);
+    return found.status?.secretVersion === version || reasonOf(found);
+  }, 100);
+}
+
+export const addressesOf = async (cluster: Database): Promise<string[]> =>
+  (await getPods(cluster)).map(({ status }) => status.podIP ?? "");
+
+/** Waits until a statement gives this result or error on every member. */
+export function untilEveryMember(
+  cluster: Database,
+  login: Credentials,
+  sql: string,
+  wanted: RegExp,
+) {
+  return waitFor(`${sql} gives ${wanted}`, 60_000, async () => {
+    for (const address of await addressesOf(cluster)) {
+      const result = await askOnce({ address, ...login }, sql).then(String, String);
+      if (!wanted.test(result)) return `${address}: ${result}`;
+    }
+    return true;
+  });
+}

@@ -1,0 +1,192 @@
+// The operator's decisions about Databases and Users: which objects are accepted, what the agents
+// get, and what the status says.
+
+import t from "tap";
+import {
+  APPLICATIONS_KEY,
+  type ApplicationsReport,
+  parseWantedApplications,
+  type WantedApplications,
+} from "../../../src/api/agent/applications.ts";
+import type { User } from "../../../src/api/application/user.ts";
+import { DROP_FINALIZER, PASSWORD_FOR_LABEL } from "../../../src/api/labels.ts";
+import { controllerRef } from "../../../src/api/owner.ts";
+import { decideAcceptance } from "../../../src/controllers/applications/accept.ts";
+import {
+  buildWantedApplications,
+  renderAgentObjects,
+} from "../../../src/controllers/applications/render.ts";
+import type { ApplicationsSnapshot } from "../../../src/controllers/applications/snapshot.ts";
+import { type Handover, planObjects } from "../../../src/controllers/applications/status.ts";
+import { classifyUserSecrets } from "../../../src/controllers/applications/user-secrets.ts";
+import { aCluster, OPTIONS } from "./cluster/builders.ts";
+
+const DELETING = { deletionTimestamp: "2026-01-02T00:00:00Z", finalizers: [DROP_FINALIZER] };
+const DELETE = { deletionPolicy: "Delete" };
+const cluster = aCluster({});
+
+const aUser = (name: string, spec: object = {}, metadata: object = {}): User => ({
+  apiVersion: "mysql.oracle.com/v1alpha1",
+  kind: "User",
+  metadata: {
+    name,
+    namespace: "db",
+    uid: name,
+    generation: 1,
+    creationTimestamp: "2",
+    ...metadata,
+  },
+  spec: { cluster: { name: "main" }, ...spec },
+});
+
+function wantedOf(users: User[], previous?: WantedApplications, version = "1") {
+  const acceptance = decideAcceptance({ databases: [], users }, previous);
+  const passwords = new Map(
+    users.map(({ metadata: { name } }) => [name, { name, uid: "s", resourceVersion: version }]),
+  );
+  return buildWantedApplications({ clusterUid: "c", acceptance, passwords, previous, now: 100 });
+}
+
+t.test("which of two objects gets a name", async (t) => {
+  const winner = (users: User[], previous?: WantedApplications) =>
+    wantedOf(users, previous).users.map(({ drop, uid }) => drop ? `drop ${uid}` : uid);
+  const name = { name: "shop" };
+  const [older, newer] = [aUser("z", name, { creationTimestamp: "1" }), aUser("a", name)];
+  t.strictSame(winner([newer, older]), ["z"], "the older one");
+  t.strictSame(winner([newer, older], wantedOf([newer])), ["a"], "the one that has it");
+  const dropped = aUser("a", { ...name, ...DELETE }, DELETING);
+  t.strictSame(winner([dropped]), ["drop a"]);
+  t.strictSame(winner([dropped, older], wantedOf([dropped])), ["z"], "nothing claimed is dropped");
+  t.strictSame(winner([aUser("a", name, DELETING)]), [], "Retain is honoured until the end");
+  const databases = ["shop", "Shop"].map((one) => aUser(one, { name: one }));
+  t.equal(decideAcceptance({ databases, users: [] }, undefined).databases.length, 1);
+});
+
+t.test("the limits refuse the newest objects, and the list fits into a ConfigMap", async (t) => {
+  const long = "x".repeat(240);
+  const grants = Array.from({ length: 5 }, (_, n) => ({ database: `d${n}`, access: "Owner" }));
+  const users = Array.from({ length: 1_001 }, (_, n) => aUser(`u${1000 + n}`, { grants }));
+  const { refusals } = decideAcceptance({ databases: [], users }, undefined);
+  t.match([...refusals], [["u2000", { reason: "InvalidSpec", message: /1000 Users/ }]]);
+  t.ok(JSON.stringify(wantedOf(users)).length < 700_000);
+  t.match(
+    decideAcceptance({ databases: [], users: [aUser(long)] }, undefined).refusals.get(long),
+    { reason: "InvalidSpec", message: /with spec.name/ },
+  );
+});
+
+t.test("the revision changes only with the entries", async (t) => {
+  const first = wantedOf([aUser("a"), aUser("b")]);
+  const [, , { data }] = renderAgentObjects({ cluster, settings: OPTIONS.settings }, first);
+  const stored = parseWantedApplications(data?.[APPLICATIONS_KEY]);
+  t.equal(wantedOf([aUser("b"), aUser("a")], stored), stored);
+  const sinceOf = ({ users }: WantedApplications) => users.map(({ since }) => since);
+  t.strictSame(sinceOf(wantedOf([aUser("a"), aUser("b", { requireTls: true })], stored)), [
+    100,
+    101,
+  ]);
+  t.strictSame(sinceOf(wantedOf([aUser("a"), aUser("b")], stored, "2")), [101, 101], "rotation");
+  t.equal(wantedOf([aUser("a"), aUser("b", { maxConnections: -1 })], stored), stored, "invalid");
+  const edited = data?.[APPLICATIONS_KEY]?.replace('"name":"a"', '"name":"root"');
+  t.equal(parseWantedApplications(edited), undefined, "the agent refuses an edited ConfigMap");
+});
+
+t.test("the agents' Role names every object", async (t) => {
+  const rulesFor = (users: User[]) =>
+    renderAgentObjects({ cluster, settings: OPTIONS.settings }, wantedOf(users))[0].rules
+      .map(({ resourceNames, resources, verbs }) => `${verbs} ${resources} ${resourceNames}`);
+  t.strictSame(rulesFor([]), ["get configmaps main-applications"]);
+  t.strictSame(rulesFor([aUser("a", { initSql: { configMap: "sql" } })]), [
+    "get configmaps main-applications,sql",
+    "get secrets a",
+  ]);
+});
+
+t.test("which Secret the agents may read", async (t) => {
+  const secret = (name: string, metadata: object) => (
+    { apiVersion: "v1", kind: "Secret", metadata: { name, ...metadata } }
+  );
+  const ours = secret("a-connection", { ownerReferences: [controllerRef(aUser("a"))] });
+  const labelled = (value: string) => secret("own", { labels: { [PASSWORD_FOR_LABEL]: value } });
+  const own = { passwordSecret: { name: "own" } };
+  const rows = [
+    [{}, ours, undefined, ["a-connection", undefined]],
+    [{}, labelled("main"), undefined, [undefined, "NameConflict"]],
+    [own, ours, undefined, [undefined, "ReferenceMissing"]],
+    [own, ours, secret("own", {}), [undefined, "ReferenceMissing"]],
+    [own, ours, labelled("other"), [undefined, "ReferenceMissing"]],
+    [own, ours, labelled("main"), ["own", undefined]],
+  ] as const;
+  for (const [spec, connection, found, expected] of rows) {
+    const [user] = decideAcceptance({ databases: [], users: [aUser("a", spec)] }, undefined).users;
+    const { password, problem } = classifyUserSecrets(user!, { connection, own: found });
+    t.strictSame([password?.name, problem?.reason], expected);
+  }
+});
+
+const report = (more: Partial<ApplicationsReport> = {}): ApplicationsReport => (
+  { revision: 100, problems: [], repairs: [], ...more }
+);
+
+function planFor(user: User, more: Partial<ApplicationsSnapshot> = {}, handover?: Handover) {
+  const snapshot = {
+    ...{ clusterName: "main", cluster, databases: [], users: [user], configMap: undefined },
+    ...{ report: report(), isReportDue: false, now: 0, ...more },
+  };
+  const [plan] = planObjects(snapshot, handover ?? { wanted: wantedOf([user]) });
+  return plan!;
+}
+
+t.test("an object is Ready only while the primary's report covers it", async (t) => {
+  const fresh = aUser("a");
+  const ready = { ...fresh, status: planFor(fresh).status } as User;
+  const edited = { ...ready, metadata: { ...ready.metadata, generation: 2 } };
+  const problems = [{ uids: ["a"], reason: "StatementFailed" as const, message: "m" }];
+  const gap = { report: undefined, isReportDue: true };
+  const rotated = { wanted: wantedOf([fresh], wantedOf([fresh]), "2") };
+  const failed = { failure: { reason: "ReconcileFailed", message: "m" } } as const;
+  const rows: [string, User, Partial<ApplicationsSnapshot>, Handover?][] = [
+    ["True Applied", fresh, {}],
+    ["False Pending", fresh, { report: report({ revision: 99, problems }) }],
+    ["False StatementFailed", ready, { report: report({ problems }) }],
+    ["False Pending", ready, {}, rotated],
+    ["Unknown ClusterNotReady", ready, { report: undefined }],
+    ["True Applied", ready, gap],
+    ["Unknown ClusterNotReady", fresh, gap],
+    ["Unknown ClusterNotReady", edited, gap],
+    ["Unknown ClusterNotReady", ready, gap, rotated],
+    ["True Applied", ready, {}, failed],
+    ["False ReconcileFailed", edited, {}, failed],
+    ["False ReconcileFailed", ready, { report: report({ problems }) }, failed],
+    ["False ReconcileFailed", ready, { report: undefined }, failed],
+  ];
+  for (const [index, [expected, user, snapshot, handover]] of rows.entries()) {
+    const [condition] = planFor(user, snapshot, handover).status?.conditions ?? [];
+    t.equal(`${condition?.status} ${condition?.reason}`, expected, `row ${index}`);
+  }
+  t.strictSame(planFor(ready).events, [], "no Event without a change");
+  const repaired = { report: report({ repairs: [{ uid: "a", at: "t", what: "revoke SUPER" }] }) };
+  const { events, status } = planFor(ready, repaired);
+  t.match(events, [{ reason: "DriftRepaired", message: /revoke SUPER/ }]);
+  t.strictSame(
+    planFor({ ...ready, status } as User, repaired).events,
+    [],
+    "one Event for a repair",
+  );
+});
+
+t.test("the finalizer stays until the drop is verified", async (t) => {
+  const deleting = aUser("a", DELETE, DELETING);
+  const rows: [boolean, User, Partial<ApplicationsSnapshot>][] = [
+    [false, aUser("a"), {}],
+    [true, aUser("a", DELETE), {}],
+    [true, deleting, { report: report({ revision: 99 }) }],
+    [true, deleting, { report: undefined }],
+    [false, deleting, {}],
+    [false, deleting, { report: undefined, cluster: undefined }],
+    [false, aUser("a", {}, DELETING), { report: undefined }],
+  ];
+  for (const [index, [expected, user, snapshot]] of rows.entries()) {
+    t.equal(planFor(user, snapshot).needsFinalizer, expected, `row ${index}`);
+  }
+});
