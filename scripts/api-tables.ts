@@ -42,6 +42,10 @@ const COLLAPSED_FIELDS = [
   "initFrom.until",
   "storageProvider",
   "backupTemplate",
+  "sidecars",
+  "volumes",
+  "server",
+  "serviceAccountMetadata",
   "secret",
   "initSql",
 ];

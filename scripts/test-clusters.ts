@@ -74,6 +74,7 @@ export async function longFaults(): Promise<Count> {
       "changes",
       "long/members",
       "long/sidecars",
+      "long/extensions",
       "long/refusals",
       "long/pairs",
       "long/alerts",

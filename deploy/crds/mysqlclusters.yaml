@@ -110,6 +110,9 @@ spec:
                 - rule: "!has(self.volumeAutoExpansion) || has(self.volumeClaimTemplate)"
                   message: only a persistent volume can be expanded, and this Cluster has none; remove volumeAutoExpansion
                   fieldPath: .volumeAutoExpansion
+                - rule: "!has(self.volumes) || self.volumes.all(v, v.name != self.?volumeClaimTemplate.metadata.name.orValue('data') && v.name != self.?backupVolumeClaimTemplate.metadata.name.orValue(''))"
+                  message: a volume has the name of the data volume or the backup volume; choose another name
+                  fieldPath: .volumes
                 - rule: (self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) == (oldSelf.?multiPrimary.orValue(false) || oldSelf.?multiMaster.orValue(false))
                   message: a Cluster cannot switch between single-primary and multi-primary mode; revert the change, or create a new Cluster and copy the data
                   fieldPath: .multiPrimary
@@ -1316,6 +1319,138 @@ spec:
                       anyOf:
                         - type: integer
                         - type: string
+                sidecars:
+                  type: array
+                  description: "Containers added to each member's Pod, but not to Jobs. Default: none."
+                  maxItems: 32
+                  items:
+                    type: object
+                    description: A container, as in a Pod.
+                    required:
+                      - name
+                      - image
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the container.
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^(mysql|agent|config|initialize|exporter)$')"
+                            message: the operator uses this name; choose another name
+                        minLength: 1
+                        maxLength: 63
+                      image:
+                        type: string
+                        description: Image of the container.
+                        minLength: 1
+                        maxLength: 512
+                      ports:
+                        type: array
+                        description: Ports of the container.
+                        maxItems: 16
+                        items:
+                          type: object
+                          description: A port, as in a container.
+                          required:
+                            - containerPort
+                          properties:
+                            containerPort:
+                              type: integer
+                              description: Number of the port.
+                              x-kubernetes-validations:
+                                - rule: "!(self in [3306, 9104, 10512])"
+                                  message: the operator uses this port; choose another port
+                              format: int64
+                              minimum: 1
+                              maximum: 65535
+                          x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                volumes:
+                  type: array
+                  description: "Volumes for sidecars and server.volumeMounts. Default: none."
+                  maxItems: 32
+                  items:
+                    type: object
+                    description: A volume, as in a Pod.
+                    required:
+                      - name
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the volume.
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^(run|tmp|config|user-config|root-password|agent-password|ssl|api-token|agent-files|mysql-slow-log|exporter-login|operator-.*)$')"
+                            message: the operator uses this name; choose another name
+                        minLength: 1
+                        maxLength: 63
+                    x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                server:
+                  type: object
+                  description: "env and volumeMounts for every container that runs mysqld, also in Jobs. Default: none."
+                  properties:
+                    env:
+                      type: array
+                      description: Environment variables, as in a container.
+                      maxItems: 32
+                      items:
+                        type: object
+                        description: A variable, as in a container.
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            description: Name of the variable.
+                            minLength: 1
+                            maxLength: 253
+                        x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                    volumeMounts:
+                      type: array
+                      description: Mounts, as in a container.
+                      maxItems: 32
+                      items:
+                        type: object
+                        description: A mount, as in a container.
+                        required:
+                          - name
+                          - mountPath
+                        properties:
+                          name:
+                            type: string
+                            description: Name of a volume.
+                            minLength: 1
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            description: Absolute path.
+                            x-kubernetes-validations:
+                              - rule: "!self.matches('^(/*|/(tmp|etc|etc/ssl|var|var/lib|var/run|run)/*|/(var/lib/mysql|etc/ssl/mysql|etc/mysql-operator|(var/)?run/mysql-(operator|slow-log))(/.*)?)$')"
+                                message: the operator uses this path; choose another path
+                            minLength: 1
+                            maxLength: 512
+                        x-kubernetes-preserve-unknown-fields: true
+                  nullable: true
+                serviceAccountMetadata:
+                  type: object
+                  description: "annotations for the ServiceAccount of the members and Jobs. Default: none."
+                  properties:
+                    annotations:
+                      type: object
+                      description: Annotations, such as a cloud identity.
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
+                      nullable: true
+                  nullable: true
               default: {}
             status:
               type: object

@@ -16,6 +16,7 @@ import {
   withValidationRules,
 } from "../rule.ts";
 import { binlogArchiveSchema, initFromSchema } from "./backup-fields.ts";
+import * as extension from "./extension-fields.ts";
 import { groupReplicationSchema, recoveryPolicySchema } from "./group-fields.ts";
 import { ipAllowlistSchema, servicesSchema } from "./network-fields.ts";
 import { logsSchema, volumeAutoExpansionSchema } from "./tuning-fields.ts";
@@ -165,6 +166,10 @@ const fields = {
   metrics: metricsSchema.optional(),
   logs: logsSchema.optional(),
   volumeAutoExpansion: volumeAutoExpansionSchema.optional(),
+  sidecars: extension.sidecarsSchema.optional(),
+  volumes: extension.volumesSchema.optional(),
+  server: extension.serverExtensionsSchema.optional(),
+  serviceAccountMetadata: extension.serviceAccountMetadataSchema.optional(),
 };
 
 type Fields = z.output<z.ZodObject<typeof fields>>;
@@ -204,6 +209,17 @@ const rules: ValidationRule<Fields>[] = [{
   at: "volumeAutoExpansion",
   message: "only a persistent volume can be expanded, and this Cluster has none",
   remedy: "remove volumeAutoExpansion",
+}, {
+  cel: "!has(self.volumes) || self.volumes.all(v, " +
+    `v.name != self.?volumeClaimTemplate.metadata.name.orValue('${DEFAULT_DATA_VOLUME}') && ` +
+    "v.name != self.?backupVolumeClaimTemplate.metadata.name.orValue(''))",
+  check: ({ backupVolumeClaimTemplate: backup, volumeClaimTemplate: data, volumes = [] }) =>
+    volumes.every(({ name }) =>
+      name !== (data?.metadata.name ?? DEFAULT_DATA_VOLUME) && name !== backup?.metadata.name
+    ),
+  at: "volumes",
+  message: "a volume has the name of the data volume or the backup volume",
+  remedy: "choose another name",
 }];
 
 const isMulti = (self: string): string =>

@@ -194,6 +194,13 @@ const combinations: BadSpec[] = [
     "data",
     "spec.backupVolumeClaimTemplate",
   ),
+  row("a sidecar with our name", ["sidecars", 0, "name"], "agent"),
+  row("a sidecar on our port", ["sidecars", 0, "ports", 0, "containerPort"], 3306),
+  row("a volume with our name", ["volumes", 0, "name"], "operator-storage"),
+  row("a volume with the data volume's name", ["volumes", 0, "name"], "data", "spec.volumes"),
+  ...["/", "/tmp/", "/var/lib", "/var/lib/mysql/data", "/run/mysql-operator"].map((path) =>
+    row(`a mount at ${path}`, ["server", "volumeMounts", 0, "mountPath"], path)
+  ),
   row("root", ["securityContext", "runAsUser"], 0),
   row("a backup without a volume for it", ["volumeClaimTemplate"], undefined, "spec.initFrom"),
   row(

@@ -65,6 +65,18 @@ export const fullSpec = {
     minDomains: 2,
   }],
   priorityClassName: "database",
+  sidecars: [{
+    name: "shipper",
+    image: "shipper:1",
+    ports: [{ containerPort: 2020 }],
+    args: ["-v"],
+  }],
+  volumes: [{ name: "plugins", configMap: { name: "plugins" } }],
+  server: {
+    env: [{ name: "TZ", value: "UTC" }],
+    volumeMounts: [{ name: "plugins", mountPath: "/opt/plugins", readOnly: true }],
+  },
+  serviceAccountMetadata: { annotations: { "example.com/role": "backups" } },
   terminationGracePeriodSeconds: 300,
   services: {
     primary: {

@@ -1,10 +1,17 @@
 // The preflight check tests a change before a rolling restart takes any member down. It runs
 // `mysqld --validate-config` in a separate Pod, which has the new image and configuration but no
 // member's volume. This catches an image that cannot be pulled, an unknown option or an invalid
-// value. The result is stored in `status.trial`.
+// value. The Pod also starts the user's sidecars. The result is stored in `status.trial`.
 
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
-import { configMaps, type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
+import {
+  configMaps,
+  type Container,
+  type ContainerStatus,
+  type Pod,
+  pods,
+  type StatefulSet,
+} from "../../../api/kinds.ts";
 import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
@@ -71,31 +78,57 @@ export function planRestartPreflightCheck(
   if (preflightPod.metadata.annotations?.[PREFLIGHT_HASH_ANNOTATION] !== of) {
     return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
   }
-  const problem = describePodProblem(preflightPod);
-  // Use the mysql container's exit code, not only the Pod's phase. A container that a webhook
-  // injected may keep the Pod running, or may fail for unrelated reasons.
-  const exitCode = containerStatusOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
-  if (exitCode === 0 || preflightPod.status?.phase === "Succeeded") {
-    return { trial: { of, state: "Passed" }, actions: evictPreflightPod(preflightPod), blocker };
+  const { isOver, ...result } = classifyPreflightPod(
+    preflightPod,
+    userSidecarsOf(snapshot, statefulSet),
+  );
+  const trial = { of, ...result };
+  if (isOver) return { trial, actions: evictPreflightPod(preflightPod), blocker };
+  const detail = result.message === undefined ? "" : `: ${result.message}`;
+  return { trial, actions: [], blocker: waitingRestartBlocker(message + detail) };
+}
+
+type PreflightResult = Omit<PreflightStatus, "of"> & { readonly isOver: boolean };
+
+/** The reasons for which a container ends without having run its command. */
+const START_FAILURES = ["StartError", "ContainerCannotRun"];
+
+/** A sidecar only has to start. It may exit afterwards, because this Pod has no running mysqld. */
+function classifyPreflightPod(whole: Pod, sidecars: readonly Container[]): PreflightResult {
+  const states = sidecars.map(({ name }) => containerStatusOf(whole, name)?.state ?? {});
+  const hasRun = ({ name, state }: ContainerStatus): boolean =>
+    sidecars.some((sidecar) => sidecar.name === name) && state?.terminated !== undefined &&
+    !START_FAILURES.includes(state.terminated.reason ?? "");
+  const containerStatuses = whole.status?.containerStatuses?.filter((one) => !hasRun(one)) ?? [];
+  const pod = { ...whole, status: { ...whole.status, containerStatuses } };
+  const problem = describePodProblem(pod);
+  const failed = { state: "Failed", message: problem ?? "the preflight Pod has failed" } as const;
+  if (states.some(({ terminated }) => START_FAILURES.includes(terminated?.reason ?? ""))) {
+    return { ...failed, isOver: true };
   }
-  if (exitCode !== undefined || preflightPod.status?.phase === "Failed") {
+  // Use the mysql container's exit code, not only the Pod's phase. A sidecar may keep the Pod
+  // running, or may fail for unrelated reasons.
+  const exitCode = containerStatusOf(pod, "mysql")?.state?.terminated?.exitCode;
+  const haveStarted = states.every(({ running, terminated }) => running ?? terminated);
+  if (exitCode === 0 && haveStarted || pod.status.phase === "Succeeded") {
+    return { state: "Passed", isOver: true };
+  }
+  if ((exitCode ?? 0) !== 0 || pod.status.phase === "Failed") {
     // If the preflight Pod was killed or lost its node, its failure does not show that the change
     // is invalid. Run the check again.
-    if (!hasFailedByItself(preflightPod)) {
-      return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
-    }
-    const failure = problem ?? "the preflight Pod has failed";
-    return {
-      trial: { of, state: "Failed", message: failure },
-      actions: evictPreflightPod(preflightPod),
-      blocker,
-    };
+    return { ...hasFailedByItself(pod) ? failed : { state: "Running" }, isOver: true };
   }
-  return {
-    trial: { ...running, ...(problem !== undefined && { message: problem }) },
-    actions: [],
-    blocker: problem === undefined ? blocker : waitingRestartBlocker(`${message}: ${problem}`),
-  };
+  return { state: "Running", ...(problem !== undefined && { message: problem }), isOver: false };
+}
+
+/** The containers of spec.sidecars, without the probes and hooks that need a running mysqld. */
+function userSidecarsOf({ parsed }: ClusterSnapshot, { spec }: StatefulSet): Container[] {
+  const names = parsed.ok ? parsed.spec.sidecars?.map(({ name }) => name) ?? [] : [];
+  return spec.template.spec.containers.filter(({ name }) => names.includes(name)).map((sidecar) => {
+    const { lifecycle: _lifecycle, livenessProbe: _live, ports: _ports, ...rest } = sidecar;
+    const { readinessProbe: _ready, startupProbe: _startup, ...same } = rest;
+    return same;
+  });
 }
 
 /**
@@ -158,7 +191,10 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
       initContainers: [mysqldConfigInitContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
       containers: [
         mysqlImageScriptContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES),
+        ...userSidecarsOf(snapshot, statefulSet),
       ],
+      // A sidecar that ignores SIGTERM must not hold up the next check.
+      terminationGracePeriodSeconds: 2,
       volumes: [...spec.template.spec.volumes ?? [], ...emptyDirsForClaimTemplates(statefulSet)],
     },
   };

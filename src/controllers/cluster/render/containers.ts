@@ -15,6 +15,7 @@ import {
   mountsForOperatorImageContainers,
   SLOW_LOG_MOUNT,
   tlsMounts,
+  userServerMounts,
 } from "./volumes.ts";
 
 export const CLUSTER_DOMAIN_ENV_NAME = "CLUSTER_DOMAIN";
@@ -87,6 +88,7 @@ function serverImageContainerFields(
   return {
     image: serverImage,
     imagePullPolicy: settings.imagePullPolicy,
+    ...(spec.server?.env?.length ? { env: spec.server.env as EnvVar[] } : {}),
     resources: resourcesOf(spec.resources?.server, DEFAULT_SERVER_RESOURCES),
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -129,7 +131,7 @@ export function renderInitContainers(context: RenderContext): Container[] {
     name: "initialize",
     ...serverImageContainerFields(context),
     command: ["/bin/sh", `${POD_PATHS.run}/initialize.sh`],
-    volumeMounts: mountsForAllContainers(context),
+    volumeMounts: [...mountsForAllContainers(context), ...userServerMounts(context)],
   }, {
     name: "agent",
     ...agentImageContainerFields(context),
@@ -159,6 +161,23 @@ export function renderServerContainer(context: RenderContext): Container {
     // The preStop hook asks the agent to prepare this member for shutdown (/drain). The agent first
     // verifies that the Pod is really terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
-    volumeMounts: [...mountsForAllContainers(context), SLOW_LOG_MOUNT, ...tlsMounts(context)],
+    volumeMounts: [
+      ...mountsForAllContainers(context),
+      SLOW_LOG_MOUNT,
+      ...tlsMounts(context),
+      ...userServerMounts(context),
+    ],
   };
+}
+
+/**
+ * The containers of spec.sidecars. They are ordinary containers, because the kubelet does not start
+ * mysqld while a native sidecar cannot start.
+ */
+export function renderUserSidecars({ spec }: RenderContext): Container[] {
+  return (spec.sidecars ?? []).map((sidecar) => ({
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
+    terminationMessagePolicy: "FallbackToLogsOnError",
+    ...sidecar,
+  } as Container));
 }

@@ -93,9 +93,10 @@ export function renderPasswordSecret(
 
 function renderServiceAccount(context: RenderContext): ServiceAccount {
   const name = agentServiceAccountName(context.cluster.metadata.name);
+  const { annotations } = context.spec.serviceAccountMetadata ?? {};
   // The ServiceAccount token is mounted explicitly, into the agent container only (volumes.ts).
   return {
-    ...renderObjectMetadata(context, { type: serviceAccounts, name }),
+    ...renderObjectMetadata(context, { type: serviceAccounts, name }, annotations),
     automountServiceAccountToken: false,
   };
 }

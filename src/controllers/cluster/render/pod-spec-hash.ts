@@ -25,12 +25,26 @@ export const SPEC_FIELDS_AFFECTING_PODS = [
   "resources",
   "rootPasswordSecret",
   "securityContext",
+  "server",
+  "serviceAccountMetadata",
+  "sidecars",
   "sslSecret",
   "terminationGracePeriodSeconds",
   "tolerations",
   "topologySpreadConstraints",
   "version",
+  "volumes",
 ] as const satisfies readonly (keyof ClusterSpec)[];
+
+const MAY_BE_EMPTY = [
+  "mysqld",
+  "podMetadata",
+  "resources",
+  "server",
+  "serviceAccountMetadata",
+  "sidecars",
+  "volumes",
+] as const;
 
 export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec): string {
   const fields = SPEC_FIELDS_AFFECTING_PODS.filter((field) => field !== excludedField);
@@ -38,7 +52,7 @@ export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec
   hashed["metrics"] = spec.metrics?.exporterImage;
   // Treat an empty object, such as `mysqld: {}`, like an absent field, so that both give the same
   // hash.
-  for (const field of ["mysqld", "resources", "podMetadata"] as const) {
+  for (const field of MAY_BE_EMPTY) {
     if (Object.keys(spec[field] ?? {}).length === 0) delete hashed[field];
   }
   // Numbers are hashed as strings, so that `cpu: 2` equals `cpu: "2"`.

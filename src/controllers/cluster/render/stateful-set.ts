@@ -28,7 +28,7 @@ import {
 } from "../../../api/kinds.ts";
 import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
 import { podSpecHash } from "./pod-spec-hash.ts";
-import { renderInitContainers, renderServerContainer } from "./containers.ts";
+import { renderInitContainers, renderServerContainer, renderUserSidecars } from "./containers.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { renderMetricsExporterContainer } from "./exporter.ts";
 import { renderClaimTemplates, renderVolumes } from "./volumes.ts";
@@ -101,7 +101,11 @@ function renderPod(context: RenderContext): PodSpec {
   const { cluster, spec } = context;
   return {
     initContainers: renderInitContainers(context),
-    containers: [renderServerContainer(context), ...renderMetricsExporterContainer(context)],
+    containers: [
+      renderServerContainer(context),
+      ...renderMetricsExporterContainer(context),
+      ...renderUserSidecars(context),
+    ],
     volumes: renderVolumes(context),
     serviceAccountName: agentServiceAccountName(cluster.metadata.name),
     automountServiceAccountToken: false,

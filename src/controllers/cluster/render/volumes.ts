@@ -57,7 +57,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
     const secretName = spec.sslSecret.name;
     volumes.push({ name: "ssl", secret: { secretName, items, defaultMode: GROUP_READABLE_MODE } });
   }
-  return volumes;
+  return [...volumes, ...(spec.volumes ?? []) as Volume[]];
 }
 
 function passwordVolume(name: string, secretName: string): Volume {
@@ -91,6 +91,10 @@ export function mountsForAllContainers({ spec }: RenderContext): Mount[] {
     { name: "run", mountPath: POD_PATHS.run },
     { name: "tmp", mountPath: "/tmp" },
   ];
+}
+
+export function userServerMounts({ spec }: RenderContext): Mount[] {
+  return (spec.server?.volumeMounts ?? []) as Mount[];
 }
 
 export function tlsMounts({ spec }: RenderContext): Mount[] {

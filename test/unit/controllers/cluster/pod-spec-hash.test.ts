@@ -21,7 +21,7 @@ t.test("podSpecHash() says the same in every version", async (t) => {
   });
   t.equal(podSpecHash(parsed(amounts(2))), podSpecHash(parsed(amounts("2"))));
   t.equal(
-    podSpecHash(parsed({ mysqld: {}, resources: {}, podMetadata: {} })),
+    podSpecHash(parsed({ mysqld: {}, resources: {}, podMetadata: {}, sidecars: [], server: {} })),
     podSpecHash(parsed({})),
   );
 });

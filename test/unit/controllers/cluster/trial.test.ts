@@ -42,9 +42,10 @@ const CHANGED = {
 /** One pass over a Cluster whose members were made for another spec. */
 function pass(
   more: { trial?: PreflightStatus; preflightPod?: Pod; userText?: string; made?: string } = {},
+  extensions: object = {},
 ) {
   const { made = asked(DATA_VOLUME), trial, ...seen } = more;
-  const cluster = aCluster(CHANGED, bootstrapped(trial && { trial }));
+  const cluster = aCluster({ ...CHANGED, ...extensions }, bootstrapped(trial && { trial }));
   const live = liveObjects(cluster).map((object) =>
     object.kind === "StatefulSet" ? { ...object, status: { replicas: 3 } } as StatefulSet : object
   );
@@ -157,5 +158,43 @@ t.test("a mesh's opt-out reaches the Pod, and an injected container does not dec
   for (const [code, state] of [[0, "Passed"], [1, "Failed"], [137, "Running"]] as const) {
     const { actions, after } = pass({ trial, preflightPod: ended("Running", "", code) });
     t.same([actions, after.trial?.state], [["evict main-trial"], state], `exit code ${code}`);
+  }
+});
+
+t.test("a sidecar must start in the preflight Pod, and may then exit", async (t) => {
+  const sidecars = [{ name: "side", image: "side", readinessProbe: { tcpSocket: { port: 1 } } }];
+  const first = pass({}, { sidecars });
+  const made = first.plan.actions[0]?.object as Pod;
+  t.match(made.spec.containers[1], {
+    name: "side",
+    securityContext: { readOnlyRootFilesystem: true },
+  });
+  t.notOk(made.spec.containers[1]?.readinessProbe);
+  const trial = { of: first.after.trial?.of ?? "", state: "Running" } as const;
+  const exited = (exitCode: number, more = {}) => ({ terminated: { exitCode, ...more } });
+  const rows: [string, object, object, RegExp][] = [
+    ["Running", exited(0), { running: {} }, /^Passed/],
+    ["Failed", exited(0), exited(1), /^Passed/],
+    ["Pending", exited(0), { waiting: { reason: "ContainerCreating" } }, /^Running: undefined/],
+    [
+      "Pending",
+      exited(0),
+      { waiting: { reason: "ErrImagePull" } },
+      /^Running: .*side.*ErrImagePull/,
+    ],
+    [
+      "Failed",
+      exited(0),
+      exited(128, { reason: "StartError", message: "no file" }),
+      /^Failed: .*no file/,
+    ],
+    ["Running", exited(1, { message: "bad" }), { running: {} }, /^Failed: .*mysql.*bad/],
+    ["Failed", exited(137), exited(1), /^Running: undefined/],
+  ];
+  for (const [phase, mysql, side, expected] of rows) {
+    const containerStatuses = [{ name: "side", state: side }, { name: "mysql", state: mysql }];
+    const preflightPod = { ...made, status: { phase, containerStatuses } } as Pod;
+    const result = pass({ trial, preflightPod }, { sidecars }).after.trial;
+    t.match(`${result?.state}: ${result?.message}`, expected);
   }
 });
