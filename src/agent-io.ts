@@ -13,14 +13,13 @@ import {
 } from "./agent/tasks/accounts/secret-login.ts";
 import { GtidMisnumberingMarkerFile } from "./agent/observe/misnumbering.ts";
 import type { OpenSession } from "./agent/context.ts";
+import { readOptionalFile, replaceFile } from "./agent/init/files.ts";
 import {
   agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
   caBundlePath,
-  readOptionalFile,
   readPasswordFile,
   renderMyCnfFromMountedFiles,
-  replaceFile,
   writeClientOptionFile,
   writeStartupSql,
 } from "./agent/init/init.ts";

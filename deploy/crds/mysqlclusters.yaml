@@ -502,7 +502,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 sslSecret:
                   type: object
-                  description: "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded without a restart. Default: self-signed certificates."
+                  description: "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded without a restart. Default: see generateCertificates."
                   required:
                     - name
                   properties:
@@ -1319,6 +1319,9 @@ spec:
                       anyOf:
                         - type: integer
                         - type: string
+                generateCertificates:
+                  type: boolean
+                  description: "Without sslSecret: true gives the Cluster its own CA, and false self-signed certificates. Default: true for a new Cluster; otherwise no change."
                 sidecars:
                   type: array
                   description: "Containers added to each member's Pod, but not to Jobs. Default: none."
@@ -1480,6 +1483,9 @@ spec:
                 image:
                   type: string
                   description: The desired server image.
+                caSecret:
+                  type: string
+                  description: The Secret with the generated certificate authority.
                 volumeSize:
                   type: string
                   description: Size of the data volumes, if they have outgrown the spec.

@@ -109,6 +109,8 @@ export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
 /** On a Cluster, set by the operator: the revision of the ConfigMap NAME-applications. */
 export const APPLICATIONS_REVISION_ANNOTATION = "mysql.oracle.com/applications-revision";
+/** On a connection Secret: hash of the CA certificate that the Secret contains. */
+export const CA_HASH_ANNOTATION = "mysql.oracle.com/ca-hash";
 /** On a Database or User with `deletionPolicy: Delete`, until the agent has dropped it in MySQL. */
 export const DROP_FINALIZER = "mysql.oracle.com/drop";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */

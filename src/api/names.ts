@@ -56,6 +56,7 @@ export const primaryServiceName = (clusterName: string): string => `${clusterNam
 export const replicasServiceName = (clusterName: string): string => `${clusterName}-replicas`;
 export const agentSecretName = (clusterName: string): string => `${clusterName}-agent`;
 export const exporterSecretName = (clusterName: string): string => `${clusterName}-exporter`;
+export const caSecretName = (clusterName: string): string => `${clusterName}-operator-ca`;
 export const serviceMonitorName = (clusterName: string): string => `${clusterName}-members`;
 export const configMapName = (clusterName: string): string => `${clusterName}-config`;
 export const agentServiceAccountName = (clusterName: string): string => `${clusterName}-agent`;

@@ -138,6 +138,7 @@ export const agentFlagDefinitions = {
     "File with the password of the metrics exporter's MySQL account, if any.",
   ),
   tlsDirectory: definePathFlag("tls-directory", at.tls, "Mount point of spec.sslSecret, if any."),
+  caDirectory: definePathFlag("ca-directory", at.ca, "Mount point of the Cluster's CA, if any."),
   shellFile: definePathFlag(
     "mysqlsh",
     "mysqlsh",

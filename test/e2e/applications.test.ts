@@ -63,6 +63,36 @@ await t.test("one apply creates the Cluster, the database, the account and its t
   t.equal((await getObject(main, "mysqlusers/shop")).status?.binding?.name, "shop-connection");
 });
 
+await t.test("a client verifies both Services with its connection Secret, across a renewal", async (t) => {
+  const { values } = await readSecret(main, "shop-connection");
+  const write = (name: string, input = "") =>
+    kubectl(["-n", namespace, "exec", "-i", "main-0", "-c", "mysql", "--", "tee", `/tmp/${name}`], {
+      input,
+    });
+  await write("ca", values["certificates"]);
+  await write("login", `[client]\nuser=shop\npassword=${values["password"]}\nssl-ca=/tmp/ca\n`);
+  const expiryAt = (host = "") =>
+    run(
+      ...["exec", "main-0", "-c", "mysql", "--", "mysql", "--defaults-file=/tmp/login", "-h", host],
+      ...["--ssl-mode=VERIFY_IDENTITY", "-Ne", "SHOW STATUS LIKE 'Ssl_server_not_after'"],
+    );
+  const hosts = [values["host"], values["replicaHost"]];
+  const before = [await expiryAt(hosts[0]), await expiryAt(hosts[1]), await expiryAt(hosts[1])];
+  await t.rejects(expiryAt((await addressesOf(main))[1]), { message: /SSL connection error/ });
+  for (const pod of ["main-0", "main-1", "main-2"]) {
+    await run("exec", pod, "-c", "mysql", "--", "rm", "/run/mysql-operator/tls/tls.crt");
+  }
+  const refusals: string[] = [];
+  const timeOf = (row: string) => Date.parse(row.split("\t")[1] ?? "");
+  for (const host of hosts) {
+    await waitFor(`a renewed certificate at ${host}`, 60_000, async () => {
+      const expiry = await expiryAt(host).catch((error) => String(refusals.push(error)));
+      return timeOf(expiry) > Math.max(...before.map(timeOf)) + 5_000 || expiry;
+    });
+  }
+  t.strictSame(refusals, []);
+});
+
 await t.test("the API server refuses what would reach our accounts", async (t) => {
   const refused: [object, RegExp][] = [
     [{ name: "Root" }, /belongs to MySQL or to the operator/],

@@ -8,6 +8,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   kube: 1,
   mysql: 1,
   objectstore: 1,
+  pki: 1,
   api: 2,
   runtime: 2,
   access: 2,

@@ -3,12 +3,11 @@
 // with a password are readable only by the Pod's user. All files are replaced atomically.
 
 import { existsSync, readFileSync } from "node:fs";
-import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Logger } from "../../base/log.ts";
-import { decodeText } from "../../base/text.ts";
 import {
   passwordFromSecret,
   renderAgentSql,
@@ -22,6 +21,7 @@ import {
   renderMyCnf,
   renderMyCnfWithoutUserSettings,
 } from "../../mysql/config/my-cnf.ts";
+import { readOptionalFile, replaceFile } from "./files.ts";
 import {
   dataDirectoryPath,
   renderDataDirectoryInitScript,
@@ -29,6 +29,7 @@ import {
   START_OPTIONS_FILE,
   STARTUP_SQL_FILE,
 } from "./scripts.ts";
+import { issuedTlsDirectory } from "./server-certificate.ts";
 import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
 
 export type AgentInitOptions = {
@@ -42,6 +43,7 @@ export type AgentInitOptions = {
   readonly rootPasswordFile: string;
   readonly agentPasswordFile: string;
   readonly tlsDirectory: string;
+  readonly caDirectory?: string;
   /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
   /**
@@ -196,7 +198,7 @@ function instanceConfigOf(options: ServerFileOptions): InstanceConfig {
     dataDirectory: dataDirectoryPath(options),
     runDirectory: options.runDirectory,
     temporaryDirectory: options.temporaryDirectory,
-    tlsDirectory: settings.tls ? options.tlsDirectory : undefined,
+    tlsDirectory: settings.tls ? options.tlsDirectory : issuedTlsDirectory(options),
     unreachableMajorityTimeoutSeconds: settings.groupReplication.unreachableMajorityTimeoutSeconds,
   };
 }
@@ -208,26 +210,4 @@ export async function readPasswordFile(file: string): Promise<string> {
   const text = passwordFromSecret(readFileSync(file, "utf8"));
   if (text === "") throw new Error(`Cannot use the password in ${file}: it is empty`);
   return text;
-}
-
-/** Reads a file, or returns "" if it does not exist. @throws on any other error */
-export async function readOptionalFile(file: string): Promise<string> {
-  try {
-    return decodeText(await readFile(file));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return "";
-    throw error;
-  }
-}
-
-/** Replaces a file atomically. */
-export async function replaceFile(
-  file: string,
-  text: string | Buffer,
-  mode: number,
-): Promise<void> {
-  const temporary = `${file}.new`;
-  await writeFile(temporary, text, { mode });
-  await chmod(temporary, mode); // writeFile does not change the mode of an existing file
-  await rename(temporary, file);
 }

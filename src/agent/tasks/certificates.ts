@@ -23,6 +23,8 @@ export type CertificateReloaderOptions = {
   readonly directory: string | undefined;
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
+  /** Renews the files first, if the agent issues the certificate itself. */
+  readonly renew?: () => Promise<void>;
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
@@ -44,7 +46,7 @@ export class CertificateReloader implements Task<LocalStateTaskInput> {
   #loaded: string | undefined;
   readonly #failure = new ConsecutiveFailureCounter(
     "reloading the TLS certificates",
-    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret",
+    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
   );
   /** For each trusted CA certificate, when it was last seen in ca.crt. */
   readonly #trusted = new Map<string, number>();
@@ -67,7 +69,8 @@ export class CertificateReloader implements Task<LocalStateTaskInput> {
   }
 
   async #reloadIfChanged(directory: string, isUp: boolean): Promise<void> {
-    const { local, log } = this.#options;
+    const { local, log, renew } = this.#options;
+    await renew?.();
     const names = ["ca.crt", "tls.crt", "tls.key"];
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
     await this.#updateCaFile(files[0] ?? "");

@@ -56,8 +56,9 @@ export type TaskDependencies = {
   readonly drainer: SwitchoverAndShutdownHandler;
   readonly archive: BinlogArchiver;
   readonly runDirectory: string;
-  /** The mounted TLS Secret; undefined if the server generates its own certificates. */
+  /** The server's certificates; undefined if the server generates its own. */
   readonly tlsDirectory: string | undefined;
+  readonly renewCertificate: () => Promise<void>;
   /** The bundle of trusted CA certificates. */
   readonly caFile: string;
   readonly serverFiles: MyCnfFilesReader;
@@ -111,6 +112,7 @@ export function createBackgroundTasks(
         local,
         directory: deps.tlsDirectory,
         caFile: deps.caFile,
+        renew: deps.renewCertificate,
       }),
       new ElectionWeightAdjuster({ ...context, local }),
       new GroupSettingsSync({ ...context, local }),

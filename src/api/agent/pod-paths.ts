@@ -17,6 +17,7 @@ export const POD_PATHS = {
   /** The metrics exporter's home directory, with its credentials in an option file. */
   exporter: "/etc/mysql-operator/exporter",
   tls: "/etc/ssl/mysql",
+  ca: "/etc/mysql-operator/ca",
   /**
    * The backup storage's credentials. This path and the next two exist in backup and restore Pods.
    */

@@ -124,7 +124,7 @@ const fields = {
   ).optional(),
   sslSecret: pod.localObjectReferenceSchema(
     "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded " +
-      "without a restart. Default: self-signed certificates.",
+      "without a restart. Default: see generateCertificates.",
   ).optional(),
   securityContext: pod.securityContextSchema.optional(),
   tolerations: pod.tolerationsSchema.optional(),
@@ -166,6 +166,10 @@ const fields = {
   metrics: metricsSchema.optional(),
   logs: logsSchema.optional(),
   volumeAutoExpansion: volumeAutoExpansionSchema.optional(),
+  generateCertificates: z.boolean().describe(
+    "Without sslSecret: true gives the Cluster its own CA, and false self-signed certificates. " +
+      "Default: true for a new Cluster; otherwise no change.",
+  ).optional(),
   sidecars: extension.sidecarsSchema.optional(),
   volumes: extension.volumesSchema.optional(),
   server: extension.serverExtensionsSchema.optional(),

@@ -132,6 +132,7 @@ export const clusterStatusSchema = z.object({
     .optional(),
   version: z.string().describe('The running MySQL version, or "mixed".').optional(),
   image: z.string().describe("The desired server image.").optional(),
+  caSecret: z.string().describe("The Secret with the generated certificate authority.").optional(),
   volumeSize: z.string().describe("Size of the data volumes, if they have outgrown the spec.")
     .optional(),
   labelSelector: z.string().describe(

@@ -40,7 +40,7 @@ export async function handOver(
   const previous = parseWantedApplications(configMap?.data?.[APPLICATIONS_KEY]);
   await confirmDeletions(snapshot, previous, context);
   const acceptance = decideAcceptance(snapshot, previous);
-  const secrets = await tracker.refresh(acceptance.users, signal);
+  const secrets = await tracker.refresh(cluster, acceptance.users, signal);
   const passwords = new Map([...secrets].map(([uid, { password }]) => [uid, password]));
   const clusterUid = uidOf(cluster);
   const wanted = buildWantedApplications({ clusterUid, acceptance, passwords, previous, now });

@@ -17,7 +17,7 @@ import {
   roles,
   type Secret,
 } from "../../api/kinds.ts";
-import { APP_MANAGED_BY_LABEL, MANAGED_BY_VALUE } from "../../api/labels.ts";
+import { APP_MANAGED_BY_LABEL, CA_HASH_ANNOTATION, MANAGED_BY_VALUE } from "../../api/labels.ts";
 import {
   agentServiceAccountName,
   applicationsName,
@@ -27,6 +27,7 @@ import {
   replicasServiceName,
 } from "../../api/names.ts";
 import { controllerRef } from "../../api/owner.ts";
+import { shortHash } from "../../base/hash.ts";
 import { sameJson } from "../../base/json.ts";
 import type { Secret as SecretValue } from "../../base/secret.ts";
 import { type RenderContext, renderObjectMetadata } from "../cluster/render/context.ts";
@@ -40,7 +41,11 @@ export const connectionSecretNameOf = ({ object, spec }: Accepted<UserSpec>): st
   spec.secret?.name ?? connectionSecretName(object.metadata.name);
 
 /** The Secret follows the Service Binding specification. It is created once and never updated. */
-export function renderConnectionSecret(user: Accepted<UserSpec>, generated: SecretValue): Secret {
+export function renderConnectionSecret(
+  user: Accepted<UserSpec>,
+  generated: SecretValue,
+  ca: string | undefined,
+): Secret {
   const { name: username, object, spec } = user;
   const { namespace = "" } = object.metadata;
   const host = `${primaryServiceName(spec.cluster.name)}.${namespace}.svc`;
@@ -55,7 +60,10 @@ export function renderConnectionSecret(user: Accepted<UserSpec>, generated: Secr
       name: connectionSecretNameOf(user),
       namespace,
       labels: { [APP_MANAGED_BY_LABEL]: MANAGED_BY_VALUE, ...spec.secret?.labels },
-      annotations: { ...spec.secret?.annotations },
+      annotations: {
+        ...spec.secret?.annotations,
+        ...(ca && { [CA_HASH_ANNOTATION]: shortHash(ca) }),
+      },
       // A blocking owner reference would need a further permission.
       ownerReferences: [{ ...controllerRef(object), blockOwnerDeletion: false }],
     },
@@ -68,6 +76,7 @@ export function renderConnectionSecret(user: Accepted<UserSpec>, generated: Secr
       port: String(MYSQL_PORT),
       username,
       ...(database !== undefined && { database }),
+      ...(ca && { certificates: ca }),
       ...(spec.passwordSecret === undefined && { [PASSWORD_KEY]: password, uri }),
     },
   };

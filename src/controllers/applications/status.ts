@@ -42,7 +42,10 @@ export function classifyCluster(
 ): Verdict | undefined {
   const state = cluster === undefined || isDeleting(cluster)
     ? "does not exist in this namespace"
-    : cluster.spec?.paused && "is paused";
+    : cluster.spec?.paused
+    ? "is paused"
+    // Only the first status tells whether the connection Secrets need a CA certificate.
+    : (cluster.status?.observedGeneration ?? -1) < 0 && "has not been reconciled yet";
   if (!state) return undefined;
   return { reason: "ClusterNotReady", message: `The Cluster ${clusterName} ${state}` };
 }

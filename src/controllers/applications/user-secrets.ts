@@ -5,11 +5,14 @@
 
 import type { WantedUser } from "../../api/agent/applications.ts";
 import type { UserSpec } from "../../api/application/user.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { secrets } from "../../api/kinds.ts";
-import { PASSWORD_FOR_LABEL } from "../../api/labels.ts";
+import { CA_HASH_ANNOTATION, PASSWORD_FOR_LABEL } from "../../api/labels.ts";
+import { caSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
+import { shortHash } from "../../base/hash.ts";
 import { ApiError } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -30,10 +33,18 @@ export type UserSecretState = {
 export const POLL_INTERVAL_MS = 10_000;
 const USERS_PER_POLL = 50;
 
-/** Pure. `connection` and `own` are the metadata of the two Secrets that a User can name. */
+type FoundSecrets = {
+  /** The metadata of the two Secrets that a User can name. */
+  readonly connection: KubeObject | undefined;
+  readonly own: KubeObject | undefined;
+  /** The certificate of the Cluster's authority, if it has one; "" while its Secret is missing. */
+  readonly ca?: string | undefined;
+};
+
+/** Pure. */
 export function classifyUserSecrets(
   user: Accepted<UserSpec>,
-  { connection, own }: { connection: KubeObject | undefined; own: KubeObject | undefined },
+  { ca, connection, own }: FoundSecrets,
 ): UserSecretState {
   const { cluster, passwordSecret } = user.spec;
   const name = connectionSecretNameOf(user);
@@ -48,6 +59,12 @@ export function classifyUserSecrets(
     const message = `The Secret ${name} exists and does not belong to this User. Delete it, ` +
       "or create the User again with another spec.secret.name";
     return { ...state, problem: { reason: "NameConflict", message } };
+  }
+  const caHash = connection.metadata.annotations?.[CA_HASH_ANNOTATION];
+  if (caHash !== undefined && ca !== "" && caHash !== shortHash(ca ?? "")) {
+    const message = `The Secret ${name} has a CA certificate that the Cluster no longer uses. ` +
+      "Delete that Secret to get a new one";
+    return { ...state, problem: { reason: "ReferenceMissing", message } };
   }
   if (source) return state;
   const message = `spec.passwordSecret needs a Secret ${passwordSecret?.name} with the label ` +
@@ -75,6 +92,7 @@ export class UserSecretTracker {
 
   /** Checks all new Users, and others if a poll is due. @throws if the API server is unavailable */
   async refresh(
+    cluster: Cluster,
     users: readonly Accepted<UserSpec>[],
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, UserSecretState>> {
@@ -86,21 +104,42 @@ export class UserSecretTracker {
       this.#polledAt = this.#clock.monotonic();
       due.push(...[...this.#states.keys()].slice(0, USERS_PER_POLL));
     }
+    const ca = due.length === 0 ? undefined : await this.#readAuthority(cluster, signal);
     for (const user of due.flatMap((uid) => byUid.get(uid) ?? [])) {
-      const state = await this.#check(user, signal);
+      const state = await this.#check(user, ca, signal);
       this.#states.delete(uidOf(user.object));
       this.#states.set(uidOf(user.object), state);
     }
     return this.#states;
   }
 
-  async #check(user: Accepted<UserSpec>, signal: AbortSignal): Promise<UserSecretState> {
+  /** Returns undefined if the Cluster has no authority, and "" if its Secret is missing. */
+  async #readAuthority(
+    { metadata, status }: Cluster,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    if (status?.caSecret === undefined) return undefined;
+    // The name in the status is not used, because the agents can write the status.
+    const ref = { namespace: metadata.namespace, name: caSecretName(metadata.name) };
+    const encoded = (await this.#client.of(secrets).get(ref, signal))?.data?.["ca.crt"];
+    return Buffer.from(encoded ?? "", "base64").toString();
+  }
+
+  async #check(
+    user: Accepted<UserSpec>,
+    ca: string | undefined,
+    signal: AbortSignal,
+  ): Promise<UserSecretState> {
     const { namespace } = user.object.metadata;
     const get = (name: string): Promise<KubeObject | undefined> =>
       this.#client.of(metadataOnly(secrets)).get({ namespace, name }, signal);
     let connection = await get(connectionSecretNameOf(user));
+    if (connection === undefined && ca === "") {
+      const message = "The connection Secret waits for the Cluster's certificate authority";
+      return { problem: { reason: "ReferenceMissing", message } };
+    }
     try {
-      const create = () => renderConnectionSecret(user, generatePassword());
+      const create = () => renderConnectionSecret(user, generatePassword(), ca);
       connection ??= await this.#client.of(secrets).create(create(), signal);
     } catch (error) {
       // A refusal, such as a quota or an invalid label, concerns only this User.
@@ -109,6 +148,6 @@ export class UserSecretTracker {
       return { problem: { reason: "ReconcileFailed", message: describeError(error) } };
     }
     const own = user.spec.passwordSecret && await get(user.spec.passwordSecret.name);
-    return classifyUserSecrets(user, { connection, own });
+    return classifyUserSecrets(user, { ca, connection, own });
   }
 }

@@ -9,6 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
+import { generateAuthority } from "../../pki/certificates.ts";
 import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { type KubeWriteResults, performWrites } from "../write/apply.ts";
@@ -57,6 +58,7 @@ export async function reconcileCluster(
       root: generatePassword(),
       agent: generatePassword(),
       exporter: generatePassword(),
+      authority: () => generateAuthority(clock.now()),
     };
     const plan = planCluster(snapshot, { ...options, passwords });
     const statefulSet = ownedStatefulSet(snapshot);

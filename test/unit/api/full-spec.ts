@@ -65,6 +65,7 @@ export const fullSpec = {
     minDomains: 2,
   }],
   priorityClassName: "database",
+  generateCertificates: false,
   sidecars: [{
     name: "shipper",
     image: "shipper:1",

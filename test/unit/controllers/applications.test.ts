@@ -9,7 +9,7 @@ import {
   type WantedApplications,
 } from "../../../src/api/agent/applications.ts";
 import type { User } from "../../../src/api/application/user.ts";
-import { DROP_FINALIZER, PASSWORD_FOR_LABEL } from "../../../src/api/labels.ts";
+import { CA_HASH_ANNOTATION, DROP_FINALIZER, PASSWORD_FOR_LABEL } from "../../../src/api/labels.ts";
 import { controllerRef } from "../../../src/api/owner.ts";
 import { decideAcceptance } from "../../../src/controllers/applications/accept.ts";
 import {
@@ -112,6 +112,12 @@ t.test("which Secret the agents may read", async (t) => {
   const rows = [
     [{}, ours, undefined, ["a-connection", undefined]],
     [{}, labelled("main"), undefined, [undefined, "NameConflict"]],
+    [
+      {},
+      secret("a-connection", { ...ours.metadata, annotations: { [CA_HASH_ANNOTATION]: "old" } }),
+      undefined,
+      ["a-connection", "ReferenceMissing"],
+    ],
     [own, ours, undefined, [undefined, "ReferenceMissing"]],
     [own, ours, secret("own", {}), [undefined, "ReferenceMissing"]],
     [own, ours, labelled("other"), [undefined, "ReferenceMissing"]],

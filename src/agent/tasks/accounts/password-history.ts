@@ -16,7 +16,7 @@ import {
   decryptAndDecompress,
   type EncryptionKey,
 } from "../../../objectstore/seal.ts";
-import { replaceFile } from "../../init/init.ts";
+import { replaceFile } from "../../init/files.ts";
 import type { PasswordHistory, SecretBackedAccount } from "./secret-login.ts";
 
 type PasswordHistoryOptions = {

@@ -21,7 +21,7 @@ import {
 import { readVariablesWithOrigins } from "../../../mysql/config/variable-origins.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import { replaceFile } from "../../init/init.ts";
+import { replaceFile } from "../../init/files.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { PendingRestartChecker, PendingSettings } from "../../observe/pending.ts";

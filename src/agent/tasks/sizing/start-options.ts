@@ -1,7 +1,7 @@
 // The sizing's files on the Pod's memory-backed volume. Two of them are read by mysqld.sh.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { replaceFile } from "../../init/init.ts";
+import { replaceFile } from "../../init/files.ts";
 import { DROP_PAGE_CACHE_FILE, START_OPTIONS_FILE } from "../../init/scripts.ts";
 
 export class StartOptionFiles {

@@ -8,7 +8,12 @@ import { type Cluster, parseClusterSpec } from "../../../api/cluster/cluster.ts"
 import { hashConfigTexts } from "../../../api/agent/instance-report.ts";
 import { restores } from "../../../api/group.ts";
 import { CLUSTER_LABEL, RESTORE_ANNOTATION } from "../../../api/labels.ts";
-import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
+import {
+  caSecretName,
+  configMapName,
+  preflightPodName,
+  statefulSetName,
+} from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { isForbidden, isUnknownKindError } from "../../../kube/api-error.ts";
@@ -40,6 +45,7 @@ import {
   type SecretReferenceCheckContext,
 } from "./references.ts";
 import { fetchObjectsForInitFromBackup } from "./init-from.ts";
+import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import {
   disabledOptionalObjects,
   kindAndNameKey,
@@ -302,6 +308,12 @@ async function observeExistingObjects(
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
     .some((container) => container.name === METRICS_EXPORTER_NAME);
   const found = await Promise.all(requiredOwnedObjects(name, spec).map(read));
+  const statefulSet = found.find((one) => one?.kind === statefulSets.kind) as
+    | StatefulSet
+    | undefined;
+  if (hasCertificateAuthority(cluster, spec, statefulSet)) {
+    found.push(await getSecret(caSecretName(name)));
+  }
   const former = await Promise.all(
     disabledOptionalObjects(name, spec).map(async ({ type, name }) => {
       if (type.kind === serviceMonitors.kind) return hadMonitor && await getMonitor(name);

@@ -1,9 +1,10 @@
 // Creates and updates the objects that a Cluster owns, where they differ from the rendered ones.
 
-import { agentSecretName } from "../../../api/names.ts";
+import { agentSecretName, caSecretName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Secret } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
+import type { Authority } from "../../../pki/certificates.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
 import { appliedHashOf, withAppliedHashAnnotation } from "../../write/fingerprint.ts";
@@ -18,10 +19,17 @@ import {
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { RenderContext } from "../render/context.ts";
 import { renderExporterSecret, renderServiceMonitor } from "../render/exporter.ts";
-import { renderPasswordSecret, renderSupportingObjects } from "../render/objects.ts";
+import {
+  renderAuthoritySecret,
+  renderPasswordSecret,
+  renderSupportingObjects,
+} from "../render/objects.ts";
 
-/** Freshly generated passwords. Each is used only if its Secret does not exist yet. */
-export type NewPasswords = Readonly<Record<"root" | "agent" | "exporter", Secret>>;
+/** Freshly generated credentials. Each is used only if its Secret does not exist yet. */
+export type NewPasswords = Readonly<Record<"root" | "agent" | "exporter", Secret>> & {
+  /** Generated on demand, because that takes a few milliseconds. */
+  readonly authority: () => Authority;
+};
 
 const SERVICE_MONITOR_REMEDY = "ServiceMonitors require Prometheus Operator: " +
   "install it, or remove spec.metrics.serviceMonitor";
@@ -72,7 +80,10 @@ function missingSecrets(
   });
   const exporters = exporterSecretNames(clusterName, spec).filter(isMissing)
     .map(() => renderExporterSecret(context, passwords.exporter));
-  return [...status?.bootstrap === undefined ? own : [], ...exporters]
+  const authority = context.hasAuthority && isMissing(caSecretName(clusterName))
+    ? [renderAuthoritySecret(context, passwords.authority())]
+    : [];
+  return [...status?.bootstrap === undefined ? own : [], ...exporters, ...authority]
     .map((object) => ({
       type: "create",
       resource: resourceTypeOf(object),

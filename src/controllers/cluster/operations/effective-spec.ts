@@ -14,6 +14,7 @@ import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
+import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import { chooseServerImageRepository, serverImageOfStatefulSet } from "../model/repository.ts";
 import { mustStartOnlyFirstMember } from "./restore/in-place.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
@@ -85,6 +86,7 @@ export function computeEffectiveSpec(
     spec: kept === undefined ? spec : { ...spec, version: versionOf(kept.image) },
     members,
     serverImage: kept?.image ?? wantedImage,
+    hasAuthority: hasCertificateAuthority(cluster, spec, running),
     // Keep the existing StatefulSet's cluster domain, because the members' host names contain it.
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };

@@ -32,6 +32,8 @@ export type RenderContext = {
   /** The server image. It stays at the running version if an upgrade is refused. */
   readonly serverImage: string;
   readonly settings: RenderSettings;
+  /** True if the agents issue the servers' certificates (model/certificate-authority.ts). */
+  readonly hasAuthority?: boolean;
 };
 
 /** The security context of every container: restricted, with a read-only root file system. */

@@ -28,6 +28,7 @@ import {
   agentRoleBindingName,
   agentRoleName,
   agentServiceAccountName,
+  caSecretName,
   configMapName,
   dataClaimName,
   disruptionBudgetName,
@@ -42,6 +43,7 @@ import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
 import type { Secret as SecretValue } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";
+import type { Authority } from "../../../pki/certificates.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { METRICS_EXPORTER_NAME } from "./exporter.ts";
 
@@ -88,6 +90,19 @@ export function renderPasswordSecret(
     ...renderObjectMetadata(context, { type: secrets, name }),
     type: "Opaque",
     stringData: { [PASSWORD_KEY]: password.reveal() },
+  };
+}
+
+/** Unlike a password, a lost authority can be replaced: the agents then issue new certificates. */
+export function renderAuthoritySecret(
+  context: RenderContext,
+  { certificate, key }: Authority,
+): Secret {
+  const name = caSecretName(context.cluster.metadata.name);
+  return {
+    ...renderObjectMetadata(context, { type: secrets, name }),
+    type: "Opaque",
+    stringData: { "ca.crt": certificate, "ca.key": key.reveal() },
   };
 }
 

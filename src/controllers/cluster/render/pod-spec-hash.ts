@@ -15,6 +15,7 @@ export const SPEC_FIELDS_AFFECTING_PODS = [
   "affinity",
   "archive",
   "config",
+  "generateCertificates",
   "imagePullSecrets",
   "metrics",
   "mysqld",

@@ -10,6 +10,7 @@
 
 import {
   agentSecretName,
+  caSecretName,
   configMapName,
   DEFAULT_DATA_VOLUME,
   PASSWORD_KEY,
@@ -18,6 +19,7 @@ import {
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import { backupStorageVolumes } from "../../jobs/storage-volumes.ts";
+import { CA_VOLUME_NAME } from "../model/certificate-authority.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";
 
@@ -56,6 +58,10 @@ export function renderVolumes(context: RenderContext): Volume[] {
     const items = ["ca.crt", "tls.crt", "tls.key"].map((key) => ({ key, path: key }));
     const secretName = spec.sslSecret.name;
     volumes.push({ name: "ssl", secret: { secretName, items, defaultMode: GROUP_READABLE_MODE } });
+  }
+  if (context.hasAuthority) {
+    const secret = { secretName: caSecretName(name), defaultMode: GROUP_READABLE_MODE };
+    volumes.push({ name: CA_VOLUME_NAME, secret });
   }
   return [...volumes, ...(spec.volumes ?? []) as Volume[]];
 }
@@ -104,7 +110,7 @@ export function tlsMounts({ spec }: RenderContext): Mount[] {
 }
 
 /** The additional mounts of the containers that run the operator's image. */
-export function mountsForOperatorImageContainers({ spec }: RenderContext): Mount[] {
+export function mountsForOperatorImageContainers({ hasAuthority, spec }: RenderContext): Mount[] {
   const mounts: Mount[] = [
     { name: "agent-files", mountPath: POD_PATHS.agent },
     { name: "config", mountPath: POD_PATHS.config, readOnly: true },
@@ -114,6 +120,7 @@ export function mountsForOperatorImageContainers({ spec }: RenderContext): Mount
   if (spec.config !== undefined) {
     mounts.push({ name: "user-config", mountPath: POD_PATHS.userConfig, readOnly: true });
   }
+  if (hasAuthority) mounts.push({ name: CA_VOLUME_NAME, mountPath: POD_PATHS.ca, readOnly: true });
   return mounts;
 }
 

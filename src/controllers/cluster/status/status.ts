@@ -9,6 +9,7 @@ import { type Condition, type NewCondition, setCondition } from "../../../api/co
 import { formatTime, parseTime } from "../../../base/clock.ts";
 import { sameJson } from "../../../base/json.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
+import { caSecretName } from "../../../api/names.ts";
 import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
 import { deriveConditions } from "./conditions.ts";
 import type { ReconcileOutcome } from "./member-health.ts";
@@ -33,6 +34,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const primaries = currentPrimaries(online, outcome);
   const version = runningMysqlVersion(instances);
   const image = plan.effective?.context.serverImage ?? cluster.status?.image;
+  const hasAuthority = plan.effective?.context.hasAuthority ?? !!cluster.status?.caSecret;
   const volumeSize = deriveGrownVolumeSize(snapshot);
   const instanceStatuses = instances.map((one) =>
     buildInstanceStatus(one, cluster.status?.instances, now)
@@ -68,6 +70,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(primaries.length > 0 && { primary: primaries.map((one) => one.name).join(",") }),
     ...(version !== undefined && { version }),
     ...(image !== undefined && { image }),
+    ...(hasAuthority && { caSecret: caSecretName(name) }),
     ...(volumeSize !== undefined && { volumeSize }),
     labelSelector: formatSelector(selectorLabels(name)),
     instances: instanceStatuses,

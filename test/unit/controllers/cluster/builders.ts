@@ -38,6 +38,7 @@ export const OPTIONS: ClusterPlanOptions = {
     root: new Secret("root-password"),
     agent: new Secret("agent-password"),
     exporter: new Secret("exporter-password"),
+    authority: () => ({ certificate: "ca-certificate", key: new Secret("ca-key") }),
   },
   resyncMs: 600_000,
 };

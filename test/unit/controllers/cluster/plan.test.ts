@@ -12,6 +12,7 @@ import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS } from "./build
 const ALL = [
   "create Secret main-root-password",
   "create Secret main-agent",
+  "create Secret main-operator-ca",
   "apply ServiceAccount main-agent",
   "apply Role main-agent",
   "apply RoleBinding main-agent",

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import t from "tap";
-import { readOptionalFile } from "../../../../src/agent/init/init.ts";
+import { readOptionalFile } from "../../../../src/agent/init/files.ts";
 import { checkReferencedObjects } from "../../../../src/controllers/cluster/observe/references.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { aCluster, aSnapshot } from "./builders.ts";
