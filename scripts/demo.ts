@@ -1,10 +1,13 @@
 // The second half of demo.sh, once the operator runs: applies the example, shows its members
-// starting, and prints commands to try. The arguments are the kubectl command to use.
+// starting, runs a client through a switchover, and prints commands to try. The arguments are the
+// kubectl command to use.
 
 import { spawn, spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
 import type { Cluster } from "../src/api/cluster/cluster.ts";
 
 const KUBECTL = process.argv.slice(2);
@@ -15,6 +18,7 @@ const PRINTED_KUBECTL = IS_LOCAL_CLUSTER ? `${PREFIX_ASSIGNMENT}./${KUBECTL.join
 const NAMESPACE = "demo";
 const NAME = "main";
 const EXAMPLE = "deploy/examples/cluster.yaml";
+const APPLICATION = "deploy/examples/application/client.yaml";
 const READY_TIMEOUT_MS = 300_000;
 
 const started = Number(process.env["STARTED"] || 0) * 1000 || Date.now();
@@ -147,8 +151,51 @@ function example(): string {
   return kubectl(["patch", "--local", "-f", EXAMPLE, "--type=merge", "-p", patch, "-o", "json"]);
 }
 
+const inNamespace = (...args: string[]): string => kubectl(["-n", NAMESPACE, ...args]);
+const statusOf = (field: string): string =>
+  inNamespace("get", "mysqlcluster", NAME, "-o", `jsonpath={.status.${field}}`);
+
+/** Waits until the client has written ten rows on this member. Returns the lines of its log. */
+async function untilClientWritesOn(member: string): Promise<string[]> {
+  let log: string[] = [];
+  for (const start = Date.now(); Date.now() - start < READY_TIMEOUT_MS; await pause(1_000)) {
+    const isRunning =
+      inNamespace("get", "pod/visits", "-o", "jsonpath={.status.phase}") === "Running";
+    log = isRunning ? inNamespace("logs", "visits").trim().split("\n") : [];
+    if (log.filter((line) => line.endsWith(`\t${member}`)).length >= 10) return log;
+  }
+  throw new Error(`the Pod visits does not write on ${member}; its last line: ${log.at(-1)}`);
+}
+
+/** Runs the example application through a switchover, and returns its log around that moment. */
+async function showApplication(): Promise<string> {
+  say(`kubectl -n ${NAMESPACE} apply -f ${APPLICATION}`);
+  const manifest = readFileSync(APPLICATION, "utf8");
+  kubectl(
+    ["-n", NAMESPACE, "apply", "-f", "-"],
+    manifest.replace(/(?<= image: ).*/, statusOf("image")),
+  );
+  const before = statusOf("primary");
+  const after = before === `${NAME}-2` ? `${NAME}-0` : `${NAME}-2`;
+  await untilClientWritesOn(before);
+  say(`switchover from ${before} to ${after}, while the client writes`);
+  inNamespace(
+    "annotate",
+    "--overwrite",
+    "mysqlcluster",
+    NAME,
+    `mysql.oracle.com/set-primary=${after}`,
+  );
+  const log = await untilClientWritesOn(after);
+  inNamespace("delete", "pod/visits");
+  const from = log.findLastIndex((line) => line.endsWith(`\t${before}`)) - 2;
+  const to = log.findIndex((line) => line.endsWith(`\t${after}`)) + 3;
+  return `\n$ ${PRINTED_KUBECTL} -n ${NAMESPACE} logs visits\n${log.slice(from, to).join("\n")}\n`;
+}
+
 kubectl(["apply", "-f", "-"], JSON.stringify(namespace));
 say(`kubectl -n ${NAMESPACE} apply -f ${EXAMPLE}`);
 kubectl(["-n", NAMESPACE, "apply", "-f", "-"], example());
 const readyMs = await untilReady(performance.now());
+process.stdout.write(await showApplication());
 process.stdout.write(renderSummary(readyMs));

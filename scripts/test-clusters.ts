@@ -81,6 +81,8 @@ export async function longFaults(): Promise<Count> {
       "long/churn",
       "long/churn-archive",
       "long/tuning",
+      "long/applications",
+      "long/wordpress",
       "long/import",
       "memory",
     ];

@@ -88,6 +88,7 @@ t.test("a Cluster with a finalizer is released without an operator", async (t) =
 t.test("the demo on that cluster", async (t) => {
   const output = await follow("README.md#mysql-operator");
   t.equal(output.match(/\| ONLINE /g)?.length, 3);
+  t.match(output, /^wrote\t\d+\tmain-0$[^]*^wrote\t\d+\tmain-2$/m);
   await type(/^Remove it all: (.*)/m.exec(output)?.[1] ?? "false");
 });
 
