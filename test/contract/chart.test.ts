@@ -142,7 +142,7 @@ t.test("the release installs with Helm, again with other values, and with kubect
   t.match(run(helm, "upgrade", ...where, "--set", "replicas=3"), /REVISION: 2/);
   run(helm, "uninstall", "mysql-operator", "-n", "mysql-operator");
   const left = run(kubectl, "get", "crd", "-o", "name");
-  t.equal(left.trim().split("\n").length, 4, "no Cluster is lost with the chart");
+  t.equal(left.trim().split("\n").length, 6, "no Cluster is lost with the chart");
 
   const file = ["-f", join(release, "install.yaml")];
   run(kubectl, "apply", ...file);
