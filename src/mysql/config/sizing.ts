@@ -33,11 +33,6 @@ const MAX_CONNECTIONS = 2_000;
 const DEFAULT_CONNECTIONS_MEMORY_BYTES = 1.25 * GIB;
 /** The number of busy connections that fits into a limit of 1 GiB. */
 const FEWEST_CONNECTIONS = 100;
-/**
- * With more workers than MySQL's four, more commits of a secondary share one disk flush. The
- * workers mostly wait for that flush, so their number does not depend on the CPU.
- */
-const APPLIER_WORKERS = 16;
 
 /** How long after mysqld's start other operations wait for the buffer pool to be reloaded. */
 export const WARM_UP_MINUTES = 5;
@@ -133,11 +128,6 @@ export function decideServerSizes(input: SizingInput): ServerSizes {
 /** The options that save memory in a small container. They take effect when mysqld starts. */
 export function decideSmallServerOptions(memory: ContainerMemory): Record<string, number> {
   return isSmall(memory) ? SMALL_SERVER_OPTIONS : {};
-}
-
-/** The number of applier workers, or undefined for MySQL's default. */
-export function decideApplierWorkers({ limit, request }: ContainerMemory): number | undefined {
-  return (limit ?? request ?? 0) < SMALL_MEMORY_BYTES ? undefined : APPLIER_WORKERS;
 }
 
 function usableMemory(bytes: number): number {

@@ -64,7 +64,7 @@ t.test("the options for mysqld's start", (t) => {
     ...planStartOptions({
       memory: { limit: gib * GIB },
       volumeBytes: GIB,
-      options: options({ replica_parallel_workers: "4", ...settings }),
+      options: options(settings),
     })
       .values(),
   ];
@@ -87,14 +87,6 @@ t.test("the options for mysqld's start", (t) => {
     [{ limit: GIB }, { limit: 1.5 * GIB }, { request: GIB }].map(logBuffer),
     [8 * MIB, undefined, undefined],
     "only a small limit gets smaller buffers",
-  );
-  const workers = (memory: ContainerMemory) =>
-    planStartOptions({ memory, volumeBytes: GIB, options: options() })
-      .get("replica_parallel_workers");
-  t.strictSame(
-    [{}, { limit: GIB }, { limit: 1.5 * GIB }, { request: 2 * GIB }].map(workers),
-    [undefined, undefined, 16, 16],
-    "a small container keeps MySQL's applier workers",
   );
   t.end();
 });

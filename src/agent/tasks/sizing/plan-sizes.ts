@@ -7,7 +7,6 @@ import { raisedConnectionLimits } from "../../../mysql/config/connection-limits.
 import {
   type BufferPoolLayout,
   type ContainerMemory,
-  decideApplierWorkers,
   decideBufferPoolInstances,
   decideServerSizes,
   decideSmallServerOptions,
@@ -24,7 +23,6 @@ const POOL = "innodb_buffer_pool_size";
 const REDO_LOG = "innodb_redo_log_capacity";
 const CONNECTIONS = "max_connections";
 const MESSAGE_CACHE = "group_replication_message_cache_size";
-const WORKERS = "replica_parallel_workers";
 const INSTANCES = "innodb_buffer_pool_instances";
 const CHUNK = "innodb_buffer_pool_chunk_size";
 /** This variable is 0 in a server that started with the options for a small container. */
@@ -91,8 +89,7 @@ export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
   const start = new Map(Object.entries(decideSmallServerOptions(memory)))
     .set(CONNECTIONS, sizes[CONNECTIONS]);
   if (!isSetByOptions(POOL, options)) start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
-  const workers = decideApplierWorkers(memory);
-  return workers === undefined || options.has(WORKERS) ? start : start.set(WORKERS, workers);
+  return start;
 }
 
 export function planSizes(facts: ServerSizingFacts): SizingPlan {
