@@ -1,4 +1,4 @@
-// Pure: decides which Databases and Users of a Cluster are handed to its agents.
+// Pure: decides which Databases and Users of a Cluster are published to its agents.
 
 import type { z } from "zod";
 import type { WantedApplications } from "../../api/agent/applications.ts";

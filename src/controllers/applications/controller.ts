@@ -24,9 +24,9 @@ import { performWrites, type WriteContext } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
-import { handOver } from "./hand-over.ts";
+import { publishToAgents } from "./publish.ts";
 import type { ApplicationObject, ApplicationsSnapshot } from "./snapshot.ts";
-import { classifyCluster, type Handover, type ObjectPlan, planObjects } from "./status.ts";
+import { classifyCluster, type ObjectPlan, planObjects, type Publication } from "./status.ts";
 import { POLL_INTERVAL_MS, UserSecretTracker } from "./user-secrets.ts";
 
 type Options = ControllerOptions & { readonly settings: RenderSettings };
@@ -131,13 +131,15 @@ async function reconcileApplications(
   const { cluster } = snapshot;
   const errors: unknown[] = [];
   const failure = classifyCluster(snapshot);
-  const handover: Handover = failure !== undefined || cluster === undefined
+  const publication: Publication = failure !== undefined || cluster === undefined
     ? { failure }
-    : await handOver({ ...snapshot, cluster }, { ...context, tracker }).catch((error: unknown) => {
-      errors.push(error);
-      return { failure: { reason: "ReconcileFailed", message: describeError(error) } } as const;
-    });
-  for (const plan of planObjects(snapshot, handover)) {
+    : await publishToAgents({ ...snapshot, cluster }, { ...context, tracker }).catch(
+      (error: unknown) => {
+        errors.push(error);
+        return { failure: { reason: "ReconcileFailed", message: describeError(error) } } as const;
+      },
+    );
+  for (const plan of planObjects(snapshot, publication)) {
     await writeObject(plan, context).catch((error: unknown) => errors.push(error));
   }
   if (errors.length > 0) throw errors[0];

@@ -14,8 +14,8 @@ import {
 } from "./snapshot.ts";
 import type { UserSecretState } from "./user-secrets.ts";
 
-/** What the operator has handed to the agents in this reconcile, or why it could not. */
-export type Handover = {
+/** What the operator has published to the agents in this reconcile, or why it could not. */
+export type Publication = {
   readonly wanted?: WantedApplications | undefined;
   readonly refusals?: ReadonlyMap<string, Verdict>;
   readonly secrets?: ReadonlyMap<string, UserSecretState>;
@@ -36,7 +36,7 @@ type Facts = { readonly object: ApplicationObject; readonly entry: Entry | undef
 const APPLIED: Verdict = { reason: "Applied", message: "The primary matches the spec" };
 const KEEP_DATA = "To delete this object without the drop, set spec.deletionPolicy to Retain";
 
-/** Why the operator hands nothing to this Cluster's agents, if that is so. */
+/** Why the operator publishes nothing to this Cluster's agents, if that is so. */
 export function classifyCluster(
   { cluster, clusterName }: Pick<ApplicationsSnapshot, "cluster" | "clusterName">,
 ): Verdict | undefined {
@@ -50,8 +50,11 @@ export function classifyCluster(
   return { reason: "ClusterNotReady", message: `The Cluster ${clusterName} ${state}` };
 }
 
-export function planObjects(snapshot: ApplicationsSnapshot, handover: Handover): ObjectPlan[] {
-  const { databases = [], users = [] } = handover.wanted ?? {};
+export function planObjects(
+  snapshot: ApplicationsSnapshot,
+  publication: Publication,
+): ObjectPlan[] {
+  const { databases = [], users = [] } = publication.wanted ?? {};
   const entries = new Map<string, Entry>([...databases, ...users].map((one) => [one.uid, one]));
   const problems = new Map(
     snapshot.report?.problems.flatMap(({ uids, ...verdict }) => uids.map((uid) => [uid, verdict])),
@@ -59,8 +62,8 @@ export function planObjects(snapshot: ApplicationsSnapshot, handover: Handover):
   return [...snapshot.databases, ...snapshot.users].map((object) => {
     const uid = uidOf(object);
     const facts = { object, entry: entries.get(uid) };
-    const secret = handover.secrets?.get(uid);
-    const verdict = handover.failure ?? handover.refusals?.get(uid) ?? secret?.problem ??
+    const secret = publication.secrets?.get(uid);
+    const verdict = publication.failure ?? publication.refusals?.get(uid) ?? secret?.problem ??
       classifyByReport(facts, snapshot, problems.get(uid));
     const needsFinalizer = decideFinalizer(object, verdict, snapshot);
     const isLeaving = isDeleting(object) && !needsFinalizer;

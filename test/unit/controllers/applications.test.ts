@@ -17,7 +17,7 @@ import {
   renderAgentObjects,
 } from "../../../src/controllers/applications/render.ts";
 import type { ApplicationsSnapshot } from "../../../src/controllers/applications/snapshot.ts";
-import { type Handover, planObjects } from "../../../src/controllers/applications/status.ts";
+import { planObjects, type Publication } from "../../../src/controllers/applications/status.ts";
 import { classifyUserSecrets } from "../../../src/controllers/applications/user-secrets.ts";
 import { aCluster, OPTIONS } from "./cluster/builders.ts";
 
@@ -134,12 +134,12 @@ const report = (more: Partial<ApplicationsReport> = {}): ApplicationsReport => (
   { revision: 100, problems: [], repairs: [], ...more }
 );
 
-function planFor(user: User, more: Partial<ApplicationsSnapshot> = {}, handover?: Handover) {
+function planFor(user: User, more: Partial<ApplicationsSnapshot> = {}, publication?: Publication) {
   const snapshot = {
     ...{ clusterName: "main", cluster, databases: [], users: [user], configMap: undefined },
     ...{ report: report(), isReportDue: false, now: 0, ...more },
   };
-  const [plan] = planObjects(snapshot, handover ?? { wanted: wantedOf([user]) });
+  const [plan] = planObjects(snapshot, publication ?? { wanted: wantedOf([user]) });
   return plan!;
 }
 
@@ -151,7 +151,7 @@ t.test("an object is Ready only while the primary's report covers it", async (t)
   const gap = { report: undefined, isReportDue: true };
   const rotated = { wanted: wantedOf([fresh], wantedOf([fresh]), "2") };
   const failed = { failure: { reason: "ReconcileFailed", message: "m" } } as const;
-  const rows: [string, User, Partial<ApplicationsSnapshot>, Handover?][] = [
+  const rows: [string, User, Partial<ApplicationsSnapshot>, Publication?][] = [
     ["True Applied", fresh, {}],
     ["False Pending", fresh, { report: report({ revision: 99, problems }) }],
     ["False StatementFailed", ready, { report: report({ problems }) }],
@@ -166,8 +166,8 @@ t.test("an object is Ready only while the primary's report covers it", async (t)
     ["False ReconcileFailed", ready, { report: report({ problems }) }, failed],
     ["False ReconcileFailed", ready, { report: undefined }, failed],
   ];
-  for (const [index, [expected, user, snapshot, handover]] of rows.entries()) {
-    const [condition] = planFor(user, snapshot, handover).status?.conditions ?? [];
+  for (const [index, [expected, user, snapshot, publication]] of rows.entries()) {
+    const [condition] = planFor(user, snapshot, publication).status?.conditions ?? [];
     t.equal(`${condition?.status} ${condition?.reason}`, expected, `row ${index}`);
   }
   t.strictSame(planFor(ready).events, [], "no Event without a change");

@@ -8,13 +8,14 @@ import {
   type WantedApplications,
   type WantedUser,
 } from "../../../api/agent/applications.ts";
+import { configMapText } from "../../../api/config-map-text.ts";
 import { configMaps, secrets } from "../../../api/kinds.ts";
 import { applicationsName, PASSWORD_KEY } from "../../../api/names.ts";
 import { Secret } from "../../../base/secret.ts";
-import { decodeText } from "../../../base/text.ts";
 import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { ResourceType } from "../../../kube/resource.ts";
+import { passwordFromSecret } from "../../../mysql/accounts/accounts.ts";
 import { MAX_PASSWORD_BYTES } from "../../../mysql/accounts/password-hash.ts";
 import type { ContextFields } from "../../context.ts";
 
@@ -55,7 +56,7 @@ export class ApplicationReferences {
       found?.metadata.resourceVersion === secret?.resourceVersion;
     if (!found || !isChecked) throw new EntryError("Pending", "The password's Secret has changed");
     const bytes = Buffer.from(found.data?.[PASSWORD_KEY] ?? "", "base64");
-    const password = bytes.toString().replace(/\r?\n$/, "");
+    const password = passwordFromSecret(bytes.toString());
     const length = Buffer.byteLength(password);
     if (length > 0 && length <= MAX_PASSWORD_BYTES && !/[\0\ufffd]/.test(password)) {
       return new Secret(password);
@@ -68,10 +69,8 @@ export class ApplicationReferences {
 
   /** @throws EntryError */
   async readScript({ configMap, key }: NonNullable<WantedUser["initSql"]>): Promise<string> {
-    const found = await this.#get(configMaps, configMap);
-    const [text, binary] = [found?.data?.[key], found?.binaryData?.[key]];
-    if (text !== undefined) return decodeText(Buffer.from(text));
-    if (binary !== undefined) return decodeText(Buffer.from(binary, "base64"));
+    const text = configMapText(await this.#get(configMaps, configMap) ?? {}, key);
+    if (text !== undefined) return text;
     const message = `spec.initSql needs a ConfigMap ${configMap} with the key ${key}`;
     throw new EntryError("ReferenceMissing", message);
   }

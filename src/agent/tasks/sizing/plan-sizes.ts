@@ -88,8 +88,8 @@ export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
   const sizes = decideServerSizes({ ...input, layout: { chunkBytes, instances } });
   const start = new Map(Object.entries(decideSmallServerOptions(memory)))
     .set(CONNECTIONS, sizes[CONNECTIONS]);
-  if (!isSetByOptions(POOL, options)) start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
-  return start;
+  if (isSetByOptions(POOL, options)) return start;
+  return start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
 }
 
 export function planSizes(facts: ServerSizingFacts): SizingPlan {

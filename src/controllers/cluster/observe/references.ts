@@ -1,6 +1,7 @@
 // Checks the Secrets, ConfigMaps and claims that a Cluster's spec refers to and its Pods mount.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { configMapText } from "../../../api/config-map-text.ts";
 import {
   type ConfigMap,
   configMaps,
@@ -11,7 +12,6 @@ import {
   type StatefulSet,
 } from "../../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../../api/names.ts";
-import { decodeText } from "../../../base/text.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import {
   backupStorageReferences,
@@ -47,7 +47,7 @@ export async function checkReferencedObjects(
         running,
       );
     }
-    if (field === "spec.config") userText = textOf(object, "my.cnf");
+    if (field === "spec.config") userText = configMapText(object, "my.cnf");
   };
   const asked = { namespace, references: referencesOf(spec), getSecret, seen };
   const missing = await describeMissingReferences(client, asked, signal);
@@ -74,12 +74,4 @@ function referencesOf(spec: ClusterSpec): SpecObjectReference[] {
     ...of("config", configMaps, ["my.cnf"]),
     ...spec.archive === undefined ? [] : backupStorageReferences(spec.archive, "spec.archive"),
   ];
-}
-
-function textOf({ data, binaryData }: Partial<ConfigMap>, key: string): string | undefined {
-  const text = data?.[key];
-  // Decode as the agents decode the mounted file, or the two hashes of the text would differ.
-  if (text !== undefined) return decodeText(Buffer.from(text));
-  const binary = binaryData?.[key];
-  return binary && decodeText(Buffer.from(binary, "base64"));
 }

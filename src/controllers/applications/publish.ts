@@ -1,4 +1,4 @@
-// Hands a Cluster's Databases and Users to its agents: creates the connection Secrets, writes the
+// Publishes a Cluster's Databases and Users to its agents: creates the connection Secrets, writes the
 // Role and the ConfigMap, and announces the revision on the Cluster.
 
 import {
@@ -21,20 +21,20 @@ import { withAppliedHashAnnotation } from "../write/fingerprint.ts";
 import { decideAcceptance } from "./accept.ts";
 import { buildWantedApplications, renderAgentObjects } from "./render.ts";
 import { type ApplicationsSnapshot, uidOf } from "./snapshot.ts";
-import type { Handover } from "./status.ts";
+import type { Publication } from "./status.ts";
 import type { UserSecretTracker } from "./user-secrets.ts";
 
-export type HandoverContext = Pick<ControllerOptions, "stores"> & WriteContext & {
+export type PublishContext = Pick<ControllerOptions, "stores"> & WriteContext & {
   readonly settings: RenderSettings;
   readonly tracker: UserSecretTracker;
   readonly signal: AbortSignal;
 };
 
 /** @throws if a request fails */
-export async function handOver(
+export async function publishToAgents(
   snapshot: ApplicationsSnapshot & { readonly cluster: Cluster },
-  context: HandoverContext,
-): Promise<Handover> {
+  context: PublishContext,
+): Promise<Publication> {
   const { cluster, configMap, now } = snapshot;
   const { settings, signal, tracker } = context;
   const previous = parseWantedApplications(configMap?.data?.[APPLICATIONS_KEY]);
@@ -58,7 +58,7 @@ export async function handOver(
 async function confirmDeletions(
   snapshot: ApplicationsSnapshot & { readonly cluster: Cluster },
   previous: WantedApplications | undefined,
-  { client, signal }: HandoverContext,
+  { client, signal }: PublishContext,
 ): Promise<void> {
   const known = new Set(snapshot.users.map(uidOf));
   const { namespace } = snapshot.cluster.metadata;
@@ -72,7 +72,7 @@ async function confirmDeletions(
 async function planApply(
   desired: KubeObject,
   cluster: Cluster,
-  { client, recent, signal, stores }: HandoverContext,
+  { client, recent, signal, stores }: PublishContext,
 ): Promise<KubeWrite[]> {
   const resource = resourceTypeOf(desired);
   const cached = stores.of(resource).get(keyOf(desired));
@@ -102,7 +102,7 @@ async function planApply(
 async function announce(
   { metadata }: Cluster,
   { revision }: WantedApplications,
-  { client, recent, signal }: HandoverContext,
+  { client, recent, signal }: PublishContext,
 ): Promise<void> {
   if (metadata.annotations?.[APPLICATIONS_REVISION_ANNOTATION] === String(revision)) return;
   const annotations = { [APPLICATIONS_REVISION_ANNOTATION]: String(revision) };
