@@ -92,7 +92,7 @@ export type TaskDependencies = {
 export function createBackgroundTasks(
   context: ContextWithoutLeaseOrShell,
   deps: TaskDependencies,
-): TaskList {
+): TaskList & { readonly mayHaveChannel: () => boolean } {
   const { actor, adoptPassword, archive, drainer, local, observer, readAccounts } = deps;
   const { misnumbering, readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
   const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
@@ -133,6 +133,7 @@ export function createBackgroundTasks(
   return {
     prepare: tuning.prepare,
     close: () => site.close(),
+    mayHaveChannel: () => site.mayHaveChannel,
     early: [
       new CertificateReloader({
         ...context,

@@ -57,6 +57,7 @@ export class SiteTask implements Task {
   /** Set while this member is the primary of a site. */
   #site: SiteIdentity | undefined;
   #role: SiteRole = "locked";
+  #isSite = false;
   #isClosedWithoutSpec = false;
   #confirmedAt = -Infinity;
 
@@ -80,6 +81,11 @@ export class SiteTask implements Task {
     return this.#role;
   }
 
+  /** Whether the group's primary may have a channel. The answer needs no API server. */
+  get mayHaveChannel(): boolean {
+    return this.#isSite;
+  }
+
   close(): void {
     this.#closed.abort();
   }
@@ -89,10 +95,10 @@ export class SiteTask implements Task {
     if (local.server !== "up" || local.data === undefined) return this.#standDown();
     const { data, member } = local;
     const record = data.metadata?.site;
-    const isSite = record !== undefined || this.#cluster?.spec?.replica !== undefined;
+    this.#isSite = record !== undefined || this.#cluster?.spec?.replica !== undefined;
     // Until the group is recorded, the action that creates it writes the first record.
     const isCreated = record !== undefined || this.#cluster?.bootstrap.at !== undefined;
-    if (isSite && isCreated && isPrimary(member)) {
+    if (this.#isSite && isCreated && isPrimary(member)) {
       if (this.#site === undefined) this.#role = "locked";
       this.#site = identify(data);
       this.#isClosedWithoutSpec = this.#cluster?.spec?.replica === undefined &&
@@ -103,7 +109,7 @@ export class SiteTask implements Task {
       return scheduler.startIfDue(() => this.#failure.track(this.#run()));
     }
     this.#standDown();
-    this.#role = isSite
+    this.#role = this.#isSite
       ? deriveRole({ id: data.groupName, record, viewId: member.viewId })
       : "active";
     if (data.hasSourceChannel && ownMemberRow(member)?.role !== "PRIMARY") {

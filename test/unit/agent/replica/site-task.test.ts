@@ -43,3 +43,19 @@ t.test("no member joins until the primary admits administrators", async (t) => {
   await t.rejects(join(true), /still has super_read_only on/);
   await t.resolves(join(false));
 });
+
+t.test("a switchover knows about the channel after the cached Cluster has expired", async (t) => {
+  const mayHaveChannel = (data: object, ...clusters: (object | undefined)[]) => {
+    const task = new SiteTask(
+      { clock: { monotonic: () => 0 }, metrics: { setReplica() {} } } as never,
+    );
+    for (const cluster of clusters) {
+      const input = { cluster, local: { server: "up", member, data } };
+      task.poll(input as never, { startIfDue() {}, hurry() {} });
+    }
+    return task.mayHaveChannel;
+  };
+  t.equal(mayHaveChannel(dataWith(CLOSED_RECORD), undefined), true, "from the site record");
+  t.equal(mayHaveChannel({}, { spec: { replica: {} }, bootstrap: {} }, undefined), true);
+  t.equal(mayHaveChannel({}, { spec: {}, bootstrap: {} }, undefined), false);
+});
