@@ -135,8 +135,9 @@ function decidePromotion(facts: SiteFacts): SiteStep | undefined {
   const { approvedPlan, id, record, viewId } = facts;
   if (isSiteOpen(record, viewId)) return undefined;
   const cutover = classifyCutover(facts);
-  const opened = (term: number): SiteRecord => ({
+  const opened = (term: number, openedBy?: string): SiteRecord => ({
     ...record,
+    openedBy,
     term,
     activeIn: term,
     holder: id,
@@ -154,5 +155,5 @@ function decidePromotion(facts: SiteFacts): SiteStep | undefined {
   const term = cutover.obstacle === "PeerNotAsked"
     ? record.term
     : Math.max(record.term, peerOf(facts)?.term ?? 0, FIRST_TERM) + 1;
-  return write(`the plan ${approvedPlan} is approved`, opened(term));
+  return write(`the plan ${approvedPlan} is approved`, opened(term, approvedPlan));
 }

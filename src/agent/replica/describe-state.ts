@@ -22,7 +22,11 @@ const state = (state: ReplicaState, message: string): Description => ({ state, m
 
 export function deriveReplicaState(facts: SiteFacts, lagSeconds: number): Description {
   const { channel, executed, extra, record, source, spec, viewId, wanted } = facts;
-  if (isSiteOpen(record, viewId)) return deriveActiveState(facts);
+  if (isSiteOpen(record, viewId)) {
+    const active = deriveActiveState(facts);
+    const forced = `. The approved plan ${record.openedBy} has forced the promotion`;
+    return record.openedBy === undefined ? active : state(active.state, active.message + forced);
+  }
   if (spec === undefined || !record.mayFollow) {
     return state(
       "ReplicationStopped",

@@ -19,6 +19,8 @@ const siteRecordSchema = z.object({
   activeIn: z.number().optional(),
   /** Set while this site takes writes: the group start (see `groupStartOf`) in which it opened. */
   openIn: z.string().optional(),
+  /** The plan by which this site last opened. Absent if its cut-over was proven. */
+  openedBy: z.string().optional(),
   /** The peer's ID. Empty until the peer has answered once, and absent without a peer. */
   peer: z.string().optional(),
   /** Set while this site asks for the right to write. */

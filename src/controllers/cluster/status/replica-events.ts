@@ -30,7 +30,8 @@ function roleEvents(
   { replica: is }: ClusterStatus,
 ): EventContent[] {
   if (was?.role === "Standby" && is?.role !== "Standby") {
-    return [event("Promoted", "The Cluster is no longer a standby, and accepts writes")];
+    const message = is?.message ?? "It takes writes";
+    return [event("Promoted", `The Cluster is no longer a standby. ${message}`)];
   }
   return was?.role === "Active" && is?.role === "Standby"
     ? [event("Demoted", "The Cluster is now a read-only standby")]

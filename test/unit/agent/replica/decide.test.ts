@@ -128,6 +128,15 @@ t.test("an approval is valid for one situation", async (t) => {
   t.equal(stepFor(...lost, holder, unasked), "1 self open", "a promoted peer would still win");
 });
 
+t.test("the record tells a forced promotion from a proven one", async (t) => {
+  const lost = [requested, away()];
+  const approvedPlan = hashPromotion(factsWith(...lost), "Unreachable");
+  const forced = decideWithSource(factsWith(...lost, set({ approvedPlan })));
+  t.equal(forced.record.openedBy, approvedPlan);
+  const proven = decideWithSource(factsWith(requested, quiet, record({ openedBy: "earlier" })));
+  t.equal(proven.record.openedBy, undefined);
+});
+
 t.test("only an empty Cluster starts with the right to write", async (t) => {
   const group = { id: SELF, internal: "", isRestoredInPlace: false };
   t.equal(buildFirstRecord({}, group).holder, SELF);

@@ -20,6 +20,7 @@ import {
   noChannel,
   OTHER,
   peer,
+  record,
   SELF,
   set,
   source,
@@ -52,6 +53,12 @@ t.test("the state of replication", async (t) => {
   for (const [changes, expected, lag = 0] of rows) {
     t.equal(deriveReplicaState(factsWith(...changes), lag).state, expected);
   }
+});
+
+t.test("an active site names the plan that forced its promotion", async (t) => {
+  const messageOf = (...changes: Change[]) => deriveReplicaState(factsWith(...changes), 0).message;
+  t.match(messageOf(active, record({ openedBy: "abc" })), /approved plan abc has forced/);
+  t.notMatch(messageOf(active), /forced/);
 });
 
 t.test("a diverged Cluster is first told how to keep its data", async (t) => {
