@@ -116,6 +116,7 @@ const TRANSIENT_REASONS: readonly string[] = [
   "Joining",
   "Rejoining",
   "AllMembersOnline",
+  "StandbyOnline",
 ];
 
 /**

@@ -134,10 +134,13 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const sentences = [count, describeUnhealthyMembers(facts), restored].filter((sentence) =>
     sentence !== ""
   );
-  // kubectl get shows this reason, and must not make a broken standby look healthy.
+  // kubectl get shows this reason, and must not make a standby look writable, or a broken one healthy.
   const { replicating, status } = facts.replica ?? {};
   if (status?.role === "Standby" && replicating && isReplicaFailure(replicating.reason)) {
     return yes(replicating.reason, [...sentences, replicating.message].join(". "));
+  }
+  if (status?.role === "Standby") {
+    return yes("StandbyOnline", [...sentences, "The Cluster is a read-only standby"].join(". "));
   }
   return yes("AllMembersOnline", sentences.join(". "));
 }

@@ -77,6 +77,7 @@ const OUTDATED = { ...pending("Updating"), Replicating: "Unknown Updating" };
 const ROWS: [string, ClusterSpecInput, Pod[], Record<string, string>][] = [
   ["following", FOLLOW, reporting(), {
     ...DONE,
+    Ready: "True StandbyOnline",
     Replicating: "True Following",
     Available: "True StandbyOnline",
     Degraded: "False AsExpected",
@@ -207,6 +208,12 @@ t.test("each change emits its Event once", async (t) => {
     t.strictSame(reasons, expected, `step ${index}`);
     before = after;
   }
+});
+
+t.test("the Event of a promotion repeats the agent's account of it", async (t) => {
+  const before = derive(FOLLOW, reporting());
+  const after = derive(WRITE, reporting({ ...active, message: "Plan abc forced it" }), before);
+  t.match(eventsBetween(before, after).join("\n"), /Promoted: .*Plan abc forced it/);
 });
 
 t.test("spec.replica lets the agents read one Secret, and changes no other object", async (t) => {
