@@ -43,6 +43,7 @@ t.test("a backup comes to its end whoever dies", async (t) => {
   const stage = await openStage(t, 13_795);
   await stage.formCluster([4101, 4102, 4103]);
   const members = [4101, 4102, 4103].map((port) => stage.server(port));
+  for (const port of [4101, 4102, 4103]) await stage.manualStart(port);
   const [primary] = members as [Mysqld, Mysqld, Mysqld];
   await primary.query("CREATE DATABASE shop");
   await primary.query("CREATE TABLE shop.t (id INT AUTO_INCREMENT PRIMARY KEY, said TEXT)");
@@ -57,16 +58,14 @@ t.test("a backup comes to its end whoever dies", async (t) => {
     storage: { s3: { ...s3Place, credentialsSecret: { name: "keys" } } },
     ...{ keysDirectory: `${folder}/keys`, backupsDirectory: "", encryptionDirectory: "/nowhere" },
   };
-  /**
-   * Each by its own view: the others hold one that was killed for ONLINE for some seconds more. While they do it cannot
-   * come back, and gives up after some tries; an agent starts it again then.
-   */
+  /** Rejoins a restarted member. The group refuses it until its killed process has been expelled. */
   const allOnline = () =>
     waitFor("three members", 120_000, async () => {
       const views = await Promise.all(members.map((one) => one.query(STATES)));
       const seen = views.map(([row]) => String(row?.states));
-      const away = members.filter((_, index) => /^(OFFLINE|ERROR)$/.test(seen[index]!));
-      await Promise.all(away.map((one) => one.query("START GROUP_REPLICATION").catch(() => {})));
+      const away = members.find((_, index) => /^(OFFLINE|ERROR)$/.test(seen[index]!));
+      const isExpelled = seen.filter((states) => states === "ONLINE,ONLINE").length === 2;
+      if (isExpelled) await away?.query("START GROUP_REPLICATION");
       return seen.every((states) => states === "ONLINE,ONLINE,ONLINE") || seen.join("; ");
     });
 
@@ -78,6 +77,11 @@ t.test("a backup comes to its end whoever dies", async (t) => {
     chance: Chance,
     tries: string[],
   ): Promise<BackupResult | undefined> {
+    const last = attempt === MOST_TRIES - 1;
+    const name = last
+      ? "nobody"
+      : chance.pick({ program: 3, server: 2, donor: 2, storage: 2, nobody: 1 });
+    if (name === "donor") await allOnline();
     const scratch = await startMysqld({ port: 13_799, serverId: 99, options: SCRATCH });
     const ended = `${folder}/ended`;
     await rm(ended, { force: true });
@@ -119,10 +123,6 @@ t.test("a backup comes to its end whoever dies", async (t) => {
       },
       nobody: () => Promise.resolve(),
     };
-    const last = attempt === MOST_TRIES - 1;
-    const name = last
-      ? "nobody"
-      : chance.pick({ program: 3, server: 2, donor: 2, storage: 2, nobody: 1 });
     const killAt = performance.now() + chance.below(7_000);
     let isDone = false;
     end.then(() => isDone = true);
@@ -178,10 +178,10 @@ t.test("a backup comes to its end whoever dies", async (t) => {
       const chance = new Chance(seed);
       if (seed > 3) awayMs = 60_000;
       const path = `db.main.1/backups/${seed}`;
+      await allOnline();
       await primary.query(
         "INSERT INTO shop.t (said) SELECT SHA2(RAND(), 512) FROM information_schema.COLLATIONS",
       );
-      await allOnline();
       const tries: string[] = [];
       let result: BackupResult | undefined;
       for (let attempt = 0; result === undefined && attempt < MOST_TRIES; attempt++) {

@@ -9,6 +9,8 @@ const TIMEOUT_FACTOR = Number(process.env["E2E_TIMEOUT_FACTOR"] ?? 1);
 const POLL_INTERVAL_MS = 300;
 /** If set, the default poll interval grows to a tenth of the time waited, up to this limit. */
 const MAX_POLL_INTERVAL_MS = Number(process.env["E2E_MAX_POLL_INTERVAL_MS"] ?? POLL_INTERVAL_MS);
+/** A probe that starts in time may finish after the wait's timeout, but must not hang. */
+const MIN_PROBE_TIMEOUT_MS = 120_000;
 
 /** What a probe says: `true` when the fact holds, otherwise what it saw instead. */
 export type Seen = true | string;
@@ -37,10 +39,26 @@ export async function expectWithin(
   const start = Date.now();
   let seen: Seen = "nothing yet";
   while (Date.now() - start < timeoutMs) {
-    seen = await probe().catch((error: unknown) => String(error));
+    seen = await runProbe(probe, Math.max(timeoutMs, MIN_PROBE_TIMEOUT_MS), seen);
     if (seen === true) return;
     const grownMs = Math.max(POLL_INTERVAL_MS, (Date.now() - start) / 10);
     await pause(everyMs ?? Math.min(grownMs, MAX_POLL_INTERVAL_MS));
   }
   throw new Error(`${fact}: not within ${timeoutMs / 1000} s; last seen: ${seen}`);
+}
+
+async function runProbe(
+  probe: () => Promise<Seen>,
+  timeoutMs: number,
+  previous: string,
+): Promise<Seen> {
+  let timer: NodeJS.Timeout | undefined;
+  const hung = new Promise<Seen>((resolve) => {
+    timer = setTimeout(resolve, timeoutMs, `${previous}; the next probe did not return`);
+  });
+  try {
+    return await Promise.race([probe().catch((error: unknown) => String(error)), hung]);
+  } finally {
+    clearTimeout(timer);
+  }
 }
