@@ -85,6 +85,12 @@ t.test("a standby of a plain server", async (t) => {
     "the source's account statements are filtered out",
   );
 
+  // A site that was restored from an older backup gets its own later transactions from its peer.
+  const [own] = await first.sql("SELECT @@server_id id");
+  await atSource(`SET GLOBAL server_id = ${own?.id}`);
+  await replicates(7);
+  await atSource("SET GLOBAL server_id = 7");
+
   await site.annotate(SET_PRIMARY_ANNOTATION, "main-1");
   await site.until(/main-1 Standby Following/);
   await site.annotate(SET_PRIMARY_ANNOTATION, null);

@@ -116,6 +116,8 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
     "ON hides after a crash what the server had received and still has in its relay log",
   ),
   setting("replica_preserve_commit_order", "ON", "members must commit in the group's order"),
+  // GTIDs prevent the replication loops that mysqld warns about at start-up.
+  setting("replicate_same_server_id", "ON", "a restored site gets its own writes from its peer"),
   setting("report_host", (instance) => instance.reportHost, "members find each other by it"),
   setting("report_port", (instance) => String(instance.port), "members find each other by it"),
   setting("server_id", (instance) => String(instance.serverId), "set spec.baseServerId instead"),

@@ -87,6 +87,7 @@ const OPERATOR_SETTINGS_OMITTED_AT_INIT = new Set([
   "super_read_only",
   "log_bin",
   "log_replica_updates",
+  "replicate_same_server_id",
   "sql_generate_invisible_primary_key",
 ]);
 
