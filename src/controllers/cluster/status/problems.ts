@@ -28,7 +28,7 @@ type ProblemInput = {
   readonly members: number;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
-  /** The same for the Replicating condition, if the Cluster has one. */
+  /** The same for the reported state of replication, if the Cluster has a source. */
   readonly replicating?: Omit<Problem, "effect"> | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;

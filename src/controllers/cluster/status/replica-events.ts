@@ -26,12 +26,19 @@ function event(reason: keyof typeof REPLICA_EVENT_DEFINITIONS, message: string):
 }
 
 function roleEvents(
-  { replica: was }: ClusterStatus,
+  { plans, replica: was }: ClusterStatus,
   { replica: is }: ClusterStatus,
 ): EventContent[] {
   if (was?.role === "Standby" && is?.role !== "Standby") {
     const message = is?.message ?? "It takes writes";
-    return [event("Promoted", `The Cluster is no longer a standby. ${message}`)];
+    // The plan disappears with the promotion, so the Event keeps its last applied transaction.
+    const { lastTransaction, lastTransactionTime = "an unknown time" } = plans?.find(({ hash }) =>
+      message.includes(hash)
+    )?.promotion ?? {};
+    const last = lastTransaction === undefined
+      ? ""
+      : `. The last applied transaction was ${lastTransaction}, committed at ${lastTransactionTime}`;
+    return [event("Promoted", `The Cluster is no longer a standby. ${message}${last}`)];
   }
   return was?.role === "Active" && is?.role === "Standby"
     ? [event("Demoted", "The Cluster is now a read-only standby")]

@@ -63,7 +63,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     instances,
     members,
     archiving,
-    replicating: replica?.replicating,
+    replicating: replica?.reported,
     now,
   });
   const warnings = problems.map(({ reason, message }) => ({ reason, message }));

@@ -101,6 +101,10 @@ const ROWS: [string, ClusterSpecInput, Pod[], Record<string, string>][] = [
   ["the report names another source", FOLLOW, reporting({ source: "old:3307" }), OUTDATED],
   ["the report predates another delay or CA", FOLLOW, reporting({}, { replicaBy: "x" }), OUTDATED],
   ["the report predates the removal", {}, reporting(), OUTDATED],
+  ["an edit ends no failure", WRITE, reporting({ state: "SourceUnreachable" }), {
+    Replicating: "Unknown Updating",
+    Degraded: "True SourceUnreachable",
+  }],
   ["not demoted yet", FOLLOW, reporting({ ...active, enabled: true }), pending("Updating")],
   ["a routine wait", WRITE, reporting(waiting, { plan }), {
     ...pending("CutoverPending"),
@@ -210,10 +214,13 @@ t.test("each change emits its Event once", async (t) => {
   }
 });
 
-t.test("the Event of a promotion repeats the agent's account of it", async (t) => {
-  const before = derive(FOLLOW, reporting());
-  const after = derive(WRITE, reporting({ ...active, message: "Plan abc forced it" }), before);
-  t.match(eventsBetween(before, after).join("\n"), /Promoted: .*Plan abc forced it/);
+t.test("the Event of a forced promotion keeps the plan's last transaction", async (t) => {
+  const promotion = { cost: "c", lastTransaction: "a:9", lastTransactionTime: "noon" };
+  const before = derive(WRITE, reporting(waiting, { plan: { ...plan, hash: "abc", promotion } }));
+  const eventOf = (message: string) =>
+    eventsBetween(before, derive(WRITE, reporting({ ...active, message }), before)).join("\n");
+  t.match(eventOf("Plan abc forced it"), /Promoted: .*Plan abc forced it.* a:9, committed at noon/);
+  t.notMatch(eventOf("It takes writes"), /a:9/);
 });
 
 t.test("spec.replica lets the agents read one Secret, and changes no other object", async (t) => {
