@@ -6,7 +6,7 @@ import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { AppliedTransaction } from "../../mysql/source/last-applied.ts";
 import type { Identity } from "../settings.ts";
 import { type Cutover, type CutoverObstacle, hashPromotion } from "./cutover.ts";
-import { type SiteFacts, subtractGtidSets } from "./facts.ts";
+import { isPeerWritable, peerOf, type SiteFacts, subtractGtidSets } from "./facts.ts";
 
 const WAITS: Readonly<Record<Extract<Cutover, { type: "waiting" }>["on"], string>> = {
   Source: "The source has not answered yet",
@@ -39,6 +39,9 @@ const OBSTACLES: Readonly<Record<CutoverObstacle, string>> = {
     "spec.replica.delaySeconds, or see the condition Replicating",
 };
 
+const PEER_WAS_PROMOTED = "The peer was promoted by an approved plan and takes writes. If this " +
+  "site has just returned, set spec.replica.enabled to true here, and approve nothing";
+
 export function describeCutover(
   facts: SiteFacts,
   cutover: Cutover,
@@ -47,16 +50,18 @@ export function describeCutover(
   if (cutover.type === "proven") return "The Cluster is opening for writes";
   if (cutover.type === "waiting") return WAITS[cutover.on];
   const command = renderApprovalCommand(hashPromotion(facts, cutover.obstacle), identity);
-  return `${
-    OBSTACLES[cutover.obstacle]
-  }. To take writes anyway, read the cost in status.plans and run: ${command}`;
+  const isSuperseded = isPeerWritable(facts) && peerOf(facts)?.openedBy !== undefined;
+  const reason = (isSuperseded ? `${PEER_WAS_PROMOTED}. ` : "") + OBSTACLES[cutover.obstacle];
+  return `${reason}. To take writes anyway, read the cost in status.plans and run: ${command}`;
 }
 
 export function planPromotion(
   facts: SiteFacts,
   obstacle: CutoverObstacle,
-  last: AppliedTransaction | undefined,
+  lastApplied: AppliedTransaction | undefined,
 ): RecoveryPlan {
+  // A diverged Cluster's data does not end with a transaction of the source.
+  const last = obstacle === "Diverged" ? undefined : lastApplied;
   const promotion = {
     cost: describeCost(facts),
     ...last && { lastTransaction: last.gtid },
@@ -72,11 +77,14 @@ export function planPromotion(
   };
 }
 
-function describeCost({ channel, executed, source }: SiteFacts): string {
+function describeCost(facts: SiteFacts): string {
+  const { channel, executed, source } = facts;
   const known = source.isReachable ? source.executed : channel?.received ?? "";
   const missing = subtractGtidSets(known, executed);
   return "This Cluster will lack every transaction of the source that it has not applied" +
     (missing === "" ? "" : `, including ${describeGtidSet(missing)}`) +
-    ". A source that is still running may keep taking writes, which this Cluster will lack too: " +
-    "stop its applications first";
+    (isPeerWritable(facts)
+      ? ". The peer takes writes now. It will become read-only, and may have to be recreated"
+      : ". A source that is still running may keep taking writes, which this Cluster will lack " +
+        "too: stop its applications first");
 }

@@ -5,6 +5,7 @@ import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { isSiteOpen } from "../../mysql/source/site-record.ts";
 import {
   foreignGtids,
+  isPeerWritable,
   peerOf,
   shouldFollow,
   type SiteFacts,
@@ -44,17 +45,7 @@ export function deriveReplicaState(facts: SiteFacts, lagSeconds: number): Descri
         "active, which needs spec.replica.enabled: false there",
     );
   }
-  if (extra.errant !== "") {
-    return state(
-      "ReplicaDiverged",
-      `The source lacks ${
-        describeGtidSet(extra.errant)
-      }, which may have changed data here. The Cluster ` +
-        "keeps its data and does not follow. If it has the data that applications need, as after a " +
-        "cut-over, set spec.replica.enabled to false and approve the plan. Only if the source has " +
-        `that data: save any rows from here, ${RECREATE}`,
-    );
-  }
+  if (extra.errant !== "") return describeDivergence(facts);
   if (channel?.applier.error) {
     return state(
       "ReplicationStopped",
@@ -72,12 +63,13 @@ export function deriveReplicaState(facts: SiteFacts, lagSeconds: number): Descri
           `member that has them. Otherwise, keep its logs longer, ${RECREATE}`,
       );
     }
+    const error = summariseChannelError(channel.receiver.error);
+    const remedy = /certificate/i.test(error)
+      ? "Check caBundle. With verifyIdentity, host must be a DNS name in the source's certificate"
+      : "Check the privilege REPLICATION SLAVE, and that the server IDs differ";
     return state(
       "ReplicationStopped",
-      `Transactions cannot be received: ${
-        summariseChannelError(channel.receiver.error)
-      }. The agent keeps ` +
-        "retrying. Check the privilege REPLICATION SLAVE, and that the server IDs differ",
+      `Transactions cannot be received: ${error}. The agent keeps retrying. ${remedy}`,
     );
   }
   const isRunning = channel?.receiver.isRunning && channel.applier.isRunning;
@@ -95,12 +87,26 @@ export function deriveReplicaState(facts: SiteFacts, lagSeconds: number): Descri
   );
 }
 
+function describeDivergence(facts: SiteFacts): Description {
+  const remedy = isPeerWritable(facts)
+    ? "The peer is the active site. Keep or set spec.replica.enabled: true here, save any rows " +
+      `that you need, ${RECREATE}`
+    : "If it has the data that applications need, as after a cut-over, set spec.replica.enabled " +
+      "to false and approve the plan. Only if the source has that data: save any rows from " +
+      `here, ${RECREATE}`;
+  return state(
+    "ReplicaDiverged",
+    `The source lacks ${describeGtidSet(facts.extra.errant)}, which may have changed data here. ` +
+      `The Cluster keeps its data and does not follow. ${remedy}`,
+  );
+}
+
 function deriveActiveState(facts: SiteFacts): Description {
   const { executed, source, spec } = facts;
   const active = state("Active", "The Cluster takes writes");
   if (!source.isReachable) return spec?.peer && describeAbsence(facts) || active;
   if (spec?.peer) {
-    return peerOf(facts)?.openIn === undefined || source.isReadOnly ? active : state(
+    return !isPeerWritable(facts) ? active : state(
       "SourceStillWritten",
       "Both sites take writes. Set spec.replica.enabled to true on one of them",
     );

@@ -112,3 +112,8 @@ export function foreignGtids({ id, ownUuids }: LocalSiteFacts, gtids: string): s
   const own = [...ownUuids, recordUuidOf(id)].map((uuid) => filterGtidsBySource(gtids, uuid));
   return subtractGtidSets(gtids, ...own);
 }
+
+export function isPeerWritable(facts: SiteFacts): boolean {
+  const { source } = facts;
+  return source.isReachable && !source.isReadOnly && peerOf(facts)?.openIn !== undefined;
+}

@@ -132,9 +132,9 @@ t.test("the record tells a forced promotion from a proven one", async (t) => {
   const lost = [requested, away()];
   const approvedPlan = hashPromotion(factsWith(...lost), "Unreachable");
   const forced = decideWithSource(factsWith(...lost, set({ approvedPlan })));
-  t.equal(forced.record.openedBy, approvedPlan);
+  t.has(forced, { record: { openedBy: approvedPlan } });
   const proven = decideWithSource(factsWith(requested, quiet, record({ openedBy: "earlier" })));
-  t.equal(proven.record.openedBy, undefined);
+  t.equal(proven?.type === "write-record" && proven.record.openedBy, undefined);
 });
 
 t.test("only an empty Cluster starts with the right to write", async (t) => {

@@ -1,6 +1,6 @@
 import t from "tap";
 import { withUnresolvedErrors } from "../../../../src/agent/replica/channel-errors.ts";
-import { planPromotion } from "../../../../src/agent/replica/describe-cutover.ts";
+import { describeCutover, planPromotion } from "../../../../src/agent/replica/describe-cutover.ts";
 import {
   deriveReplicaState,
   summariseChannelError,
@@ -64,6 +64,29 @@ t.test("an active site names the plan that forced its promotion", async (t) => {
 t.test("a diverged Cluster is first told how to keep its data", async (t) => {
   const { message } = deriveReplicaState(factsWith(extra({ errant: `${SELF}:4` })), 0);
   t.match(message, /set spec.replica.enabled to false and approve.*Only if the source.*delete/);
+});
+
+t.test("a returning site is told that its peer is active", async (t) => {
+  const errant = extra({ errant: `${SELF}:4` });
+  const facts = factsWith(peer({ term: 2, openIn: "5", openedBy: "abc" }), errant);
+  const { message } = deriveReplicaState(facts, 0);
+  t.match(message, /peer is the active site.*enabled: true/);
+  t.notMatch(message, /approve/);
+  const cutoverOf = (facts: ReturnType<typeof factsWith>) =>
+    describeCutover(facts, { type: "blocked", obstacle: "Diverged" }, {
+      clusterName: "main",
+      namespace: "db",
+    });
+  t.match(cutoverOf(facts), /^The peer was promoted.*enabled to true here/);
+  t.notMatch(cutoverOf(factsWith(peer({ openIn: "5" }), errant)), /was promoted/);
+  const { promotion } = planPromotion(facts, "Diverged", { gtid: `${OTHER}:1`, committedAt: 1 });
+  t.match(promotion?.cost, /peer takes writes now/);
+  t.equal(promotion?.lastTransaction, undefined);
+});
+
+t.test("a refused certificate gets its own remedy", async (t) => {
+  const receiver = { isRunning: false, error: "SSL routines::certificate verify failed" };
+  t.match(deriveReplicaState(factsWith(channel({ receiver })), 0).message, /host must be a DNS/);
 });
 
 t.test("settings that do not work are not reported as having ended replication", async (t) => {
