@@ -9,6 +9,7 @@ import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
 import {
   type ApplicationObject,
   type ApplicationsSnapshot,
+  dropsOnDeletion,
   isDeleting,
   uidOf,
   type Verdict,
@@ -55,7 +56,7 @@ const USER_RULES: KindRules<UserSpec> = {
 };
 
 export function decideAcceptance(
-  { databases, users }: Pick<ApplicationsSnapshot, "databases" | "users">,
+  { cluster, databases, users }: Pick<ApplicationsSnapshot, "cluster" | "databases" | "users">,
   previous: WantedApplications | undefined,
 ): Acceptance {
   const listed = new Set(
@@ -70,7 +71,7 @@ export function decideAcceptance(
       object.metadata.name,
     ].join(" ");
   const inOrder = (objects: readonly ApplicationObject[]): ApplicationObject[] =>
-    objects.filter((object) => !isDeleting(object) || object.spec?.deletionPolicy === "Delete")
+    objects.filter((object) => !isDeleting(object) || dropsOnDeletion(object, cluster))
       .map((object) => ({ object, rank: rank(object) }))
       .sort((a, b) => a.rank < b.rank ? -1 : 1).map(({ object }) => object);
   const refusals = new Map<string, Verdict>();

@@ -161,7 +161,8 @@ async function writeObject(plan: ObjectPlan, context: Context): Promise<void> {
     const { failure } = await performWrites([write], context, signal);
     if (failure !== undefined) throw failure.error;
   }
-  if (sameJson(object.status, status)) return;
-  await writeStatus(context, { type, object, status }, signal);
+  if (!sameJson(object.status, status)) {
+    await writeStatus(context, { type, object, status }, signal);
+  }
   for (const event of events) recorder.emit(object, event);
 }

@@ -28,3 +28,12 @@ export type ApplicationsSnapshot = {
 export const uidOf = ({ metadata }: KubeObject): string => metadata.uid ?? "";
 export const isDeleting = ({ metadata }: KubeObject): boolean =>
   metadata.deletionTimestamp !== undefined;
+
+/**
+ * Whether deleting the object drops its database or account. A standby cannot drop a database, and
+ * a drop that waited for its promotion would then replicate to the other site.
+ */
+export function dropsOnDeletion(object: ApplicationObject, cluster: Cluster | undefined): boolean {
+  const isStandby = cluster?.spec?.replica?.enabled || cluster?.status?.replica?.role === "Standby";
+  return object.spec?.deletionPolicy === "Delete" && !(object.kind === "Database" && isStandby);
+}

@@ -8,6 +8,7 @@ import type { EventContent } from "../write/recorder.ts";
 import {
   type ApplicationObject,
   type ApplicationsSnapshot,
+  dropsOnDeletion,
   isDeleting,
   uidOf,
   type Verdict,
@@ -35,6 +36,11 @@ type Facts = { readonly object: ApplicationObject; readonly entry: Entry | undef
 
 const APPLIED: Verdict = { reason: "Applied", message: "The primary matches the spec" };
 const KEEP_DATA = "To delete this object without the drop, set spec.deletionPolicy to Retain";
+const DROP_SKIPPED: EventContent = {
+  type: "Warning",
+  reason: "Deleting",
+  message: "The database is kept, because the Cluster is a standby. Drop it at the source",
+};
 
 /** Why the operator publishes nothing to this Cluster's agents, if that is so. */
 export function classifyCluster(
@@ -69,7 +75,8 @@ export function planObjects(
     const isLeaving = isDeleting(object) && !needsFinalizer;
     const before: UserStatus | undefined = object.status;
     if (isLeaving || keepsStatus(facts, verdict, snapshot)) {
-      return { object, status: before, events: [], needsFinalizer };
+      const events = isLeaving && skipsDrop(object, snapshot) ? [DROP_SKIPPED] : [];
+      return { object, status: before, events, needsFinalizer };
     }
     const binding = secret ? secret.binding && { name: secret.binding } : before?.binding;
     const { events, status } = deriveStatus(facts, verdict, snapshot);
@@ -110,6 +117,10 @@ function keepsStatus(
     before?.secretVersion === entry.secret?.resourceVersion;
 }
 
+function hasFinalizer({ metadata }: ApplicationObject): boolean {
+  return metadata.finalizers?.includes(DROP_FINALIZER) ?? false;
+}
+
 function decideFinalizer(
   object: ApplicationObject,
   { reason }: Verdict,
@@ -118,9 +129,14 @@ function decideFinalizer(
   if (object.spec?.deletionPolicy !== "Delete") return false;
   if (cluster === undefined || isDeleting(cluster)) return false;
   if (!isDeleting(object)) return true;
+  if (!dropsOnDeletion(object, cluster)) return false;
   // Kubernetes allows no new finalizer on an object that is being deleted.
-  const hasFinalizer = object.metadata.finalizers?.includes(DROP_FINALIZER) ?? false;
-  return hasFinalizer && !["Applied", "NameConflict", "InvalidSpec"].includes(reason);
+  return hasFinalizer(object) && !["Applied", "NameConflict", "InvalidSpec"].includes(reason);
+}
+
+function skipsDrop(object: ApplicationObject, { cluster }: ApplicationsSnapshot): boolean {
+  return hasFinalizer(object) && object.spec?.deletionPolicy === "Delete" &&
+    !dropsOnDeletion(object, cluster);
 }
 
 function deriveStatus(

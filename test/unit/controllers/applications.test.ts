@@ -40,7 +40,7 @@ const aUser = (name: string, spec: object = {}, metadata: object = {}): User => 
 });
 
 function wantedOf(users: User[], previous?: WantedApplications, version = "1") {
-  const acceptance = decideAcceptance({ databases: [], users }, previous);
+  const acceptance = decideAcceptance({ cluster, databases: [], users }, previous);
   const passwords = new Map(
     users.map(({ metadata: { name } }) => [name, { name, uid: "s", resourceVersion: version }]),
   );
@@ -59,18 +59,20 @@ t.test("which of two objects gets a name", async (t) => {
   t.strictSame(winner([dropped, older], wantedOf([dropped])), ["z"], "nothing claimed is dropped");
   t.strictSame(winner([aUser("a", name, DELETING)]), [], "Retain is honoured until the end");
   const databases = ["shop", "Shop"].map((one) => aUser(one, { name: one }));
-  t.equal(decideAcceptance({ databases, users: [] }, undefined).databases.length, 1);
+  t.equal(decideAcceptance({ cluster, databases, users: [] }, undefined).databases.length, 1);
 });
 
 t.test("the limits refuse the newest objects, and the list fits into a ConfigMap", async (t) => {
   const long = "x".repeat(240);
   const grants = Array.from({ length: 5 }, (_, n) => ({ database: `d${n}`, access: "Owner" }));
   const users = Array.from({ length: 1_001 }, (_, n) => aUser(`u${1000 + n}`, { grants }));
-  const { refusals } = decideAcceptance({ databases: [], users }, undefined);
+  const { refusals } = decideAcceptance({ cluster, databases: [], users }, undefined);
   t.match([...refusals], [["u2000", { reason: "InvalidSpec", message: /1000 Users/ }]]);
   t.ok(JSON.stringify(wantedOf(users)).length < 700_000);
   t.match(
-    decideAcceptance({ databases: [], users: [aUser(long)] }, undefined).refusals.get(long),
+    decideAcceptance({ cluster, databases: [], users: [aUser(long)] }, undefined).refusals.get(
+      long,
+    ),
     { reason: "InvalidSpec", message: /with spec.name/ },
   );
 });
@@ -124,7 +126,8 @@ t.test("which Secret the agents may read", async (t) => {
     [own, ours, labelled("main"), ["own", undefined]],
   ] as const;
   for (const [spec, connection, found, expected] of rows) {
-    const [user] = decideAcceptance({ databases: [], users: [aUser("a", spec)] }, undefined).users;
+    const [user] =
+      decideAcceptance({ cluster, databases: [], users: [aUser("a", spec)] }, undefined).users;
     const { password, problem } = classifyUserSecrets(user!, { connection, own: found });
     t.strictSame([password?.name, problem?.reason], expected);
   }
@@ -195,4 +198,33 @@ t.test("the finalizer stays until the drop is verified", async (t) => {
   for (const [index, [expected, user, snapshot]] of rows.entries()) {
     t.equal(planFor(user, snapshot).needsFinalizer, expected, `row ${index}`);
   }
+});
+
+t.test("deleting a Database at a standby queues no drop for its promotion", async (t) => {
+  const source = { host: "old", credentialsSecret: { name: "login" } };
+  const database = { ...aUser("d", DELETE, DELETING), kind: "Database" };
+  const outcome = (enabled: boolean, role: "Active" | "Standby") => {
+    const cluster = {
+      ...aCluster({ replica: { enabled, source } }),
+      status: { replica: { role } },
+    };
+    const objects = {
+      cluster,
+      databases: [database],
+      users: [aUser("u", DELETE, DELETING)],
+    } as never;
+    const { databases, users } = decideAcceptance(objects, undefined);
+    const { events, needsFinalizer } = planFor(aUser("u"), objects);
+    const isReported = events.some(({ message }) => message.includes("database is kept"));
+    return { drops: [databases.length, users.length], needsFinalizer, isReported };
+  };
+  const kept = { drops: [0, 1], needsFinalizer: false, isReported: true };
+  t.strictSame(outcome(true, "Standby"), kept);
+  t.strictSame(outcome(false, "Standby"), kept, "during a cut-over");
+  t.strictSame(outcome(true, "Active"), kept, "during a demotion");
+  t.strictSame(outcome(false, "Active"), {
+    drops: [1, 1],
+    needsFinalizer: true,
+    isReported: false,
+  });
 });
