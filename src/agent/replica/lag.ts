@@ -2,6 +2,7 @@
 // log is applied, even if the receiver is far behind or its connection is dead.
 
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import type { Channel } from "../../mysql/source/channel.ts";
 
 /** The source's GTID set at a monotonic time. */
 export type SourceSample = { readonly at: number; readonly executed: string };
@@ -26,4 +27,24 @@ export function deriveUnappliedSamples(
   return unapplied.length > MAX_SAMPLES
     ? unapplied.filter((_, index) => index % 2 === 0)
     : unapplied;
+}
+
+export type LagInput = {
+  readonly at: number;
+  /** The oldest sample that the standby has not applied. */
+  readonly oldest: SourceSample | undefined;
+  /** When the agent began to sample the source without a gap. */
+  readonly sampledSince: number;
+  readonly channel: Channel | undefined;
+};
+
+/** Returns undefined if the backlog predates the samples, and MySQL cannot tell its age either. */
+export function deriveLagSeconds(
+  { at, channel, oldest, sampledSince }: LagInput,
+): number | undefined {
+  if (oldest === undefined) return 0;
+  const isRunning = channel?.receiver.isRunning && channel.applier.isRunning;
+  if (!isRunning && oldest.at === sampledSince) return undefined;
+  // MySQL's own figure covers a backlog from before the first sample.
+  return Math.max(Math.floor((at - oldest.at) / 1000), channel?.secondsBehind ?? 0);
 }

@@ -22,7 +22,7 @@ import { classifyCutover, type CutoverObstacle } from "../../replica/cutover.ts"
 import { describeCutover, planPromotion } from "../../replica/describe-cutover.ts";
 import { deriveReplicaState } from "../../replica/describe-state.ts";
 import { foreignGtids, shouldFollow, type SiteFacts } from "../../replica/facts.ts";
-import { deriveUnappliedSamples, type SourceSample } from "../../replica/lag.ts";
+import { deriveLagSeconds, deriveUnappliedSamples, type SourceSample } from "../../replica/lag.ts";
 
 export type SiteReporterOptions = ContextFields<"clock" | "identity" | "log"> & {
   readonly metrics: Pick<AgentMetrics, "setReplica">;
@@ -50,6 +50,7 @@ export class SiteReporter {
   #report: SiteReport = {};
   #reportedAt = -Infinity;
   #samples: readonly SourceSample[] = [];
+  #sampledSince: number | undefined;
   #lastLogged:
     | { readonly among: string; readonly found: AppliedTransaction | undefined }
     | undefined;
@@ -120,16 +121,18 @@ export class SiteReporter {
 
   #measureLag(facts: SiteFacts): number | undefined {
     const { channel, executed, source } = facts;
-    if (!source.isReachable || !shouldFollow(facts)) return undefined;
+    if (!source.isReachable || !shouldFollow(facts)) {
+      this.#sampledSince = undefined;
+      return undefined;
+    }
     const at = this.#options.clock.monotonic();
+    const sampledSince = this.#sampledSince ??= at;
     this.#samples = deriveUnappliedSamples(
       this.#samples,
       { at, executed: source.executed },
       executed,
     );
-    const [oldest] = this.#samples;
-    // MySQL's own figure covers a backlog from before the first sample.
-    return oldest ? Math.max(Math.floor((at - oldest.at) / 1000), channel?.secondsBehind ?? 0) : 0;
+    return deriveLagSeconds({ at, channel, oldest: this.#samples[0], sampledSince });
   }
 
   async #findLastApplied(

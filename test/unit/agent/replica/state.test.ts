@@ -5,7 +5,11 @@ import {
   deriveReplicaState,
   summariseChannelError,
 } from "../../../../src/agent/replica/describe-state.ts";
-import { deriveUnappliedSamples, type SourceSample } from "../../../../src/agent/replica/lag.ts";
+import {
+  deriveLagSeconds,
+  deriveUnappliedSamples,
+  type SourceSample,
+} from "../../../../src/agent/replica/lag.ts";
 import { changesApplicationData } from "../../../../src/mysql/source/extra-transactions.ts";
 import {
   active,
@@ -135,6 +139,22 @@ t.test("the lag starts at the oldest sample that is not applied", async (t) => {
   t.ok(samples.length <= 600, "the samples are bounded");
   t.strictSame(deriveUnappliedSamples(samples, sample(2_000), `${OTHER}:1-2000`), []);
   t.strictSame(deriveUnappliedSamples(samples, sample(4), `${OTHER}:1-4`), [], "a restored source");
+});
+
+t.test("a stopped standby's lag is unknown if its backlog predates the samples", async (t) => {
+  const stopped = { ...CHANNEL, receiver: FAILED };
+  const rows = [
+    [undefined, stopped, 0],
+    [1_000, stopped, undefined],
+    [1_000, undefined, undefined],
+    [2_000, stopped, 7],
+    [1_000, CHANNEL, 8],
+    [1_000, { ...CHANNEL, secondsBehind: 60 }, 60],
+  ] as const;
+  for (const [at, channel, expected] of rows) {
+    const oldest = at && { at, executed: `${OTHER}:1` };
+    t.equal(deriveLagSeconds({ at: 9_000, channel, oldest, sampledSince: 1_000 }), expected);
+  }
 });
 
 t.test("which binary log events change application data", async (t) => {
