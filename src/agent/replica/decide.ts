@@ -2,7 +2,8 @@
 //
 // At most one site takes writes, unless a user approves a plan, because:
 //   1. A site unlocks only while its own record names it as the holder and is open.
-//   2. The holder names a successor, in a higher term, only while it is closed and locked.
+//   2. The holder names a successor, in a higher term, only while it is closed and locked, and
+//      after it has ended its clients' sessions.
 //   3. The successor adopts that term only after it has applied all of the old holder's transactions.
 // An approved plan also raises the term, so the other site locks itself when it sees the record.
 
@@ -35,6 +36,11 @@ export function buildFirstRecord(
   if (isRestoredInPlace || replica?.enabled) return { ...CLOSED_RECORD, internal };
   if (initFrom === undefined) return { term: FIRST_TERM, holder: id, mayFollow: true, internal };
   return { ...CLOSED_RECORD, mayFollow: initFrom.source !== undefined, internal };
+}
+
+/** True if a locked site that is to become a standby gives up the right to write with `next`. */
+export function isRelease({ id, lock, record, wanted }: LocalSiteFacts, next: SiteRecord): boolean {
+  return wanted === "Standby" && lock.isReadOnly && record?.holder === id && next.holder !== id;
 }
 
 /** The next step that needs no answer from the source. These steps come first. */

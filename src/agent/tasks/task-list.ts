@@ -128,6 +128,7 @@ export function createBackgroundTasks(
     local,
     metrics,
     openSource,
+    root: rootRotation,
     runDirectory,
   });
   return {

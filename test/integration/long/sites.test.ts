@@ -4,7 +4,7 @@ import t from "tap";
 import { APPROVE_PLAN_ANNOTATION } from "../../../src/api/labels.ts";
 import { safety } from "../../safety.ts";
 import { groupStart, HEAL_MS, rowsOf, startInstances, untilRestarted } from "../agent-cluster.ts";
-import type { Instance } from "../agent-instance.ts";
+import { type Instance, PASSWORDS } from "../agent-instance.ts";
 import {
   CREATE_APP,
   keepWriting,
@@ -14,6 +14,8 @@ import {
   writeAsApp,
 } from "../agent-replica.ts";
 import { waitFor, World } from "../operator-world.ts";
+
+const ROOT = { user: "root", password: PASSWORDS.root };
 
 t.setTimeout(1_200_000);
 
@@ -62,8 +64,20 @@ t.test("two sites", async (t) => {
     await west.server.sql(`PURGE BINARY LOGS TO '${logs.at(-1)?.Log_name}'`);
     return true;
   });
+  const administrator = await east.server.connection(ROOT);
+  t.teardown(() => administrator.end());
+  await administrator.query("BEGIN");
+  await administrator.query("INSERT INTO app.t VALUES (-2)");
+  await east.server.sql(
+    "CREATE EVENT app.slow ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO DO SLEEP(600)",
+  );
+  const runningEvents = () =>
+    east.server.sql("SELECT 1 FROM performance_schema.threads WHERE NAME LIKE '%/event_worker'");
+  await waitFor("the event runs", HEAL_MS, async () => (await runningEvents()).length > 0 || "no");
   await east.setReplica({ enabled: true });
   await west.until(/Active Active/);
+  await t.rejects(administrator.query("COMMIT"), safety("root's open transaction has ended"));
+  t.strictSame(await runningEvents(), [], safety("the running event has ended"));
   await t.rejects(
     writeAsApp(east.server, 3),
     /read-only/,

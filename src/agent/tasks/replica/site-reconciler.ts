@@ -26,7 +26,7 @@ import type { ContextFields } from "../../context.ts";
 import { type ClusterFacts, isPrimary } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { type ChannelObservation, withUnresolvedErrors } from "../../replica/channel-errors.ts";
-import { decideLocally, decideWithSource } from "../../replica/decide.ts";
+import { decideLocally, decideWithSource, isRelease } from "../../replica/decide.ts";
 import {
   extraGtids,
   foreignGtids,
@@ -36,14 +36,19 @@ import {
   type SiteFacts,
   type SiteStep,
 } from "../../replica/facts.ts";
+import { endClientSessions, type EndSessionsOptions } from "./end-sessions.ts";
 import { ExtraTransactionChecker } from "./extra-checker.ts";
 import { SourceObserver, type SourceObserverOptions } from "./source-observer.ts";
 
-export type SiteReconcilerOptions = SourceObserverOptions & ContextFields<"log"> & {
-  readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
-  /** Reads the Cluster from the API server. */
-  readonly readCluster: () => Promise<ClusterFacts>;
-};
+export type SiteReconcilerOptions =
+  & SourceObserverOptions
+  & EndSessionsOptions
+  & ContextFields<"log">
+  & {
+    readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
+    /** Reads the Cluster from the API server. */
+    readonly readCluster: () => Promise<ClusterFacts>;
+  };
 
 export type SiteIdentity = Pick<LocalSiteFacts, "id" | "ownUuids">;
 
@@ -162,7 +167,8 @@ export class SiteReconciler {
     return sameJson(requestOf(await this.#options.readCluster()), { approvedPlan, spec, wanted });
   }
 
-  async #perform(step: SiteStep, { executed, id, lock, spec }: LocalSiteFacts): Promise<void> {
+  async #perform(step: SiteStep, facts: LocalSiteFacts): Promise<void> {
+    const { executed, id, lock, spec } = facts;
     const { clock, credentials, local } = this.#options;
     const session = this.#session;
     switch (step.type) {
@@ -176,6 +182,7 @@ export class SiteReconciler {
       case "unlock-writes":
         return await unlockWrites(session, nextRecordGtid(id, executed));
       case "write-record":
+        if (isRelease(facts, step.record)) await endClientSessions(session, this.#options);
         await writeSiteRecord(session, step.record, nextRecordGtid(id, executed));
         return local.invalidateData();
       case "record-events":

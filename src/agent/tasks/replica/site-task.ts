@@ -19,10 +19,13 @@ import {
 } from "./site-reconciler.ts";
 import { type SiteReport, SiteReporter, type SiteReporterOptions } from "./site-reporter.ts";
 
-type SiteTaskOptions = Omit<SiteReconcilerOptions, "readCluster"> & SiteReporterOptions & {
-  readonly local: Pick<LocalServerObserver, "open">;
-  readonly cluster: Pick<ClusterResourceClient, "facts" | "read">;
-};
+type SiteTaskOptions =
+  & Omit<SiteReconcilerOptions, "readCluster" | "signal">
+  & SiteReporterOptions
+  & {
+    readonly local: Pick<LocalServerObserver, "open">;
+    readonly cluster: Pick<ClusterResourceClient, "facts" | "read">;
+  };
 
 const POLL_INTERVAL_MS = 1_000;
 const CUTOVER_POLL_INTERVAL_MS = 200;
@@ -135,6 +138,7 @@ export class SiteTask implements Task {
     const session = await local.open();
     const reconciler = new SiteReconciler({
       ...this.#options,
+      signal,
       readCluster: () => cluster.read(signal),
     }, session);
     try {

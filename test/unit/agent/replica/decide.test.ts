@@ -4,6 +4,7 @@ import {
   buildFirstRecord,
   decideLocally,
   decideWithSource,
+  isRelease,
 } from "../../../../src/agent/replica/decide.ts";
 import { CLOSED_RECORD } from "../../../../src/mysql/source/site-record.ts";
 import {
@@ -135,6 +136,20 @@ t.test("the record tells a forced promotion from a proven one", async (t) => {
   t.has(forced, { record: { openedBy: approvedPlan } });
   const proven = decideWithSource(factsWith(requested, quiet, record({ openedBy: "earlier" })));
   t.equal(proven?.type === "write-record" && proven.record.openedBy, undefined);
+});
+
+t.test("sessions end before a release, and never delay the lock after a peer's promotion", async (t) => {
+  const rows: [Change[], boolean][] = [
+    [[peer(asking), holder], true],
+    [[holder], true],
+    [[peer({ term: 2 }), active], false],
+    [[requested, quiet], false],
+  ];
+  for (const [changes, expected] of rows) {
+    const facts = factsWith(...changes);
+    const step = decideLocally(facts) ?? decideWithSource(facts);
+    t.equal(step?.type === "write-record" ? isRelease(facts, step.record) : step, expected);
+  }
 });
 
 t.test("only an empty Cluster starts with the right to write", async (t) => {
