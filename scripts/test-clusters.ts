@@ -3,23 +3,19 @@
 import process from "node:process";
 import { add, command, type Count, failed, NODE, run, runFiles } from "./test-files.ts";
 
-/**
- * These files create their own Clusters, so they can run in parallel. The longest come first. The
- * first four mostly wait, so no more than two busy files run at once until those have ended.
- */
-const PARALLEL = [
-  "backup",
-  "history",
+/** These files create their own Clusters, so they can run in parallel. */
+const INDEPENDENT = [
   "certificates",
-  "disk",
-  "shapes",
   "applications",
+  "shapes",
   "corrected",
   "foreign",
+  "secrets",
   "volumes",
   "reasons",
-  "secrets",
 ];
+/** These also create their own Clusters, and spend most of their time waiting. */
+const MOSTLY_WAIT = ["backup", "history", "disk"];
 /**
  * The RBAC test runs after every permission has been used, and before the upgrade test installs an
  * older release.
@@ -29,7 +25,7 @@ const LAST = ["rights", "upgrade"];
  * The remaining files run one at a time. With two at once, even on separate clusters, members
  * recover several times more slowly for lack of CPU.
  */
-const SERIAL = [`!(${[...PARALLEL, ...LAST].join("|")})`, ...LAST];
+const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ...LAST].join("|")})`, ...LAST];
 
 /** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
@@ -42,10 +38,12 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    // Every file shares the CPU, with other files or with the levels that follow, so its waits
+    // Every file shares the CPU, with two other files or with the levels that follow, so its waits
     // get twice the usual timeout. Bounds on measured durations, such as write pauses, stay.
     const serial = { ...files, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
-    const total = await runFiles({ ...serial, jobs: 4, patterns: PARALLEL.map(file) });
+    const parallel = { ...serial, jobs: 3 };
+    const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
+    add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
     whenLast();
     add(total, await runFiles({ ...serial, patterns: SERIAL.map(file) }));
     return total;

@@ -27,7 +27,7 @@ export const RETRIES: readonly Retry[] = [
   },
   {
     files: "test/e2e/{foreign,reasons,volumes}.test.ts",
-    reason: "several files create Clusters at once, which can exceed the timeout on two cores",
+    reason: "three files create Clusters at once, which can exceed the timeout on two cores",
   },
   {
     files: "test/e2e/shapes.test.ts",
