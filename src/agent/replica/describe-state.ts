@@ -5,6 +5,7 @@ import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { isSiteOpen } from "../../mysql/source/site-record.ts";
 import {
   foreignGtids,
+  isChannelRunning,
   isPeerWritable,
   peerOf,
   shouldFollow,
@@ -72,7 +73,7 @@ export function deriveReplicaState(facts: SiteFacts, lagSeconds: number): Descri
       `Transactions cannot be received: ${error}. The agent keeps retrying. ${remedy}`,
     );
   }
-  const isRunning = channel?.receiver.isRunning && channel.applier.isRunning;
+  const isRunning = isChannelRunning(channel);
   if (!isRunning && wanted === undefined) {
     return state("ReplicationStopped", "Replication is not started while spec.paused is set");
   }

@@ -117,3 +117,7 @@ export function isPeerWritable(facts: SiteFacts): boolean {
   const { source } = facts;
   return source.isReachable && !source.isReadOnly && peerOf(facts)?.openIn !== undefined;
 }
+
+export function isChannelRunning(channel: Channel | undefined): boolean {
+  return channel !== undefined && channel.receiver.isRunning && channel.applier.isRunning;
+}

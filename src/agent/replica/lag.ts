@@ -3,6 +3,7 @@
 
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Channel } from "../../mysql/source/channel.ts";
+import { isChannelRunning } from "./facts.ts";
 
 /** The source's GTID set at a monotonic time. */
 export type SourceSample = { readonly at: number; readonly executed: string };
@@ -43,8 +44,7 @@ export function deriveLagSeconds(
   { at, channel, oldest, sampledSince }: LagInput,
 ): number | undefined {
   if (oldest === undefined) return 0;
-  const isRunning = channel?.receiver.isRunning && channel.applier.isRunning;
-  if (!isRunning && oldest.at === sampledSince) return undefined;
+  if (!isChannelRunning(channel) && oldest.at === sampledSince) return undefined;
   // MySQL's own figure covers a backlog from before the first sample.
   return Math.max(Math.floor((at - oldest.at) / 1000), channel?.secondsBehind ?? 0);
 }

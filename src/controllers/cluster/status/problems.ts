@@ -10,6 +10,7 @@ import {
   type ProblemImpactOnConditions,
 } from "../../../api/agent/findings.ts";
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
+import type { ReplicaStatus } from "../../../api/cluster/status.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
@@ -28,8 +29,8 @@ type ProblemInput = {
   readonly members: number;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
-  /** The same for the reported state of replication, if the Cluster has a source. */
-  readonly replicating?: Omit<Problem, "effect"> | undefined;
+  /** The reported state, even if it predates the spec, because an edit alone ends no failure. */
+  readonly replica?: ReplicaStatus | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;
 };
@@ -97,9 +98,10 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
   });
 }
 
-function replicaFailures({ replicating }: ProblemInput): Problem[] {
-  if (replicating === undefined || !isReplicaFailure(replicating.reason)) return [];
-  return [{ reason: replicating.reason, message: replicating.message, effect: "degraded" }];
+function replicaFailures({ replica }: ProblemInput): Problem[] {
+  if (replica === undefined || replica.state === "Unknown") return [];
+  if (!isReplicaFailure(replica.state)) return [];
+  return [{ reason: replica.state, message: replica.message, effect: "degraded" }];
 }
 
 function restartObstacles(instances: readonly Instance[]): Problem[] {

@@ -16,8 +16,6 @@ export type ReplicaSummary = {
   /** Undefined until the first report. */
   readonly status: ReplicaStatus | undefined;
   readonly replicating: ConditionState;
-  /** The reported state, even if it predates the spec: an edit alone ends no failure. */
-  readonly reported?: Omit<ConditionState, "status">;
   /** Why spec.replica is not in effect yet. */
   readonly pending: Omit<ConditionState, "status"> | undefined;
   readonly plan: RecoveryPlan | undefined;
@@ -63,7 +61,6 @@ export function deriveReplicaSummary(
     replicating: isCurrent
       ? { status: state === "Following" ? "True" : "False", reason: state, message }
       : { status: "Unknown", ...SPEC_NOT_SEEN },
-    reported: { reason: state, message },
     pending: isCurrent ? findPendingChange(spec, replica) : SPEC_NOT_SEEN,
     plan,
     needsDecision: plan !== undefined && isCutOff,

@@ -63,7 +63,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     instances,
     members,
     archiving,
-    replicating: replica?.reported,
+    replica: replica?.status,
     now,
   });
   const warnings = problems.map(({ reason, message }) => ({ reason, message }));
