@@ -131,7 +131,7 @@ await t.test("limits, tables, change capture and partial_revokes", async (t) => 
   t.equal(await attempt("mixed", "p", "SHOW BINARY LOGS"), "ok");
   t.match(
     await valueOf("SHOW CREATE USER mixed"),
-    /REQUIRE SSL WITH .* 9000 MAX_USER_CONNECTIONS 7/,
+    /REQUIRE SSL WITH MAX_QUERIES_PER_HOUR 9000 .*MAX_USER_CONNECTIONS 7/,
   );
 });
 
@@ -217,6 +217,27 @@ await t.test("a database is altered to match, and dropped only on request", asyn
   t.match(await sync([], [wrong]), [/^StatementFailed: .*Unknown character set/]);
   await sync([], [wantedDatabase("d", { drop: true })]);
   t.equal(await collation(), "null");
+});
+
+await t.test("each option that can lock an application out is undone", async (t) => {
+  const user = wantedUser("limited", "p");
+  await sync([user]);
+  const wanted = await valueOf("SHOW CREATE USER limited");
+  const options = [
+    "PASSWORD EXPIRE",
+    "PASSWORD EXPIRE INTERVAL 1 DAY",
+    "WITH MAX_UPDATES_PER_HOUR 1",
+    "WITH MAX_CONNECTIONS_PER_HOUR 1",
+    "FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME UNBOUNDED",
+    "REQUIRE X509",
+  ];
+  for (const option of options) {
+    await asRoot(`ALTER USER limited ${option}`);
+    await attempt("limited", "mistyped");
+    t.strictSame(await sync([user]), [], option);
+    t.equal(await valueOf("SHOW CREATE USER limited"), wanted);
+    t.equal(await attempt("limited", "p"), "ok");
+  }
 });
 
 await t.test("init SQL runs once, with the account's own privileges", async (t) => {

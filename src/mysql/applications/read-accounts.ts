@@ -27,7 +27,9 @@ export type FoundAccount = {
   readonly plugin: string;
   readonly hash: string;
   readonly isLocked: boolean;
-  readonly mayExpire: boolean;
+  readonly isExpired: boolean;
+  /** True if the account has a password lifetime, a lockout or a limit that no User can ask for. */
+  readonly hasOtherLimits: boolean;
   readonly maxConnections: number;
   readonly maxQueriesPerHour: number;
   /** "" for REQUIRE NONE, and "ANY" for REQUIRE SSL. */
@@ -54,7 +56,9 @@ const LOCAL_HOSTS = ["localhost", "127.0.0.1", "::1"];
 
 const ACCOUNTS_SQL = `
   SELECT CONVERT(User USING utf8mb4) name, Host host, plugin, HEX(authentication_string) hash,
-         account_locked = 'Y' locked, password_expired = 'Y' OR NOT password_lifetime <=> 0 expires,
+         account_locked = 'Y' locked, password_expired = 'Y' expired,
+         NOT password_lifetime <=> 0 OR max_updates > 0 OR max_connections > 0
+           OR User_attributes->>'$.Password_locking.failed_login_attempts' > 0 limited,
          max_user_connections connections, max_questions queries, ssl_type ssl_type,
          User_attributes->>'$.metadata."${ACCOUNT_ATTRIBUTE}"' record,
          IF(JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password'),
@@ -137,7 +141,8 @@ function parseAccount(row: Row, privileges: ReadonlySet<string> = new Set()): Fo
     plugin: String(row.plugin),
     hash: Buffer.from(String(row.hash), "hex").toString("latin1"),
     isLocked: Number(row.locked) === 1,
-    mayExpire: Number(row.expires) === 1,
+    isExpired: Number(row.expired) === 1,
+    hasOtherLimits: Number(row.limited) === 1,
     maxConnections: Number(row.connections),
     maxQueriesPerHour: Number(row.queries),
     sslType: String(row.ssl_type),

@@ -11,8 +11,9 @@ import { wantedUser } from "./wanted-applications.ts";
 const wanted = wantedUser("a", "1");
 const record = { owner: wanted.uid, secret: "secret/1", fingerprint: shortHash("old") };
 const FOUND: FoundAccount = {
-  ...{ record, plugin: "caching_sha2_password", hash: "old", isLocked: false, mayExpire: false },
+  ...{ record, plugin: "caching_sha2_password", hash: "old", isLocked: false, isExpired: false },
   ...{ maxConnections: 0, maxQueriesPerHour: 0, sslType: "", overlapSeconds: undefined },
+  hasOtherLimits: false,
   privileges: new Set(),
 };
 const rules = { isLowerCase: false, hasWildcards: true };
@@ -23,6 +24,8 @@ t.test("when a password is replaced, kept and discarded", async (t) => {
     [{}, undefined, []],
     [{}, "old", []],
     [{}, "new", [KEEP]],
+    [{ isExpired: true }, "old", [SET]],
+    [{ isExpired: true }, "new", [SET]],
     [{ hash: "by hand" }, "new", [SET]],
     [{ plugin: "mysql_native_password" }, "new", [SET]],
     [{ overlapSeconds: 3_599 }, undefined, []],

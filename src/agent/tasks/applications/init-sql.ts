@@ -88,7 +88,7 @@ export class InitSqlRunner {
 
   #failure({ uid }: WantedUser): EntryError {
     const cause = this.#causes.get(uid) ??
-      "did not complete, for example because the primary changed";
+      "failed or was interrupted before the primary or its agent changed; see the earlier Events";
     return new EntryError("InitSqlFailed", `The init SQL ${cause}. ${REMEDY}`);
   }
 }

@@ -52,7 +52,7 @@ const hasPasswordSetByAgent = ({ hash, plugin, record }: FoundAccount): boolean 
 /** True if the agent must read the Secret, because the account may have another password. */
 export function needsPassword(wanted: WantedUser, found: FoundAccount | undefined): boolean {
   if (wanted.secret === undefined || wanted.drop || isForeignAccount(wanted, found)) return false;
-  return found === undefined || !hasPasswordSetByAgent(found) ||
+  return found === undefined || found.isExpired || !hasPasswordSetByAgent(found) ||
     found.record?.owner !== wanted.uid || found.record.secret !== secretVersionOf(wanted);
 }
 
@@ -83,17 +83,19 @@ function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
     `REQUIRE ${wanted.requireTls ? "SSL" : "NONE"}`,
     `WITH MAX_USER_CONNECTIONS ${wanted.maxConnections}`,
     `MAX_QUERIES_PER_HOUR ${wanted.maxQueriesPerHour}`,
-    "PASSWORD EXPIRE NEVER ACCOUNT UNLOCK",
+    "MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0",
+    "PASSWORD EXPIRE NEVER FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0 ACCOUNT UNLOCK",
     attributeClause(record),
   ];
 }
 
-/** True for a rotation or an adoption. A password that was set by hand gets no overlap. */
+/** True for a rotation or an adoption. A password that was set by hand or has expired gets no overlap. */
 function keepsOldPassword(
   { passwordOverlapMinutes, uid }: WantedUser,
   found: FoundAccount,
 ): boolean {
   if (passwordOverlapMinutes === 0 || found.plugin !== SHA2_PLUGIN || !found.hash) return false;
+  if (found.isExpired) return false;
   if (found.record === undefined) return !found.isLocked;
   return found.record.owner === uid && hasPasswordSetByAgent(found);
 }
@@ -103,14 +105,16 @@ function planSettings(input: AccountPlanInput, found: FoundAccount): Step[] {
   const record = recordOf(input);
   const alter = `ALTER USER ${accountOf(wanted.name)}`;
   const settings = settingClauses(wanted, record).join(" ");
-  if (hash !== undefined && (hash !== found.hash || found.plugin !== SHA2_PLUGIN)) {
+  // An expired password stays expired until it is set again.
+  const isCurrent = hash === found.hash && found.plugin === SHA2_PLUGIN && !found.isExpired;
+  if (hash !== undefined && !isCurrent) {
     const retain = keepsOldPassword(wanted, found) ? " RETAIN CURRENT PASSWORD" : "";
     const sql = `${alter} ${identifiedAs(hash)}${retain} ${settings}`;
     // The secondary password of a previous owner must not become usable again.
     const isTakenOver = found.record?.owner !== wanted.uid && found.overlapSeconds !== undefined;
     return [...isTakenOver ? [discardStep(wanted)] : [], { sql, what: "set the password" }];
   }
-  const isAsWanted = !found.isLocked && !found.mayExpire && sameJson(record, found.record) &&
+  const isAsWanted = !found.isLocked && !found.hasOtherLimits && sameJson(record, found.record) &&
     found.sslType === (wanted.requireTls ? "ANY" : "") &&
     found.maxConnections === wanted.maxConnections &&
     found.maxQueriesPerHour === wanted.maxQueriesPerHour;
