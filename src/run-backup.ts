@@ -17,7 +17,8 @@ import {
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
 import { PREVIOUS_DATA_DELETED_MESSAGE } from "./api/backup/restore.ts";
 import { checkBackupStorageAccess, createBackup } from "./backup/create/create.ts";
-import { dumpDatabases, loadDump } from "./backup/dump.ts";
+import { dumpDatabases } from "./backup/dump.ts";
+import { loadDump } from "./backup/load-dump.ts";
 import type { GroupConnectionOptions } from "./backup/group.ts";
 import type { RestoreTargetServer } from "./backup/preflight.ts";
 import { replayLogs } from "./backup/point-in-time/replay.ts";

@@ -1,6 +1,7 @@
 // Pure: checks and filters for mysqldump's output.
 
 import { DumpError, type DumpItem, StatementReader } from "../mysql/dump/statement-reader.ts";
+import { StatementSizeCheck } from "../mysql/dump/statement-size.ts";
 import { countLineBreaks, StatementWriter } from "../mysql/dump/statement-writer.ts";
 
 /** Throws if mysqldump failed or did not finish. `end` is the last part of its output. */
@@ -31,6 +32,8 @@ const ENABLE_EVENT_STATEMENT = new RegExp(
  * because a truncated dump can still be valid gzip.
  */
 export class DumpEndCheck {
+  /** Measures the statements in the same pass. */
+  readonly sizes: StatementSizeCheck = new StatementSizeCheck();
   readonly #reader = new StatementReader();
   #isClosed = false;
 
@@ -51,7 +54,9 @@ export class DumpEndCheck {
   }
 
   #note(items: readonly DumpItem[]): void {
-    for (const { kind, text } of items) {
+    for (const item of items) {
+      const { kind, text } = item;
+      this.sizes.push(item);
       this.#isClosed = kind === "comment"
         ? text.startsWith(DUMP_COMPLETED_LINE)
         : this.#isClosed && ENABLE_EVENT_STATEMENT.test(text);

@@ -24,9 +24,8 @@ export type SchemaChecksumScope = "names" | "definitions";
 const QUERY_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_SECONDS = 60;
 
-const SESSION_SETUP_SQL =
-  `SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS}, sql_big_selects = ON,
-  sql_select_limit = 18446744073709551615, show_gipk_in_create_table_and_information_schema = ON`;
+const SESSION_SETUP_SQL = `SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS},
+  show_gipk_in_create_table_and_information_schema = ON`;
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
   ["", "_bkp", "_previous"].map((end) => `'mysql_innodb_cluster_metadata${end}'`).join(", ");
 
@@ -61,12 +60,7 @@ const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
   { ...TABLE, view: "STATISTICS", detail: "INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE" },
 ];
 
-/**
- * Prepares a session for the checksum queries. It overrides settings such as max_execution_time and
- * sql_select_limit, because a user's global values could abort those queries or truncate their
- * results.
- * @throws SqlError
- */
+/** Gives the checksum queries a timeout, and shows them generated primary keys. @throws SqlError */
 export async function setSessionLimitsForChecksums(session: Session): Promise<void> {
   await session.query(SESSION_SETUP_SQL);
 }

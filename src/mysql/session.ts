@@ -9,6 +9,7 @@ import type { Connection, ConnectionOptions, QueryError } from "mysql2";
 import type { Clock } from "../base/clock.ts";
 import type { Secret } from "../base/secret.ts";
 import type { Endpoint } from "./shell/request.ts";
+import { NO_QUERY_LIMITS } from "./query-limits.ts";
 
 export type SqlValue = string | number | bigint | null;
 export type Row = Readonly<Record<string, unknown>>;
@@ -70,7 +71,8 @@ export function sqlErrno(error: unknown): number | undefined {
 }
 
 const SESSION_SETUP_STATEMENTS = [
-  "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, group_concat_max_len = 1048576",
+  "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, " +
+  `group_concat_max_len = 1048576, ${NO_QUERY_LIMITS}`,
   // With EVENTUAL consistency, this session's reads never wait for other members. The variable
   // exists only if the Group Replication plugin is loaded.
   "SET SESSION group_replication_consistency = 'EVENTUAL'",

@@ -14,7 +14,8 @@ import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { dumpDatabases, loadDump } from "../../src/backup/dump.ts";
+import { dumpDatabases } from "../../src/backup/dump.ts";
+import { loadDump } from "../../src/backup/load-dump.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
@@ -122,6 +123,37 @@ t.test("a dump brings databases back", async (t) => {
         message: /is not the one that its Backup stored .* nothing was loaded/,
       });
       t.strictSame(await executed(), gtids, "nothing was written");
+    },
+  );
+
+  await t.test(safety("the server's query limits neither cut nor abort a dump"), async (t) => {
+    const setEverywhere = (assignment: string) =>
+      Promise.all(
+        [primary, stage.server(4102)].map((one) => one.query(`SET GLOBAL ${assignment}`)),
+      );
+    const limited = { ...options, path: "limited.sql.gz" };
+    const { bytes } = await dumpDatabases(limited, signal);
+    for (const name of ["sql_select_limit", "max_execution_time", "max_join_size"]) {
+      await setEverywhere(`${name} = 1`);
+      t.equal((await dumpDatabases(limited, signal)).bytes, bytes, name);
+      await setEverywhere(`${name} = DEFAULT`);
+    }
+  });
+
+  await t.test(
+    safety("a statement above max_allowed_packet is found before the load"),
+    async (t) => {
+      await primary.query(`SET GLOBAL max_allowed_packet = ${2 ** 20}`);
+      t.teardown(() => primary.query("SET GLOBAL max_allowed_packet = DEFAULT"));
+      const load = (bytes: number) => {
+        const text = `CREATE DATABASE large;\n${"DO '".padEnd(bytes - 1)}';\n-- Dump completed\n`;
+        writeFileSync(`${folder}/store/large.sql.gz`, gzipSync(text));
+        return loadDump({ ...options, path: "large.sql.gz" }, signal);
+      };
+      await t.rejects(load(2 ** 20 - 3), {
+        message: /^nothing was loaded, .* line 2 .* least 2M$/,
+      });
+      await t.resolves(load(2 ** 20 - 4), "the database did not exist, and one byte less fits");
     },
   );
 

@@ -136,6 +136,19 @@ t.test("kubectl mysql import and export", async (t) => {
     }
   });
 
+  await t.test("export and import warn of an ENUM value that mysqldump loses", async (t) => {
+    await query([
+      "CREATE DATABASE moods",
+      "CREATE TABLE moods.t (id INT PRIMARY KEY, mood ENUM('a', '😀'))",
+      "INSERT INTO moods.t VALUES (1, '😀')",
+    ]);
+    const file = join(folder, "moods.sql");
+    t.match(await plugin("export", "main", file, "--database=moods"), {
+      stdout: /^Warning: the definition of moods\.t\.mood /,
+    });
+    t.match(await plugin("import", "main", file), { stdout: /^Warning: .* column 'mood'/ });
+  });
+
   await t.test("export keeps an existing file, and leaves none after a failure", async (t) => {
     t.match(await plugin("export", "main", join(folder, "dump")), { status: 1, stderr: /exists/ });
     await query(["DROP TABLE legacy.people"]);

@@ -27,10 +27,7 @@ const ER_UNKNOWN_SYSTEM_VARIABLE = 1193;
 /** These settings keep a server's own defaults from changing or limiting what a session reads. */
 const SESSION_SETTINGS = [
   "time_zone = '+00:00'",
-  "sql_select_limit = 18446744073709551615",
-  "sql_big_selects = ON",
   "sql_quote_show_create = ON",
-  "max_execution_time = 0",
   "wait_timeout = 172800",
   "net_write_timeout = 3600",
   "lock_wait_timeout = 60",

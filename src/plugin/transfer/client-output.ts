@@ -5,14 +5,15 @@ import { END_MARKER, PREAMBLE_LINES } from "./script.ts";
 
 const NOT_PRIMARY = "the connection or the primary changed; check kubectl mysql status";
 const REMEDIES: Readonly<Record<string, string>> = {
-  1153: "raise max_allowed_packet in spec.mysqld",
   1290: "if the server is read-only, the primary changed; check kubectl mysql status",
   1418: "declare the function DETERMINISTIC, or set log_bin_trust_function_creators in spec.mysqld",
-  2006: `${NOT_PRIMARY}, and max_allowed_packet if the statement is large`,
-  2013: `${NOT_PRIMARY}, and max_allowed_packet if the statement is large`,
+  2006: NOT_PRIMARY,
+  2013: NOT_PRIMARY,
   3098: "the table needs InnoDB and a primary key",
   3100: "the statement may exceed spec.groupReplication.transactionSizeLimit",
+  3105: "replace the generated column's values in the dump with DEFAULT",
   4094: "a switchover interrupted the import; import again",
+  6125: "add a unique key, or turn off restrict_fk_on_non_standard_key in spec.mysqld",
 };
 
 /** Returns the dump's line, if the client named one, and the cause with a remedy. */
@@ -29,9 +30,12 @@ export function describeClientError({ code, stderr }: ProgramExit): string {
 
 const END_ROW = new RegExp(`^${END_MARKER}\\t([01])\\t([\\w:,-]*)$`);
 /** The server stored another value than the dump has. Dumps turn off the strict SQL mode. */
-const CHANGED_VALUE = /^Warning \(Code (1264|1265|1366|1406)\): (.*)/;
+const CHANGED_VALUE = /^Warning \(Code (1062|1264|1265|1366|1406)\): (.*)/;
+/** INSERT IGNORE skipped a row. */
+const DUPLICATE_KEY = "1062";
 /** Text that is invalid in its character set. The server cuts it at the first invalid byte. */
 const INVALID_TEXT = "1366";
+const MAX_LISTED_CHANGES = 20;
 
 /** Collects the server's warnings and the row that ends the script. */
 export class ClientOutput {
@@ -39,7 +43,8 @@ export class ClientOutput {
   gtids: string | undefined;
   #isLogged = true;
   #invalidText: string | undefined;
-  #changedValue: string | undefined;
+  /** How often the server has reported each change. */
+  readonly #changes = new Map<string, number>();
 
   push(line: string): void {
     const [, isLogged, gtids] = END_ROW.exec(line) ?? [];
@@ -48,8 +53,17 @@ export class ClientOutput {
       this.#isLogged = isLogged === "1";
     }
     const [, code, warning] = CHANGED_VALUE.exec(line) ?? [];
+    if (warning === undefined) return;
     if (code === INVALID_TEXT) this.#invalidText ??= warning;
-    else this.#changedValue ??= warning;
+    else if (code === DUPLICATE_KEY) {
+      this.#count(`skipped rows: ${warning.replace(/ '.*?(?= for key '|$)/, "")}`);
+    } else this.#count(`changed values: ${warning.replace(/ at row \d+$/, "")}`);
+  }
+
+  #count(change: string): void {
+    const isListed = this.#changes.has(change) || this.#changes.size < MAX_LISTED_CHANGES;
+    const key = isListed ? change : "changed or skipped other data";
+    this.#changes.set(key, (this.#changes.get(key) ?? 0) + 1);
   }
 
   /** Why the import has failed although every statement ran. */
@@ -64,9 +78,9 @@ export class ClientOutput {
   }
 
   describeChanges(): string[] {
-    if (this.#changedValue === undefined) return [];
-    return [
-      `The server adjusted values that do not fit their column, first: ${this.#changedValue}.`,
-    ];
+    // The count is a lower bound, because max_error_count limits each statement's warnings.
+    return [...this.#changes].map(([change, count]) =>
+      `Warning: the server ${change} (at least ${count}).`
+    );
   }
 }

@@ -13,6 +13,11 @@ import { isSystemDatabase } from "./decide-statement.ts";
 import { readDumpFile } from "./dump-file.ts";
 import { type Members, queryLines, type TransferOptions } from "./members.ts";
 
+/** MySQL shows a four-byte character in an ENUM or SET definition as "?", also to mysqldump. */
+const LOSSY_COLUMNS_SQL = `
+  SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) FROM information_schema.COLUMNS
+   WHERE DATA_TYPE IN ('enum', 'set') AND COLUMN_TYPE LIKE '%?%'`;
+
 /** Returns the report for the user. @throws DumpError, KubectlError */
 export async function exportDump(members: Members, options: TransferOptions): Promise<string> {
   const { database, file } = options;
@@ -24,6 +29,12 @@ export async function exportDump(members: Members, options: TransferOptions): Pr
   if (databases.length === 0) {
     throw new DumpError(`the Cluster has no application database ${database ?? "to export"}`);
   }
+  const warnings = (await queryLines(members, LOSSY_COLUMNS_SQL))
+    .filter((column) => databases.some((name) => column.startsWith(`${name}.`)))
+    .map((column) =>
+      `Warning: the definition of ${column} contains "?". If that stands for an emoji or another ` +
+      "four-byte character, correct it in the file, or an import loses those values.\n"
+    );
   const partial = `${file}.partial`;
   const handle = await open(partial, "wx", 0o600).catch((error: Error) => {
     throw new DumpError(`cannot write the file: ${error.message}`);
@@ -36,7 +47,8 @@ export async function exportDump(members: Members, options: TransferOptions): Pr
     await handle.close();
     await rm(partial, { force: true });
   }
-  return `Exported ${databases.join(", ")} to ${file}. Accounts are not included.\n`;
+  return warnings.join("") +
+    `Exported ${databases.join(", ")} to ${file}. Accounts are not included.\n`;
 }
 
 function createCompressor(file: string): Transform {

@@ -13,14 +13,15 @@ import { ImportScript, type ScriptOptions } from "./script.ts";
 const APPLY_TIMEOUT_SECONDS = 1800;
 const UTF_16_NOTE = "Converted the file from UTF-16. Check non-ASCII text and binary columns, " +
   "because PowerShell's > can damage them; mysqldump --result-file does not.";
-const ACCOUNTS_SQL = "SELECT CONCAT(user, '@', host) FROM mysql.user";
+const SERVER_SQL = "SELECT @@max_allowed_packet; SELECT CONCAT(user, '@', host) FROM mysql.user";
 
 type ImportOptions = TransferOptions & ScriptOptions;
 
 /** Returns the report for the user. @throws DumpError, KubectlError */
 export async function importDump(members: Members, given: TransferOptions): Promise<string> {
   const names = requireAllOnline(members);
-  const options = { ...given, accounts: await queryLines(members, ACCOUNTS_SQL) };
+  const [packet, ...accounts] = await queryLines(members, SERVER_SQL);
+  const options = { ...given, accounts, maxAllowedPacket: Number(packet) };
   // A dump drops each table before refilling it, so a damaged dump must not be started.
   const changes = await explain(checkDump(options), "Nothing was imported.");
   const { adjustments, gtids, statements } = await explain(

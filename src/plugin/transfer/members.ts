@@ -5,6 +5,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { podName, primaryServiceName } from "../../api/names.ts";
 import { DumpError } from "../../mysql/dump/statement-reader.ts";
 import type { StreamingProcess } from "../../mysql/pipe.ts";
+import { NO_QUERY_LIMITS_FLAG } from "../../mysql/query-limits.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { findOnlinePod, prepareMysqlClient, readRootLogin } from "../mysql-client.ts";
 import type { Progress } from "./progress.ts";
@@ -40,6 +41,7 @@ export const CLIENT_FLAGS: readonly string[] = [
   "--batch",
   "--raw",
   "--skip-column-names",
+  NO_QUERY_LIMITS_FLAG,
 ];
 
 export function connectThroughKubectl(kubectl: Kubectl, getCluster: () => Cluster): Members {

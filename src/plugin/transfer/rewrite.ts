@@ -79,7 +79,8 @@ function replaceCollations(sql: string, notes: string[]): string {
     const replacement = /^utf8mb4/i.test(name)
       ? `utf8mb4_0900_${name.slice(-"ai_ci".length)}`
       : "utf8mb3_unicode_520_ci";
-    notes.push(`Replaced the collation ${name} with ${replacement}`);
+    const effect = /^utf8mb4(?!.*nopad)/i.test(name) ? ", which compares trailing spaces" : "";
+    notes.push(`Replaced the collation ${name} with ${replacement}${effect}`);
     return replacement;
   });
 }

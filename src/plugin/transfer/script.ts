@@ -3,6 +3,7 @@
 
 import { CompletenessCheck } from "../../mysql/dump/completeness.ts";
 import { DumpError, type DumpItem, TOOL_WARNING } from "../../mysql/dump/statement-reader.ts";
+import { StatementSizeCheck } from "../../mysql/dump/statement-size.ts";
 import { StatementWriter } from "../../mysql/dump/statement-writer.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { decideStatement, isSystemDatabase } from "./decide-statement.ts";
@@ -26,6 +27,7 @@ export type ScriptOptions = {
   readonly definer: string | undefined;
   /** The Cluster's accounts, as `user@host`. */
   readonly accounts: readonly string[];
+  readonly maxAllowedPacket: number;
 };
 
 export class ImportScript {
@@ -37,11 +39,13 @@ export class ImportScript {
   readonly #notes = new Map<string, { readonly line: number; count: number }>();
   readonly #completeness = new CompletenessCheck();
   #isKnownComplete = false;
+  readonly #sizes = new StatementSizeCheck();
+  readonly #maxAllowedPacket: number;
   readonly #writer = new StatementWriter();
   #isSkipping = false;
 
   /** @throws DumpError */
-  constructor({ accounts, database, definer }: ScriptOptions) {
+  constructor({ accounts, database, definer, maxAllowedPacket }: ScriptOptions) {
     if (database !== undefined && (isSystemDatabase(database) || !/^.+$/.test(database))) {
       throw new DumpError(`--database must name an application's database, not "${database}"`);
     }
@@ -55,6 +59,7 @@ export class ImportScript {
     };
     this.#requestedDatabase = database && toBinary(database);
     this.#currentDatabase = this.#requestedDatabase;
+    this.#maxAllowedPacket = maxAllowedPacket;
   }
 
   start(): Buffer {
@@ -68,9 +73,11 @@ export class ImportScript {
     return Buffer.from(items.map((item) => this.#translate(item)).join(""), "latin1");
   }
 
-  /** @throws DumpError if the dump is incomplete */
+  /** @throws DumpError if the dump is incomplete or has a statement that is too large */
   end(): Buffer {
     this.#isKnownComplete = this.#completeness.end();
+    const problem = this.#sizes.describeProblem(this.#maxAllowedPacket);
+    if (problem !== undefined) throw new DumpError(problem);
     return Buffer.from(
       "\nDELIMITER ;\nCOMMIT; UNLOCK TABLES; SET NAMES utf8mb4;\n" +
         `SELECT '${END_MARKER}', @@sql_log_bin, ` +
@@ -100,7 +107,7 @@ export class ImportScript {
   #translate(item: DumpItem): string {
     this.#completeness.push(item);
     if (item.kind === "delimiter") return this.#writer.write(item);
-    if (item.kind === "continuation") return this.#isSkipping ? "" : this.#writer.write(item);
+    if (item.kind === "continuation") return this.#isSkipping ? "" : this.#write(item);
     if (item.kind === "comment") {
       if (TOOL_WARNING.test(item.text)) this.#note("Skipped a warning of mysqldump", item.line);
       return "";
@@ -119,7 +126,12 @@ export class ImportScript {
     this.#isSkipping = sql === undefined;
     if (sql === undefined) return "";
     this.statements++;
-    return this.#writer.write({ ...item, text: sql });
+    return this.#write({ ...item, text: sql });
+  }
+
+  #write(item: DumpItem): string {
+    this.#sizes.push(item);
+    return this.#writer.write(item);
   }
 
   #note(note: string, line: number): void {

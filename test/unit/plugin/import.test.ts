@@ -7,7 +7,7 @@ import { finished } from "node:stream/promises";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import t from "tap";
 import type { StreamingProcess } from "../../../src/mysql/pipe.ts";
-import { describeClientError } from "../../../src/plugin/transfer/client-output.ts";
+import { ClientOutput, describeClientError } from "../../../src/plugin/transfer/client-output.ts";
 import { readDumpFile } from "../../../src/plugin/transfer/dump-file.ts";
 import { checkDump, importDump } from "../../../src/plugin/transfer/import.ts";
 import type { Members } from "../../../src/plugin/transfer/members.ts";
@@ -21,6 +21,7 @@ const OPTIONS = {
   database: "legacy",
   definer: "root",
   accounts: ["root@%", "root@localhost"],
+  maxAllowedPacket: 2 ** 20,
   progress: () => {},
 };
 const SQL = "DO 'Zoë 🐬';\nDO 2;\n";
@@ -115,6 +116,32 @@ t.test("the script skips all parts of a long INSERT, and quotes the flags", asyn
   t.throws(() => new ImportScript({ ...OPTIONS, definer: "nobody" }), { message: /nobody@%/ });
 });
 
+t.test("the check refuses a statement above max_allowed_packet, unless it is skipped", async (t) => {
+  const insert = (table: string, bytes: number) =>
+    `INSERT INTO ${table} VALUES ('${"a".repeat(bytes)}');\n`;
+  await t.rejects(check(SQL + insert("t", 2 ** 21) + SQL), { message: /line 3 .* at least 3M$/ });
+  await t.resolves(check(insert("t", 2 ** 19).repeat(3) + insert("mysql.t", 2 ** 21)));
+});
+
+t.test("changed values and skipped rows are counted by column and key", async (t) => {
+  const output = new ClientOutput();
+  output.push("Warning (Code 1681): Integer display width is deprecated");
+  for (const row of [1, 2]) {
+    output.push(`Warning (Code 1265): Data truncated for column 'e' at row ${row}`);
+    output.push(`Warning (Code 1062): Duplicate entry '${row}' for key 't.PRIMARY'`);
+  }
+  t.strictSame(output.describeChanges(), [
+    "Warning: the server changed values: Data truncated for column 'e' (at least 2).",
+    "Warning: the server skipped rows: Duplicate entry for key 't.PRIMARY' (at least 2).",
+  ]);
+  for (let column = 0; column < 100; column++) {
+    output.push(`Warning (Code 1264): Out of range value for column 'c${column}' at row 1`);
+  }
+  t.strictSame(output.describeChanges().slice(20), [
+    "Warning: the server changed or skipped other data (at least 82).",
+  ]);
+});
+
 t.test("describeClientError()", async (t) => {
   const rows: [code: number | null, stderr: string, expected: RegExp][] = [
     [
@@ -161,7 +188,7 @@ function scriptedMembers(
     startDump: () => answer(""),
     startClient(flags, member) {
       if (member !== undefined) return answer(member === "main-1" ? secondary : "0\n");
-      return answer(flags.includes("--show-warnings") ? lastRow : "root@%\n");
+      return answer(flags.includes("--show-warnings") ? lastRow : "1024\nroot@%\n");
     },
   };
 }
