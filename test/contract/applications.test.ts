@@ -41,8 +41,12 @@ const openAs = (login: Login) => openTestSession(server, clock, login);
 const initSql = new InitSqlRunner({ clock, log, references, openAs });
 
 /** Runs a pass, checks that the next one writes nothing, and returns the problems. */
-async function sync(users: WantedUser[], databases: WantedDatabase[] = []): Promise<string[]> {
-  const wanted = { clusterUid: "c", revision: 1, users, databases };
+async function sync(
+  users: WantedUser[],
+  databases: WantedDatabase[] = [],
+  clusterUid = "c",
+): Promise<string[]> {
+  const wanted = { clusterUid, revision: 1, users, databases };
   const pass = () => applyApplications(wanted, { session: root, references, initSql, log });
   const first = await pass();
   const gtids = await valueOf("SELECT @@gtid_executed");
@@ -217,6 +221,21 @@ await t.test("a database is altered to match, and dropped only on request", asyn
   t.match(await sync([], [wrong]), [/^StatementFailed: .*Unknown character set/]);
   await sync([], [wantedDatabase("d", { drop: true })]);
   t.equal(await collation(), "null");
+});
+
+await t.test("accounts that came with another Cluster's data stay usable", async (t) => {
+  const names = ["copied", "adopted", "replaced"];
+  await sync(names.map((name) => wantedUser(name, "old")), [], "source");
+  const users = [
+    wantedUser("adopted", "new", { uid: "1", adopt: true }),
+    wantedUser("replaced", "new", { uid: "2" }),
+  ];
+  const logins = (password: string) => Promise.all(names.map((name) => attempt(name, password)));
+  t.strictSame(await sync(users), []);
+  t.strictSame(await logins("old"), ["ok", "ok", ACCESS_DENIED]);
+  await sync([]);
+  t.strictSame(await logins("new"), [ACCESS_DENIED, ACCOUNT_LOCKED, ACCOUNT_LOCKED]);
+  t.equal(await attempt("copied", "old"), "ok");
 });
 
 await t.test("each option that can lock an application out is undone", async (t) => {

@@ -11,6 +11,8 @@ export const ACCOUNT_ATTRIBUTE = "mysql.oracle.com/user";
 const recordSchema = z.object({
   /** The UID of the User. */
   owner: z.string(),
+  /** The UID of the User's Cluster. */
+  cluster: z.string().optional(),
   /** The UID and resourceVersion of the Secret from which the password was set. */
   secret: z.string().optional(),
   /** A hash of the authentication string that the agent set. */

@@ -9,7 +9,12 @@ import type { FoundAccount } from "../../../src/mysql/applications/read-accounts
 import { wantedUser } from "./wanted-applications.ts";
 
 const wanted = wantedUser("a", "1");
-const record = { owner: wanted.uid, secret: "secret/1", fingerprint: shortHash("old") };
+const record = {
+  owner: wanted.uid,
+  cluster: "c",
+  secret: "secret/1",
+  fingerprint: shortHash("old"),
+};
 const FOUND: FoundAccount = {
   ...{ record, plugin: "caching_sha2_password", hash: "old", isLocked: false, isExpired: false },
   ...{ maxConnections: 0, maxQueriesPerHour: 0, sslType: "", overlapSeconds: undefined },
@@ -36,7 +41,13 @@ t.test("when a password is replaced, kept and discarded", async (t) => {
     [{ record: undefined }, "new", []],
   ];
   for (const [found, hash, expected] of rows) {
-    const steps = planAccount({ wanted, found: { ...FOUND, ...found }, rules, hash });
+    const steps = planAccount({
+      clusterUid: "c",
+      wanted,
+      found: { ...FOUND, ...found },
+      rules,
+      hash,
+    });
     const described = steps.map(({ sql, what }) => sql.includes(" RETAIN ") ? KEEP : what);
     t.strictSame(described, expected, JSON.stringify([found, hash]));
   }
@@ -45,7 +56,12 @@ t.test("when a password is replaced, kept and discarded", async (t) => {
 t.test("a grant names the database as the server stores it", async (t) => {
   const grants = [{ database: "My_Db", privileges: ["SELECT" as const] }];
   const grantWith = (more: object) =>
-    planAccount({ wanted: { ...wanted, grants }, found: FOUND, rules: { ...rules, ...more } })[0]
+    planAccount({
+      clusterUid: "c",
+      wanted: { ...wanted, grants },
+      found: FOUND,
+      rules: { ...rules, ...more },
+    })[0]
       ?.sql;
   t.equal(grantWith({}), "GRANT SELECT ON `My\\_Db`.* TO `a`@`%`");
   t.equal(

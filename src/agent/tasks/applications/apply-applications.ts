@@ -85,9 +85,10 @@ class Pass {
     this.#options = options;
   }
 
-  async apply({ databases, users }: WantedApplications, server: ServerState): Promise<void> {
+  async apply(all: WantedApplications, server: ServerState): Promise<void> {
+    const { clusterUid, databases, users } = all;
     const { rules } = server;
-    await this.#run(DELETED_USERS, planLocks(users, server));
+    await this.#run(DELETED_USERS, planLocks(all, server));
     for (const database of databases) {
       const found = server.databases.get(storedName(database.name, rules));
       const steps = planDatabase(database, found);
@@ -97,11 +98,14 @@ class Pass {
     for (const wanted of users) {
       const found = server.accounts.get(wanted.name);
       const hash = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
-      await this.#run(wanted.uid, planAccount({ wanted, found, rules, hash }));
+      await this.#run(wanted.uid, planAccount({ clusterUid, wanted, found, rules, hash }));
     }
   }
 
-  async verify({ databases, users }: WantedApplications, server: ServerState): Promise<void> {
+  async verify(
+    { clusterUid, databases, users }: WantedApplications,
+    server: ServerState,
+  ): Promise<void> {
     const { initSql, session } = this.#options;
     const { rules } = server;
     for (const database of databases) {
@@ -113,7 +117,7 @@ class Pass {
       const found = server.accounts.get(wanted.name);
       this.#note(uid, classifyAccountConflict(wanted, server));
       const password = needsPassword(wanted, found) ? [{ what: "set the password" }] : [];
-      this.#expectNone(uid, [...password, ...planAccount({ wanted, found, rules })]);
+      this.#expectNone(uid, [...password, ...planAccount({ clusterUid, wanted, found, rules })]);
       if (this.problems.has(uid) || wanted.drop || !wanted.secret || !found?.record) continue;
       await initSql.runOnce(session, wanted, found.record)
         .catch((error: unknown) => this.#fail(uid, "start the init SQL", error));

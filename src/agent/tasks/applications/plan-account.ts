@@ -1,7 +1,11 @@
 // Pure: the statements that make an account match its User. They contain password hashes, but never
 // passwords. Each statement leaves a state from which the next plan can continue.
 
-import type { ApplicationProblem, WantedUser } from "../../../api/agent/applications.ts";
+import type {
+  ApplicationProblem,
+  WantedApplications,
+  WantedUser,
+} from "../../../api/agent/applications.ts";
 import {
   ACCESS_LEVELS,
   CHANGE_CAPTURE_PRIVILEGES,
@@ -23,6 +27,7 @@ import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { type Step, storedName } from "./plan-database.ts";
 
 export type AccountPlanInput = {
+  readonly clusterUid: string;
   readonly wanted: WantedUser;
   readonly found: FoundAccount | undefined;
   readonly rules: NameRules;
@@ -45,6 +50,10 @@ export const renderRecordUpdate = (name: string, record: Partial<AccountRecord>)
 export function isForeignAccount(wanted: WantedUser, found: FoundAccount | undefined): boolean {
   return found !== undefined && found.record === undefined && !wanted.adopt;
 }
+
+/** False for an account that was created with SQL, or came with another Cluster's data. */
+const isManagedBy = (clusterUid: string, { record }: FoundAccount): boolean =>
+  record !== undefined && (record.cluster ?? clusterUid) === clusterUid;
 
 const hasPasswordSetByAgent = ({ hash, plugin, record }: FoundAccount): boolean =>
   plugin === SHA2_PLUGIN && record?.fingerprint === shortHash(hash);
@@ -72,10 +81,10 @@ export function planAccount(input: AccountPlanInput): Step[] {
   return [...planPrivileges(input), ...planSettings(input, found), ...planOverlapEnd(input, found)];
 }
 
-function recordOf({ found, hash, wanted }: AccountPlanInput): AccountRecord {
+function recordOf({ clusterUid, found, hash, wanted }: AccountPlanInput): AccountRecord {
   const password = hash !== undefined &&
     { secret: secretVersionOf(wanted), fingerprint: shortHash(hash) };
-  return { ...found?.record, owner: wanted.uid, ...password };
+  return { ...found?.record, owner: wanted.uid, cluster: clusterUid, ...password };
 }
 
 function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
@@ -91,13 +100,13 @@ function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
 
 /** True for a rotation or an adoption. A password that was set by hand or has expired gets no overlap. */
 function keepsOldPassword(
-  { passwordOverlapMinutes, uid }: WantedUser,
+  { clusterUid, wanted: { adopt, passwordOverlapMinutes, uid } }: AccountPlanInput,
   found: FoundAccount,
 ): boolean {
   if (passwordOverlapMinutes === 0 || found.plugin !== SHA2_PLUGIN || !found.hash) return false;
   if (found.isExpired) return false;
-  if (found.record === undefined) return !found.isLocked;
-  return found.record.owner === uid && hasPasswordSetByAgent(found);
+  if (found.record?.owner === uid) return hasPasswordSetByAgent(found);
+  return adopt && !found.isLocked && !isManagedBy(clusterUid, found);
 }
 
 function planSettings(input: AccountPlanInput, found: FoundAccount): Step[] {
@@ -108,7 +117,7 @@ function planSettings(input: AccountPlanInput, found: FoundAccount): Step[] {
   // An expired password stays expired until it is set again.
   const isCurrent = hash === found.hash && found.plugin === SHA2_PLUGIN && !found.isExpired;
   if (hash !== undefined && !isCurrent) {
-    const retain = keepsOldPassword(wanted, found) ? " RETAIN CURRENT PASSWORD" : "";
+    const retain = keepsOldPassword(input, found) ? " RETAIN CURRENT PASSWORD" : "";
     const sql = `${alter} ${identifiedAs(hash)}${retain} ${settings}`;
     // The secondary password of a previous owner must not become usable again.
     const isTakenOver = found.record?.owner !== wanted.uid && found.overlapSeconds !== undefined;
@@ -171,12 +180,15 @@ function planPrivileges({ found, rules, wanted }: AccountPlanInput): Step[] {
   return [...grants, ...revocations];
 }
 
-/** Locks the accounts whose User has been deleted. `wanted` must list all Users. */
-export function planLocks(wanted: readonly WantedUser[], { accounts }: FoundAccounts): Step[] {
-  const owners = new Map(wanted.map(({ name, uid }) => [name, uid]));
+/** Locks the accounts whose User has been deleted. */
+export function planLocks(
+  { clusterUid, users }: WantedApplications,
+  { accounts }: FoundAccounts,
+): Step[] {
+  const owners = new Map(users.map(({ name, uid }) => [name, uid]));
   return [...accounts]
-    .filter(([name, { isLocked, record }]) =>
-      record !== undefined && !isLocked && owners.get(name) !== record.owner
+    .filter(([name, found]) =>
+      isManagedBy(clusterUid, found) && !found.isLocked && owners.get(name) !== found.record?.owner
     )
     .map(([name]) => ({
       sql: `ALTER USER ${accountOf(name)} ACCOUNT LOCK`,
