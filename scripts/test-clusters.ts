@@ -16,6 +16,8 @@ const INDEPENDENT = [
 ];
 /** These also create their own Clusters, and spend most of their time waiting. */
 const MOSTLY_WAIT = ["backup", "history", "disk"];
+/** This file allows only a second of stale reads, so it runs before the later levels start. */
+const ALONE = "expelled";
 /**
  * The RBAC test runs after every permission has been used, and before the upgrade test installs an
  * older release.
@@ -25,7 +27,7 @@ const LAST = ["rights", "upgrade"];
  * The remaining files run one at a time. With two at once, even on separate clusters, members
  * recover several times more slowly for lack of CPU.
  */
-const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ...LAST].join("|")})`, ...LAST];
+const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ALONE, ...LAST].join("|")})`, ...LAST];
 
 /** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
@@ -38,12 +40,13 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    // Every file shares the CPU, with two other files or with the levels that follow, so its waits
+    // Most files share the CPU, with two other files or with the levels that follow, so the waits
     // get twice the usual timeout. Bounds on measured durations, such as write pauses, stay.
     const serial = { ...files, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
     const parallel = { ...serial, jobs: 3 };
     const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
     add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
+    add(total, await runFiles({ ...serial, patterns: [file(ALONE)] }));
     whenLast();
     add(total, await runFiles({ ...serial, patterns: SERIAL.map(file) }));
     return total;

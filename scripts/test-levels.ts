@@ -47,36 +47,38 @@ const packaged = (name: string): Runtime => ({
 const NODE22 = packaged("node22");
 /** The Node.js release with long-term support. */
 const NODE24 = packaged("node24");
-/**
- * Runs a command at the lowest CPU priority. With autogroups, Linux shares CPU between sessions and
- * applies `nice` only within one, so the command gets its own low-priority session.
- */
+/** With autogroups, Linux shares CPU between sessions, and applies `nice` only within one. */
+const NEW_SESSION = ["setsid", "setpriv", "--pdeathsig", "KILL"];
+/** Runs a command at the lowest CPU priority. */
 const NICE = existsSync("/proc/self/autogroup")
-  ? [
-    ...["setsid", "setpriv", "--pdeathsig", "KILL"],
-    ...["sh", "-c", 'echo 19 >/proc/self/autogroup; exec "$@"', "sh"],
-  ]
+  ? [...NEW_SESSION, "sh", "-c", 'echo 19 >/proc/self/autogroup; exec "$@"', "sh"]
   : ["nice", "-n", "19"];
 const atLowPriority = ({ name, argv }: Runtime): Runtime => ({ name, argv: [...NICE, ...argv] });
+/** Keeps a test and its servers from using up the CPU share of the end-to-end tests' clients. */
+const inOwnSession = ({ name, argv }: Runtime): Runtime => ({
+  name,
+  argv: [...NEW_SESSION, ...argv],
+});
 
 const UNIT_FILES = { patterns: [UNIT], limitSeconds: 900 };
-const SERVERS = { jobs: 4, limitSeconds: 900 };
+/** With few cores, Go programs waste CPU on waking their other threads. */
+const SERVERS = { jobs: 4, limitSeconds: 900, env: { GOMAXPROCS: "1" } };
 /** These files mostly wait, for example for a START that fails after a minute. */
 const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 
 /**
  * CPU-bound levels run in sequence, because in parallel they would only slow each other down. The
- * last end-to-end tests leave half of the CPU idle, so the levels after them start early. Those
- * levels must run at low priority and start no servers, because the end-to-end tests measure write
- * pauses and recovery times.
+ * last end-to-end tests leave half of the CPU idle, so the levels after them start early. The
+ * end-to-end tests measure write pauses and recovery times, so each later level must either run at
+ * low priority, or mostly wait and start no mysqld.
  */
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
   { name: "contract", run: contract },
   { name: "integration", run: integration },
+  { name: "e2e", run: endToEnd },
   { name: "operator", run: operator },
   { name: "runtimes", run: onOtherRuntimes },
-  { name: "e2e", run: endToEnd },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
   { name: "simulation", run: () => seeded("simulation", 1000) },
@@ -157,19 +159,21 @@ async function contract(whenLast: () => void): Promise<Count> {
   return count;
 }
 
-/** Starts the slowest files first. */
-function integration(whenLast: () => void): Promise<Count> {
+/** Starts the slowest files first. cluster-script is here because it starts its own Kubernetes. */
+function integration(): Promise<Count> {
   const patterns = [
     "test/integration/agent-{diverged,outage}.test.ts",
     "test/integration/agent.test.ts",
+    "test/integration/agent-{faults,leaves,replica,switchover}.test.ts",
+    "test/integration/cluster-script.test.ts",
     "test/integration/agent-*.test.ts",
   ];
-  return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS, whenLast });
+  return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS });
 }
 
 function operator(): Promise<Count> {
-  const patterns = ["test/integration/!(agent|agent-*).test.ts"];
-  return onServers({ ...SERVERS, jobs: 2, patterns, runtime: NODE });
+  const patterns = ["test/integration/!(agent|agent-*|cluster-script).test.ts"];
+  return onServers({ ...SERVERS, jobs: 2, patterns, runtime: inOwnSession(NODE) });
 }
 
 async function onOtherRuntimes(): Promise<Count> {
@@ -186,8 +190,8 @@ async function onRuntimes(
   ...runtimes: readonly Runtime[]
 ): Promise<Count> {
   const total = { passed: 0, failed: 0 };
-  const jobs = Math.ceil(MOSTLY_WAIT.jobs / runtimes.length);
-  const counts = runtimes.map((runtime) => onServers({ ...MOSTLY_WAIT, jobs, patterns, runtime }));
+  const files = { ...MOSTLY_WAIT, jobs: 1, patterns };
+  const counts = runtimes.map((runtime) => onServers({ ...files, runtime: inOwnSession(runtime) }));
   for (const count of await Promise.all(counts)) add(total, count);
   return total;
 }
