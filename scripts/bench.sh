@@ -27,6 +27,7 @@
 #   pools [--runs 20] [--restarts 3] [--before COMMIT] [--only REGEXP]
 #                          errors that connection pools see in switchovers and rolling restarts,
 #                          compared with the operator of that commit; 15 minutes for each operator
+#   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent                  CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
 #                          sysbench with our sizing, 696730c's, MOCO's and Percona's; 30 minutes
@@ -136,12 +137,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | backup | operator | switchover | watch) ;;
+  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | operator | switchover | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | failover | handover | outage | replica | rolling | sql | sql-overhead)
+  agent | cluster | failover | handover | outage | replica | rolling | sql | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)

@@ -2,7 +2,8 @@
 
 import type { User } from "../../src/api/application/user.ts";
 import { read } from "./api.ts";
-import { type Database, getPods } from "./database.ts";
+import { type Database, getPods, primaryOf } from "./database.ts";
+import { apply, kubectl } from "./kubectl.ts";
 import { askOnce, type Server } from "./mysql.ts";
 import { waitFor } from "./wait.ts";
 
@@ -76,4 +77,38 @@ export function untilEveryMember(
     }
     return true;
   });
+}
+
+const MANY_USERS_MS = 300_000;
+
+export function untilAllApplied(cluster: Database): Promise<void> {
+  return waitFor("every User is Ready", MANY_USERS_MS, async () => {
+    const { items } = await getObject<{ items: User[] }>(cluster, "mysqlusers");
+    return items.map(reasonOf).find((reason) => !reason.startsWith("Applied")) ?? true;
+  }, 1_000);
+}
+
+/** Creates numbered owners of the database shop, and waits until they are Ready. */
+export async function createUsers(cluster: Database, prefix: string, count: number): Promise<void> {
+  const items = Array.from(
+    { length: count },
+    (_, index) => userManifest(cluster, `${prefix}${index}`, grant("shop", "Owner")),
+  );
+  const input = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+  await kubectl(["create", "-f", "-"], { input, limitMs: MANY_USERS_MS });
+  await untilAllApplied(cluster);
+}
+
+/** The milliseconds from `kubectl apply` of a User until it can use the existing database shop. */
+export async function timeNewUser(cluster: Database, name: string): Promise<number> {
+  const address = (await addressesOf(cluster))[Number((await primaryOf(cluster)).at(-1))] ?? "";
+  const start = Date.now();
+  await apply(userManifest(cluster, name, grant("shop", "Owner")));
+  await waitFor(`a login of ${name}`, 60_000, async () => {
+    await askOnce({ address, ...await credentialsOf(cluster, name) }, "USE shop");
+    return true;
+  }, 100);
+  const ms = Date.now() - start;
+  await untilReason(cluster, `mysqlusers/${name}`);
+  return ms;
 }

@@ -2,14 +2,13 @@
 // and only the limit of 5 s for a new User is asserted.
 
 import t from "tap";
-import type { User } from "../../../src/api/application/user.ts";
 import {
-  addressesOf,
+  createUsers,
   credentialsOf,
   databaseManifest,
-  getObject,
   grant,
-  reasonOf,
+  timeNewUser,
+  untilAllApplied,
   untilEveryMember,
   untilPasswordIsSet,
   untilReason,
@@ -20,9 +19,7 @@ import { backup, restore, s3ForPods, secretsOf, storage, waitUntilComplete } fro
 import { type Database, manifest, primaryOf, sql, waitUntilRight } from "../database.ts";
 import { killServer } from "../faults.ts";
 import { apply, kubectl } from "../kubectl.ts";
-import { askOnce } from "../mysql.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { waitFor } from "../wait.ts";
 
 t.setTimeout(1_800_000);
 const LIMIT_MS = 300_000;
@@ -30,45 +27,26 @@ const s3 = await s3ForPods(t);
 const namespace = await restrictedNamespace(t, "many-users");
 const main: Database = { namespace, name: "main" };
 const user = (name: string, access = "Owner") => userManifest(main, name, grant("shop", access));
-const users = (from: number, to: number) =>
-  Array.from({ length: to - from }, (_, index) => user(`u${from + index}`));
 const onPrimary = async (statement: string) => sql(main, await primaryOf(main), statement);
-
-function untilAllApplied(): Promise<void> {
-  return waitFor("every User is Ready", LIMIT_MS, async () => {
-    const { items } = await getObject<{ items: User[] }>(main, "mysqlusers");
-    return items.map(reasonOf).find((reason) => !reason.startsWith("Applied")) ?? true;
-  }, 1_000);
-}
 
 /** The milliseconds from `kubectl apply` to the first login, for five new Users, sorted. */
 async function timeNewUsers(prefix: string): Promise<number[]> {
-  const address = (await addressesOf(main))[Number((await primaryOf(main)).at(-1))] ?? "";
   const times = [];
-  for (let index = 0; index < 5; index++) {
-    const [name, start] = [`${prefix}${index}`, Date.now()];
-    await apply(user(name));
-    await waitFor(`a login of ${name}`, 60_000, async () => {
-      await askOnce({ address, ...await credentialsOf(main, name) }, "USE shop");
-      return true;
-    }, 100);
-    times.push(Date.now() - start);
-    await untilReason(main, `mysqlusers/${name}`);
-  }
+  for (let index = 0; index < 5; index++) times.push(await timeNewUser(main, `${prefix}${index}`));
   return times.sort((a, b) => a - b);
 }
 
 await t.test("Users are right after a restore to before they were made", async (t) => {
   await apply(...secretsOf(namespace), manifest(main), user("early"), user("removed"));
   await waitUntilRight(main, 3, LIMIT_MS);
-  await untilAllApplied();
+  await untilAllApplied(main);
   const removed = await credentialsOf(main, "removed");
   await apply(backup(main, "full", { storageProvider: storage(s3, "keys") }));
   await waitUntilComplete(main, ["mysqlbackups", "full"], LIMIT_MS);
   await apply(databaseManifest(main, "shop"), user("late"), user("early", "ReadOnly"));
   await kubectl(["-n", namespace, "delete", "mysqluser/removed", "secret/early-connection"]);
   await untilPasswordIsSet(main, "early");
-  await untilAllApplied();
+  await untilAllApplied(main);
 
   await apply(restore(main, "back", { backup: { name: "full" } }));
   await untilReason(main, "mysqlusers/late", /^ClusterNotReady/);
@@ -83,11 +61,7 @@ await t.test("Users are right after a restore to before they were made", async (
 
 await t.test("a new User can log in within 5 s, with few Users and with 500", async (t) => {
   const few = await timeNewUsers("few");
-  await kubectl(["create", "-f", "-"], {
-    input: JSON.stringify({ apiVersion: "v1", kind: "List", items: users(0, 500) }),
-    limitMs: LIMIT_MS,
-  });
-  await untilAllApplied();
+  await createUsers(main, "u", 500);
   const many = await timeNewUsers("many");
   t.ok(Math.max(...few) <= 5_000, `with few: ${few.join(", ")} ms`);
   t.ok(Math.max(...many) <= 5_000, `with 500: ${many.join(", ")} ms`);
@@ -111,7 +85,7 @@ await t.test("a User that is created during a complete outage works afterwards",
   await apply(user("during"));
   await untilReason(main, "mysqlusers/during", /^Applied/, LIMIT_MS);
   await waitUntilRight(main, 3, LIMIT_MS);
-  await untilAllApplied();
+  await untilAllApplied(main);
   for (const name of ["during", "u0", "u499"]) {
     await untilEveryMember(main, await credentialsOf(main, name), "SHOW GRANTS", /GRANT ALL/);
   }
