@@ -1,5 +1,6 @@
 // Pure: checks and filters for mysqldump's output.
 
+import { disableReplicatedEvents } from "../mysql/dump/event-status.ts";
 import { DumpError, type DumpItem, StatementReader } from "../mysql/dump/statement-reader.ts";
 import { StatementSizeCheck } from "../mysql/dump/statement-size.ts";
 import { countLineBreaks, StatementWriter } from "../mysql/dump/statement-writer.ts";
@@ -70,9 +71,9 @@ const GTID_STATEMENT = /^SET @@(GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b/;
  * Removes mysqldump's SET GTID_PURGED and SET SQL_LOG_BIN statements from a dump. GTID_PURGED
  * cannot be set on a group member. Turning SQL_LOG_BIN off would keep the loaded data from
  * replicating to the other members. Only whole statements are removed, never parts of rows or
- * routines.
+ * routines. It also keeps the dump's disabled events from being enabled.
  */
-export class GtidPurgedLineFilter {
+export class DumpLoadFilter {
   readonly #reader = new StatementReader();
   readonly #writer = new StatementWriter();
   #removedLines = 0;
@@ -92,7 +93,10 @@ export class GtidPurgedLineFilter {
     for (const item of items) {
       if (item.kind === "statement" && GTID_STATEMENT.test(item.text)) {
         this.#removedLines += 1 + countLineBreaks(item.text);
-      } else kept += this.#writer.write({ ...item, line: item.line - this.#removedLines });
+        continue;
+      }
+      const text = item.kind === "statement" ? disableReplicatedEvents(item.text) : item.text;
+      kept += this.#writer.write({ ...item, text, line: item.line - this.#removedLines });
     }
     return Buffer.from(kept, "latin1");
   }

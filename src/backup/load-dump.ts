@@ -11,7 +11,7 @@ import type { StatementSizeCheck } from "../mysql/dump/statement-size.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
 import { choosePrimary } from "./create/donor.ts";
-import { DUMP_COMPLETED_LINE, DumpEndCheck, GtidPurgedLineFilter } from "./dump-text.ts";
+import { DUMP_COMPLETED_LINE, DumpEndCheck, DumpLoadFilter } from "./dump-text.ts";
 import { type DumpOptions, startClient, STORAGE_RETRY_TIMEOUT_MS } from "./dump.ts";
 import { assertWritable, findMember, withMemberSession } from "./group.ts";
 import { openBackupStore } from "./storage.ts";
@@ -150,7 +150,7 @@ async function pipeDumpToPrimary(
     args: ["--binary-mode", "--skip-reconnect", "--max-allowed-packet=1G"],
   }, signal);
   program.stdout.resume();
-  const sent = pipeline(Readable.from(parts), createGunzip(), withoutGtids, program.stdin);
+  const sent = pipeline(Readable.from(parts), createGunzip(), filterForLoad, program.stdin);
   const failure = await sent.then(() => undefined, (error: unknown) => error);
   const { code, stderr } = await program.end;
   // Prefer the storage error to mysql's error, which would only mention a truncated statement.
@@ -174,8 +174,8 @@ async function* downloadParts(
   }
 }
 
-async function* withoutGtids(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const filter = new GtidPurgedLineFilter();
+async function* filterForLoad(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const filter = new DumpLoadFilter();
   for await (const chunk of source) yield filter.push(chunk);
   yield filter.end();
 }

@@ -75,11 +75,18 @@ t.test("a dump brings databases back", async (t) => {
 
   await primary.query("DROP DATABASE `gröbe-Näme`");
   await primary.query("DELETE FROM shop.people");
+  await primary.query("DROP EVENT shop.resting");
+  await withSession(primary, reenableScheduledEventsOnPrimary);
   await primary.query("SET GLOBAL read_only = ON");
   await t.rejects(loadDump(options, signal), /read-only, so nothing was loaded/, "a standby");
   t.strictSame(await primary.query("SELECT id FROM shop.people"), []);
   await primary.query("SET GLOBAL read_only = OFF");
   await loadDump({ ...options, sha256: result.sha256 }, signal);
+  t.strictSame(
+    await withSession(primary, reenableScheduledEventsOnPrimary),
+    [],
+    safety("the agent does not start an event that was disabled"),
+  );
   const kept = (rows: object[][]) =>
     rows.map((some) => some.filter((row) => !JSON.stringify(row).includes("broken")));
   t.strictSame(kept(await look()), kept(before), "everything is back");
@@ -133,8 +140,9 @@ t.test("a dump brings databases back", async (t) => {
       );
     const limited = { ...options, path: "limited.sql.gz" };
     const { bytes } = await dumpDatabases(limited, signal);
-    for (const name of ["sql_select_limit", "max_execution_time", "max_join_size"]) {
-      await setEverywhere(`${name} = 1`);
+    const limits = { sql_select_limit: 100, max_execution_time: 1, max_join_size: 100 };
+    for (const [name, value] of Object.entries(limits)) {
+      await setEverywhere(`${name} = ${value}`);
       t.equal((await dumpDatabases(limited, signal)).bytes, bytes, name);
       await setEverywhere(`${name} = DEFAULT`);
     }

@@ -9,7 +9,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   1418: "declare the function DETERMINISTIC, or set log_bin_trust_function_creators in spec.mysqld",
   2006: NOT_PRIMARY,
   2013: NOT_PRIMARY,
-  3098: "the table needs InnoDB and a primary key",
+  3098:
+    "the table needs InnoDB, a primary key and, in multi-primary mode, no cascading foreign key",
   3100: "the statement may exceed spec.groupReplication.transactionSizeLimit",
   3105: "replace the generated column's values in the dump with DEFAULT",
   4094: "a switchover interrupted the import; import again",

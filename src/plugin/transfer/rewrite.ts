@@ -1,11 +1,14 @@
 // Pure: adapts the settings and definitions of other servers to a replication group.
 
+import { disableReplicatedEvents } from "../../mysql/dump/event-status.ts";
 import { maskSql, NAME, nameOf, replaceCode } from "../../mysql/dump/mask.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { refuse, run, skip, type Verdict } from "./verdict.ts";
 
 export const AUTOCOMMIT_NOTE =
   "Committed each statement separately, because a group limits the size of a transaction";
+const DISABLED_EVENT_NOTE =
+  "Disabled events that the dumped server did not run; start those that you need with ALTER EVENT";
 
 /** Assignments that are removed from a SET statement. The first match gives the note. */
 const REMOVED_ASSIGNMENTS: readonly (readonly [RegExp, string])[] = [
@@ -108,7 +111,9 @@ type Target = { readonly table: string; readonly hasGeneratedKey: boolean };
 /** Rewrites a CREATE or ALTER statement. */
 export function rewriteDefinition(original: string, target?: Target): Verdict {
   const notes: string[] = [];
-  let sql = replaceCollations(original, notes);
+  let sql = disableReplicatedEvents(original);
+  if (sql !== original) notes.push(DISABLED_EVENT_NOTE);
+  sql = replaceCollations(sql, notes);
   if (target === undefined || !/^\s*(CREATE|ALTER)\s+TABLE\b/i.test(maskSql(sql))) {
     return run(sql, notes);
   }

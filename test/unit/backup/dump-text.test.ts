@@ -1,11 +1,7 @@
 // What goes out of a dump before a group gets it, and what says that a dump is whole.
 
 import t from "tap";
-import {
-  assertDumpComplete,
-  DumpEndCheck,
-  GtidPurgedLineFilter,
-} from "../../../src/backup/dump-text.ts";
+import { assertDumpComplete, DumpEndCheck, DumpLoadFilter } from "../../../src/backup/dump-text.ts";
 import { Chance } from "../../model/chance.ts";
 
 const SET = "'11111111-1111-1111-1111-111111111111:1-5,\n22222222-1111-1111-1111-111111111111:1-5'";
@@ -32,7 +28,7 @@ t.test("only mysqldump's own statements about GTIDs go, however the text is cut"
   let wrong: object | undefined;
   for (let seed = 1; seed <= 300; seed++) {
     const chance = new Chance(seed);
-    const filter = new GtidPurgedLineFilter();
+    const filter = new DumpLoadFilter();
     let kept = "";
     for (let at = 0; at < text.length;) {
       const length = 1 + chance.below(seed % 2 === 0 ? 5 : 200);

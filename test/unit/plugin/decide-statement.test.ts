@@ -74,6 +74,10 @@ t.test("statements that are skipped", async (t) => {
 t.test("statements that are changed, with a note", async (t) => {
   const rows: [sql: string, expected: string, state?: Partial<ImportState>][] = [
     ["/*!1 SET @a=@@AUTOCOMMIT, @@AUTOCOMMIT=0, b=f(1, 2) */", "SET @a=@@AUTOCOMMIT, b=f(1, 2)"],
+    ...["REPLICA", "SLAVE"].map((word): [string, string] => [
+      `/*!1 CREATE*/ /*!1 EVENT e ON SCHEDULE AT 1 DISABLE ON ${word} DO DO 'DISABLE ON SLAVE' */`,
+      "/*!1 CREATE*/ /*!1 EVENT e ON SCHEDULE AT 1 DISABLE DO DO 'DISABLE ON SLAVE' */",
+    ]),
     ["SET sql_mode = 'A,NO_AUTO_CREATE_USER,B'", "SET sql_mode = 'A,B'"],
     [
       "SET NAMES utf8mb4 COLLATE utf8mb4_uca1400_as_cs",
