@@ -68,8 +68,15 @@ const ACCOUNTS_SQL = `
     FROM mysql.user`;
 
 const GRANTEE = `CONCAT('''', User, '''@''', Host, '''') grantee`;
-const PRIVILEGE_LIST = "GRANTEE grantee, GROUP_CONCAT(PRIVILEGE_TYPE) list, " +
-  "MAX(IS_GRANTABLE) = 'YES' grantable";
+/** The privilege columns of mysql.db, without their suffix. */
+const DATABASE_COLUMNS = (
+  "Select Insert Update Delete Create Drop Grant References Index Alter Create_tmp_table " +
+  "Lock_tables Create_view Show_view Create_routine Alter_routine Execute Event Trigger"
+).split(" ");
+const DATABASE_PRIVILEGES_SQL = DATABASE_COLUMNS.map((column) => {
+  const privilege = column.replace("tmp_table", "temporary_tables").replaceAll("_", " ");
+  return `IF(${column}_priv = 'Y', '${privilege}', NULL)`;
+}).join(", ");
 
 /** Expands a row with a list of privileges on `scope`. */
 const onScope = ({ grantable, list }: Row, scope: string): string[] =>
@@ -82,12 +89,13 @@ const accountOf = ({ a, b }: Row): string => `${quoteIdentifier(a)}@${quoteIdent
 /** Every place where MySQL keeps privileges, with a function that spells a row's privileges. */
 const PRIVILEGE_SOURCES: readonly (readonly [string, (row: Row) => string[]])[] = [
   [
-    `SELECT ${PRIVILEGE_LIST} FROM information_schema.USER_PRIVILEGES GROUP BY BINARY GRANTEE`,
+    `SELECT GRANTEE grantee, GROUP_CONCAT(PRIVILEGE_TYPE) list, MAX(IS_GRANTABLE) = 'YES' grantable
+       FROM information_schema.USER_PRIVILEGES GROUP BY BINARY GRANTEE`,
     (row) => onScope(row, "*.*"),
   ],
   [
-    `SELECT ${PRIVILEGE_LIST}, TABLE_SCHEMA a FROM information_schema.SCHEMA_PRIVILEGES
-      GROUP BY BINARY GRANTEE, BINARY a`,
+    // SCHEMA_PRIVILEGES has a row for each privilege, which is slow with hundreds of accounts.
+    `SELECT ${GRANTEE}, CONCAT_WS(',', ${DATABASE_PRIVILEGES_SQL}) list, Db a FROM mysql.db`,
     (row) => onScope(row, `${quoteIdentifier(row.a)}.*`),
   ],
   [

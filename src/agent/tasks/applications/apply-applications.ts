@@ -95,7 +95,8 @@ class Pass {
       if (siteRoleOf(this.#options) === "active") await this.#run(database.uid, steps);
       else if (steps.length > 0) this.#note(database.uid, AWAITS_SOURCE);
     }
-    for (const wanted of users) {
+    // The latest change comes first, so that it does not wait for the checks of all other Users.
+    for (const wanted of users.toSorted((a, b) => b.since - a.since)) {
       const found = server.accounts.get(wanted.name);
       const hash = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
       await this.#run(wanted.uid, planAccount({ clusterUid, wanted, found, rules, hash }));
