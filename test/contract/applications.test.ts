@@ -11,6 +11,7 @@ import type { WantedDatabase, WantedUser } from "../../src/api/agent/application
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { readApplicationAccounts } from "../../src/mysql/applications/read-accounts.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Login, sqlErrno } from "../../src/mysql/session.ts";
 import { wantedDatabase, wantedUser } from "../unit/agent/wanted-applications.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
@@ -103,6 +104,10 @@ await t.test("every privilege that the spec lacks is revoked", async (t) => {
     "REVOKE SELECT ON shopXa.* FROM exact",
     "ALTER USER exact IDENTIFIED BY 'by hand' WITH MAX_USER_CONNECTIONS 3 PASSWORD EXPIRE ACCOUNT LOCK",
   );
+  for (const [name, account] of (await readApplicationAccounts(root)).accounts) {
+    const { accounts } = await readApplicationAccounts(root, [name, "EXACT"]);
+    t.strictSame([...accounts], [[name, account]], `reading only ${name} gives the same account`);
+  }
   t.strictSame(await sync([user]), []);
   t.strictSame(await grantsOf("exact"), wanted);
   t.equal(await attempt("exact", "p", "SELECT * FROM shopXa.t"), "ok");
@@ -280,4 +285,31 @@ await t.test("init SQL runs once, with the account's own privileges", async (t) 
   t.strictSame(await run(`${routine}BEGIN;\nINSERT t (s) VALUES ('last')`), []);
   t.strictSame(await run("INSERT t (s) VALUES ('again')"), []);
   t.equal(await valueOf("SELECT GROUP_CONCAT(s ORDER BY id) FROM app.t"), "ü;?,last");
+});
+
+await t.test("a changed User is applied first, and the same pass repairs the others", async (t) => {
+  const drifted = wantedUser("drifted", "p", owner("app"));
+  await sync([drifted, wantedUser("deleted", "p"), wantedUser("reduced", "p", owner("app"))]);
+  await asRoot("REVOKE SELECT ON app.* FROM drifted");
+  const users = [
+    drifted,
+    wantedUser("reduced", "p", { since: 2 }),
+    wantedUser("added", "p", { since: 2, ...owner("added") }),
+  ];
+  const { changes, problems } = await applyApplications(
+    { clusterUid: "c", revision: 2, users, databases: [wantedDatabase("added", { since: 2 })] },
+    { session: root, references, initSql, log, verifiedRevision: 1 },
+  );
+  t.strictSame([...problems], []);
+  t.strictSame([...changes.keys()], [
+    "database added",
+    "user reduced",
+    "user added",
+    "",
+    "user drifted",
+  ]);
+  t.equal(await attempt("added", "p", "USE added"), "ok");
+  t.equal(await attempt("reduced", "p", "USE app"), DATABASE_DENIED);
+  t.equal(await attempt("deleted", "p"), ACCOUNT_LOCKED);
+  t.equal(await attempt("drifted", "p", "SELECT * FROM app.t"), "ok");
 });

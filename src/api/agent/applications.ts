@@ -9,7 +9,7 @@
 // ConfigMap therefore gives no more privileges than write access to Users.
 
 import { z } from "zod";
-import { parseJson } from "../../base/json.ts";
+import { parseJson, sameJson } from "../../base/json.ts";
 import { databaseSpecSchema } from "../application/database.ts";
 import { accountNameSchema, databaseNameSchema } from "../application/privileges.ts";
 import { userSpecSchema } from "../application/user.ts";
@@ -61,9 +61,38 @@ export type WantedDatabase = z.output<typeof wantedDatabaseSchema>;
 export type WantedUser = z.output<typeof wantedUserSchema>;
 export type WantedApplications = z.output<typeof wantedApplicationsSchema>;
 
-/** Returns undefined unless the whole text is valid. */
-export function parseWantedApplications(text: string | undefined): WantedApplications | undefined {
-  return wantedApplicationsSchema.safeParse(parseJson(text ?? "")).data;
+const uncheckedEntriesSchema = z.array(z.custom<{ uid?: unknown } | null>());
+const outlineSchema = wantedApplicationsSchema.extend({
+  databases: uncheckedEntriesSchema,
+  users: uncheckedEntriesSchema,
+});
+
+/**
+ * Returns undefined unless the whole text is valid. `known` is an earlier result, whose entries are
+ * reused instead of validated again if they have not changed.
+ */
+export function parseWantedApplications(
+  text: string | undefined,
+  known?: WantedApplications,
+): WantedApplications | undefined {
+  const outline = outlineSchema.safeParse(parseJson(text ?? "")).data;
+  if (outline === undefined) return undefined;
+  const databases = parseEntries(outline.databases, wantedDatabaseSchema, known?.databases);
+  const users = parseEntries(outline.users, wantedUserSchema, known?.users);
+  return databases && users && { ...outline, databases, users };
+}
+
+function parseEntries<E extends { uid: string }>(
+  entries: z.output<typeof uncheckedEntriesSchema>,
+  schema: z.ZodType<E>,
+  known: readonly E[] = [],
+): E[] | undefined {
+  const byUid = new Map<unknown, E>(known.map((one) => [one.uid, one]));
+  const parsed = entries.map((one) => {
+    const old = byUid.get(one?.uid);
+    return sameJson(one, old) ? old : schema.safeParse(one).data;
+  });
+  return parsed.every((one) => one !== undefined) ? parsed : undefined;
 }
 
 export const applicationsReportSchema = z.object({

@@ -6,6 +6,7 @@ import { type DatabaseSpec, databaseSpecSchema } from "../../api/application/dat
 import { accountNameSchema, databaseNameSchema } from "../../api/application/privileges.ts";
 import { type UserSpec, userSpecSchema } from "../../api/application/user.ts";
 import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
+import { memoizeByIdentity } from "./memoize.ts";
 import {
   type ApplicationObject,
   type ApplicationsSnapshot,
@@ -33,25 +34,37 @@ export type Acceptance = {
 export const MAX_OBJECTS_PER_KIND = 1_000;
 const MAX_SPEC_BYTES_PER_KIND = 450_000;
 
-type KindRules<S> = {
+type KindSchemas<S> = {
   readonly resource: string;
   readonly specSchema: z.ZodType<S>;
   readonly nameSchema: z.ZodType<string>;
+};
+
+type KindRules<S> = {
+  readonly validate: (object: ApplicationObject) => Accepted<S> | Verdict;
   /** Two objects conflict if this gives the same text for their names. */
   readonly conflictKey: (name: string) => string;
 };
 
 const DATABASE_RULES: KindRules<DatabaseSpec> = {
-  resource: "mysqldatabase",
-  specSchema: databaseSpecSchema,
-  nameSchema: databaseNameSchema,
+  validate: memoizeByIdentity((object) =>
+    validate(object, {
+      resource: "mysqldatabase",
+      specSchema: databaseSpecSchema,
+      nameSchema: databaseNameSchema,
+    })
+  ),
   // With lower_case_table_names, two spellings name one database.
   conflictKey: (name) => name.toLowerCase(),
 };
 const USER_RULES: KindRules<UserSpec> = {
-  resource: "mysqluser",
-  specSchema: userSpecSchema,
-  nameSchema: accountNameSchema,
+  validate: memoizeByIdentity((object) =>
+    validate(object, {
+      resource: "mysqluser",
+      specSchema: userSpecSchema,
+      nameSchema: accountNameSchema,
+    })
+  ),
   conflictKey: (name) => name,
 };
 
@@ -102,7 +115,7 @@ function acceptKind<S extends { name?: string | undefined }>(
     return { reason: "InvalidSpec", message };
   };
   for (const object of objects) {
-    const one = validate(object, rules);
+    const one = rules.validate(object);
     const size = Buffer.byteLength(JSON.stringify(object.spec ?? {}));
     const refusal = "reason" in one ? one : classify(one, size);
     if (refusal !== undefined) refusals.set(uidOf(object), refusal);
@@ -115,7 +128,7 @@ function acceptKind<S extends { name?: string | undefined }>(
 
 function validate<S extends { name?: string | undefined }>(
   object: ApplicationObject,
-  { nameSchema, resource, specSchema }: KindRules<S>,
+  { nameSchema, resource, specSchema }: KindSchemas<S>,
 ): Accepted<S> | Verdict {
   const parsed = parseSpec(specSchema, object.spec, resource);
   if (!parsed.ok) return { reason: "InvalidSpec", message: describeIssues(parsed.issues) };

@@ -2,7 +2,12 @@
 // complete list in order to tell a deleted User from an unknown one. The protocol is described in
 // api/agent/applications.ts.
 
-import type { ApplicationsReport } from "../../api/agent/applications.ts";
+import {
+  APPLICATIONS_KEY,
+  type ApplicationsReport,
+  parseWantedApplications,
+  type WantedApplications,
+} from "../../api/agent/applications.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
@@ -32,7 +37,11 @@ import { POLL_INTERVAL_MS, UserSecretTracker } from "./user-secrets.ts";
 type Options = ControllerOptions & { readonly settings: RenderSettings };
 type Context = Options & WriteContext & { readonly signal: AbortSignal };
 /** What the controller remembers about one Cluster. Losing it costs only a few reads. */
-type Memory = { readonly tracker: UserSecretTracker; reportMissingSince?: number | undefined };
+type Memory = {
+  readonly tracker: UserSecretTracker;
+  reportMissingSince?: number | undefined;
+  published?: WantedApplications | undefined;
+};
 
 const BY_CLUSTER = "cluster";
 /** A switchover or failover takes less, so it does not change the status of every object. */
@@ -125,15 +134,18 @@ function findPrimaryReport(
 
 async function reconcileApplications(
   snapshot: ApplicationsSnapshot,
-  { tracker }: Memory,
+  memory: Memory,
   context: Context,
 ): Promise<void> {
-  const { cluster } = snapshot;
+  const { cluster, configMap } = snapshot;
+  const { tracker } = memory;
+  const published = parseWantedApplications(configMap?.data?.[APPLICATIONS_KEY], memory.published);
+  memory.published = published;
   const errors: unknown[] = [];
   const failure = classifyCluster(snapshot);
   const publication: Publication = failure !== undefined || cluster === undefined
     ? { failure }
-    : await publishToAgents({ ...snapshot, cluster }, { ...context, tracker }).catch(
+    : await publishToAgents({ ...snapshot, cluster }, published, { ...context, tracker }).catch(
       (error: unknown) => {
         errors.push(error);
         return { failure: { reason: "ReconcileFailed", message: describeError(error) } } as const;

@@ -1,11 +1,7 @@
 // Publishes a Cluster's Databases and Users to its agents: creates the connection Secrets, writes the
 // Role and the ConfigMap, and announces the revision on the Cluster.
 
-import {
-  APPLICATIONS_KEY,
-  parseWantedApplications,
-  type WantedApplications,
-} from "../../api/agent/applications.ts";
+import type { WantedApplications } from "../../api/agent/applications.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters, users } from "../../api/group.ts";
 import { APPLICATIONS_REVISION_ANNOTATION, CLUSTER_LABEL } from "../../api/labels.ts";
@@ -30,14 +26,14 @@ export type PublishContext = Pick<ControllerOptions, "stores"> & WriteContext & 
   readonly signal: AbortSignal;
 };
 
-/** @throws if a request fails */
+/** `previous` is the present content of the ConfigMap. @throws if a request fails */
 export async function publishToAgents(
   snapshot: ApplicationsSnapshot & { readonly cluster: Cluster },
+  previous: WantedApplications | undefined,
   context: PublishContext,
 ): Promise<Publication> {
-  const { cluster, configMap, now } = snapshot;
+  const { cluster, now } = snapshot;
   const { settings, signal, tracker } = context;
-  const previous = parseWantedApplications(configMap?.data?.[APPLICATIONS_KEY]);
   await confirmDeletions(snapshot, previous, context);
   const acceptance = decideAcceptance(snapshot, previous);
   const secrets = await tracker.refresh(cluster, acceptance.users, signal);

@@ -31,7 +31,9 @@ import { shortHash } from "../../base/hash.ts";
 import { sameJson } from "../../base/json.ts";
 import type { Secret as SecretValue } from "../../base/secret.ts";
 import { type RenderContext, renderObjectMetadata } from "../cluster/render/context.ts";
+import { withSortedKeys } from "../write/fingerprint.ts";
 import type { Acceptance, Accepted } from "./accept.ts";
+import { memoizeByIdentity } from "./memoize.ts";
 import { isDeleting, uidOf } from "./snapshot.ts";
 
 type Context = Pick<RenderContext, "cluster" | "settings">;
@@ -173,13 +175,19 @@ export function renderAgentObjects(
     },
     {
       ...renderObjectMetadata(context, { type: configMaps, name }),
-      data: { [APPLICATIONS_KEY]: JSON.stringify(wanted, sortKeys) },
+      data: { [APPLICATIONS_KEY]: serialize(wanted) },
     },
   ];
 }
 
-/** Makes the text independent of whether an entry was built anew or parsed. */
-function sortKeys(_: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+const sortEntryKeys = memoizeByIdentity<Entry, unknown>(withSortedKeys);
+
+/** Sorts the keys, so that the text is the same whether an entry was built anew or parsed. */
+function serialize({ clusterUid, databases, revision, users }: WantedApplications): string {
+  return JSON.stringify({
+    clusterUid,
+    databases: databases.map(sortEntryKeys),
+    revision,
+    users: users.map(sortEntryKeys),
+  });
 }

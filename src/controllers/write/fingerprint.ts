@@ -19,15 +19,16 @@ export function withAppliedHashAnnotation<T extends KubeObject>(object: T): T {
 
 /** Hashes an object's content, regardless of the order of its keys. */
 export function fingerprint(object: object): string {
-  return shortHash(JSON.stringify(ordered(object)));
+  return shortHash(JSON.stringify(withSortedKeys(object)));
 }
 
-function ordered(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(ordered);
+/** Copies a JSON value, with the keys of every object in alphabetical order. */
+export function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
   if (typeof value !== "object" || value === null) return value;
   const fields = value as Readonly<Record<string, unknown>>;
   const inOrder: Record<string, unknown> = {};
-  for (const key of Object.keys(fields).sort()) inOrder[key] = ordered(fields[key]);
+  for (const key of Object.keys(fields).sort()) inOrder[key] = withSortedKeys(fields[key]);
   return inOrder;
 }
 

@@ -125,11 +125,23 @@ const PRIVILEGE_SOURCES: readonly (readonly [string, (row: Row) => string[]])[] 
   ],
 ];
 
-/** @throws SqlError */
-export async function readApplicationAccounts(session: Session): Promise<FoundAccounts> {
+/** Restricts a query to the rows in which `column` has one of the values, byte for byte. */
+function restrict(sql: string, column: string, values: readonly string[] | undefined): string {
+  if (values === undefined) return sql;
+  const list = values.map((value) => `x'${Buffer.from(value).toString("hex")}'`).join(", ");
+  return `SELECT * FROM (${sql}) found WHERE CAST(${column} AS BINARY) IN (${list || "NULL"})`;
+}
+
+const granteeOf = (name: string): string => `'${name}'@'%'`;
+
+/** Reads the accounts with the given user names, or all accounts. @throws SqlError */
+export async function readApplicationAccounts(
+  session: Session,
+  names?: readonly string[],
+): Promise<FoundAccounts> {
   const privileges = new Map<string, Set<string>>();
   for (const [sql, spell] of PRIVILEGE_SOURCES) {
-    for (const row of await session.query(sql)) {
+    for (const row of await session.query(restrict(sql, "grantee", names?.map(granteeOf)))) {
       const held = privileges.get(String(row.grantee)) ?? new Set();
       for (const privilege of spell(row)) held.add(privilege);
       privileges.set(String(row.grantee), held);
@@ -137,9 +149,9 @@ export async function readApplicationAccounts(session: Session): Promise<FoundAc
   }
   const accounts = new Map<string, FoundAccount>();
   const otherHosts = new Map<string, string>();
-  for (const row of await session.query(ACCOUNTS_SQL)) {
+  for (const row of await session.query(restrict(ACCOUNTS_SQL, "name", names))) {
     const [name, host] = [String(row.name), String(row.host)];
-    if (host === "%") accounts.set(name, parseAccount(row, privileges.get(`'${name}'@'%'`)));
+    if (host === "%") accounts.set(name, parseAccount(row, privileges.get(granteeOf(name))));
     else if (!LOCAL_HOSTS.includes(host)) otherHosts.set(name, host);
   }
   return { accounts, otherHosts };

@@ -93,6 +93,23 @@ t.test("the revision changes only with the entries", async (t) => {
   t.equal(parseWantedApplications(edited), undefined, "the agent refuses an edited ConfigMap");
 });
 
+t.test("the parser reuses only the entries that have not changed", async (t) => {
+  const textOf = (wanted: WantedApplications) =>
+    renderAgentObjects({ cluster, settings: OPTIONS.settings }, wanted)[2].data
+      ?.[APPLICATIONS_KEY] ?? "";
+  const text = textOf(wantedOf([aUser("a"), aUser("b")]));
+  const known = parseWantedApplications(text);
+  t.equal(known && textOf(known), text);
+  const edit = (from: string, to: string) => parseWantedApplications(text.replace(from, to), known);
+  const changed = edit('"requireTls":false', '"requireTls":true');
+  t.equal(changed?.users[0]?.requireTls, true);
+  t.equal(changed?.users[1], known?.users[1]);
+  t.equal(edit('"name":"a"', '"name":"root"'), undefined);
+  for (const entry of ["null", "1", "[]", "{}"]) {
+    t.equal(edit('"users":[', `"users":[${entry},`), undefined, entry);
+  }
+});
+
 t.test("the agents' Role names every object", async (t) => {
   const rulesFor = (users: User[]) =>
     renderAgentObjects({ cluster, settings: OPTIONS.settings }, wantedOf(users))[0].rules

@@ -113,7 +113,12 @@ export class ApplicationSync implements Task {
   async #apply(wanted: WantedApplications): Promise<PassResult> {
     const session = await this.#options.root.openSession();
     try {
-      return await applyApplications(wanted, { ...this.#options, session, initSql: this.#initSql });
+      return await applyApplications(wanted, {
+        ...this.#options,
+        session,
+        initSql: this.#initSql,
+        verifiedRevision: this.#verified?.revision,
+      });
     } finally {
       session.close();
     }

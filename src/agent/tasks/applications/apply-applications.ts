@@ -1,5 +1,8 @@
 // One pass over a Cluster's Databases and Users: read the server, apply the plans, and read it again.
 // An entry is free of problems only if its plan for the last read is empty.
+//
+// Changed Users are applied first, from a read of only their accounts, so that a change does not
+// wait for the drift check of all other Users.
 
 import type {
   ApplicationProblem,
@@ -29,6 +32,8 @@ export type PassOptions = SiteRoleOption & {
   readonly references: Pick<ApplicationReferences, "readPassword">;
   readonly initSql: Pick<InitSqlRunner, "runOnce">;
   readonly log: Logger;
+  /** The revision of this agent's last complete pass. */
+  readonly verifiedRevision?: number | undefined;
 };
 
 export type PassResult = {
@@ -45,6 +50,8 @@ type ServerState = FoundAccounts & {
 };
 
 const STATEMENT_TIMEOUT_MS = 60_000;
+/** A bulk change must not delay locking the accounts of deleted Users. */
+const MAX_USERS_APPLIED_FIRST = 10;
 /** Errors which mean that this member cannot write at present, whatever the statement. */
 const NOT_WRITABLE = [1053, 1290, 1317, 3100, 3101, 4094];
 /** Stands in for a UID. The accounts of deleted Users have no entry. */
@@ -60,10 +67,19 @@ export async function applyApplications(
   wanted: WantedApplications,
   options: PassOptions,
 ): Promise<PassResult> {
+  const { session, verifiedRevision = Infinity } = options;
   const pass = new Pass(options);
-  const before = await readServer(options.session);
-  await pass.apply(wanted, before);
-  const after = pass.changes.size === 0 ? before : await readServer(options.session);
+  const changed = wanted.users.filter(({ since }) => since > verifiedRevision).slice(
+    0,
+    MAX_USERS_APPLIED_FIRST,
+  );
+  const others = wanted.users.filter((user) => !changed.includes(user));
+  if (changed.length > 0) {
+    await pass.apply(wanted, changed, await readServer(session, changed.map(({ name }) => name)));
+  }
+  const before = await readServer(session);
+  const hasWritten = await pass.apply(wanted, others, before);
+  const after = hasWritten ? await readServer(session) : before;
   await pass.verify(wanted, after);
   const { changes, problems } = pass;
   const lockFailure = problems.get(DELETED_USERS)?.message;
@@ -71,36 +87,43 @@ export async function applyApplications(
   return { changes, problems, lockFailure };
 }
 
-async function readServer(session: Session): Promise<ServerState> {
+async function readServer(session: Session, names?: readonly string[]): Promise<ServerState> {
   const [rules, databases] = [await readNameRules(session), await readDatabases(session)];
-  return { ...await readApplicationAccounts(session), databases, rules };
+  return { ...await readApplicationAccounts(session, names), databases, rules };
 }
 
 class Pass {
   readonly problems = new Map<string, ApplicationProblem>();
   readonly changes = new Map<string, string[]>();
   readonly #options: PassOptions;
+  #writes = 0;
 
   constructor(options: PassOptions) {
     this.#options = options;
   }
 
-  async apply(all: WantedApplications, server: ServerState): Promise<void> {
-    const { clusterUid, databases, users } = all;
+  /** Applies the locks, the Databases and the given Users. Returns true if it changed the server. */
+  async apply(
+    all: WantedApplications,
+    users: readonly WantedUser[],
+    server: ServerState,
+  ): Promise<boolean> {
+    const { clusterUid, databases } = all;
+    const writesBefore = this.#writes;
     const { rules } = server;
     await this.#run(DELETED_USERS, planLocks(all, server));
-    for (const database of databases) {
+    for (const database of databases.filter(({ uid }) => !this.problems.has(uid))) {
       const found = server.databases.get(storedName(database.name, rules));
       const steps = planDatabase(database, found);
       if (siteRoleOf(this.#options) === "active") await this.#run(database.uid, steps);
       else if (steps.length > 0) this.#note(database.uid, AWAITS_SOURCE);
     }
-    // The latest change comes first, so that it does not wait for the checks of all other Users.
-    for (const wanted of users.toSorted((a, b) => b.since - a.since)) {
+    for (const wanted of users) {
       const found = server.accounts.get(wanted.name);
       const hash = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
       await this.#run(wanted.uid, planAccount({ clusterUid, wanted, found, rules, hash }));
     }
+    return this.#writes > writesBefore;
   }
 
   async verify(
@@ -139,6 +162,7 @@ class Pass {
     for (const { isOptional, sql, what } of steps) {
       try {
         await session.query(sql, [], STATEMENT_TIMEOUT_MS);
+        this.#writes++;
         this.changes.set(uid, [...this.changes.get(uid) ?? [], what]);
         log.info("changed a database or account", { uid, change: what });
       } catch (error) {

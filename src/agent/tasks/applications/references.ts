@@ -34,6 +34,7 @@ export class EntryError extends Error {
 
 export class ApplicationReferences {
   readonly #options: ContextFields<"client" | "identity">;
+  #lastRead: WantedApplications | undefined;
 
   constructor(options: ContextFields<"client" | "identity">) {
     this.#options = options;
@@ -43,7 +44,8 @@ export class ApplicationReferences {
   async readWanted(clusterUid: string): Promise<WantedApplications> {
     const name = applicationsName(this.#options.identity.clusterName);
     const found = await this.#get(configMaps, name);
-    const wanted = parseWantedApplications(found?.data?.[APPLICATIONS_KEY]);
+    const wanted = parseWantedApplications(found?.data?.[APPLICATIONS_KEY], this.#lastRead);
+    this.#lastRead = wanted;
     if (wanted?.clusterUid === clusterUid) return wanted;
     throw new Error(`the ConfigMap ${name} is missing or invalid`);
   }
