@@ -7,6 +7,7 @@ import { createGzip } from "node:zlib";
 import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { createProgressLogger } from "../base/progress.ts";
+import { LOSSY_COLUMNS_SQL } from "../mysql/dump/lossy-columns.ts";
 import { MYSQLDUMP_FLAGS } from "../mysql/dump/mysqldump-flags.ts";
 import { buildStatementsToEnableEvents } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
@@ -35,7 +36,7 @@ export const STORAGE_RETRY_TIMEOUT_MS = 600_000;
  */
 const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
-  WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
+  WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW'`;
 /**
  * How many bytes at the end of the dump are held back until mysqldump exits. The number must be
  * large enough to cover mysqldump's final "Dump completed" line.
@@ -58,13 +59,8 @@ export async function dumpDatabases(
     );
   const before = await readEvents();
   log.info("dumping", { from: member.host, role: member.role });
-  const broken = await withMemberSession(options, member, async (session) => {
-    const rows = await session.query(
-      `${BROKEN_VIEWS_SQL} (${databases.map(() => "?").join()})`,
-      databases,
-    );
-    return rows.map(({ name }) => String(name));
-  });
+  const broken = await queryNames(BROKEN_VIEWS_SQL, member, options);
+  const lossyColumns = await queryNames(LOSSY_COLUMNS_SQL, member, options);
   const ignored = broken.map((name) => `--ignore-table=${name}`);
   const program = startClient("mysqldump", options, {
     server: member,
@@ -133,7 +129,18 @@ export async function dumpDatabases(
     sha256: hash.digest("hex"),
     completedAt: formatTime(clock.now()),
     ...(broken.length > 0 && { leftOut: broken }),
+    ...(lossyColumns.length > 0 && { lossyColumns }),
   };
+}
+
+/** Runs a query on information_schema for the dumped databases only. */
+function queryNames(sql: string, member: Endpoint, options: DumpOptions): Promise<string[]> {
+  const { databases } = options;
+  return withMemberSession(options, member, async (session) => {
+    const list = databases.map(() => "?").join();
+    const rows = await session.query(`${sql} AND TABLE_SCHEMA IN (${list})`, databases);
+    return rows.map(({ name }) => String(name));
+  });
 }
 
 async function checkStorageReachable(options: DumpOptions, signal: AbortSignal): Promise<void> {

@@ -36,6 +36,9 @@ t.test("a dump brings databases back", async (t) => {
   await stage.formCluster([4101, 4102]);
   const primary = stage.server(4101);
   for (const sql of EVERY_KIND) await primary.query(sql);
+  await primary.query("CREATE TABLE shop.moods (id SERIAL, mood ENUM('🙂'), size SET('ä', 'b'))");
+  await primary.query("CREATE DATABASE other");
+  await primary.query("CREATE TABLE other.moods LIKE shop.moods");
   // The dump is taken from the secondary, which lags from here until the dump waits for it.
   const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
   await primary.query("CREATE TABLE shop.gone (id INT PRIMARY KEY)");
@@ -71,6 +74,7 @@ t.test("a dump brings databases back", async (t) => {
     stage.eventuallySome(4102, waiting).finally(endLag),
   ]);
   t.match(result, { location: PATH, version: /^9\./, leftOut: ["shop.broken"] });
+  t.strictSame(result.lossyColumns, ["shop.moods.mood"]);
   t.ok(result.bytes > 1_000_000 && result.storedBytes < result.bytes, "compressed");
 
   await primary.query("DROP DATABASE `gröbe-Näme`");

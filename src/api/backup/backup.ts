@@ -136,6 +136,8 @@ const resultSchema = z.object({
   completedAt: z.string(),
   /** SQL views that the dump omits because they cannot be read. */
   leftOut: z.array(z.string()).optional(),
+  /** ENUM and SET columns whose values may not survive a Restore of the dump. */
+  lossyColumns: z.array(z.string()).optional(),
 });
 
 export type BackupResult = z.infer<typeof resultSchema>;
@@ -146,12 +148,16 @@ export type BackupResult = z.infer<typeof resultSchema>;
  */
 const MAX_GTID_SET_LENGTH = 3_000;
 const MAX_LISTED_VIEWS = 20;
+const MAX_LISTED_COLUMNS = 3;
 
-export function renderBackupResult({ gtidExecuted, leftOut, ...result }: BackupResult): string {
+export function renderBackupResult(
+  { gtidExecuted, leftOut, lossyColumns, ...result }: BackupResult,
+): string {
   return JSON.stringify({
     ...result,
     ...(gtidExecuted && gtidExecuted.length <= MAX_GTID_SET_LENGTH && { gtidExecuted }),
     ...(leftOut && { leftOut: leftOut.slice(0, MAX_LISTED_VIEWS) }),
+    ...(lossyColumns && { lossyColumns: lossyColumns.slice(0, MAX_LISTED_COLUMNS) }),
   });
 }
 

@@ -70,6 +70,13 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
             "tables that exist only on other members. Create another Backup after the repair",
         );
       }
+      if (result.lossyColumns !== undefined) {
+        warnings.push(
+          `ENUM or SET columns such as ${result.lossyColumns.join(", ")} are dumped with "?" in ` +
+            "their definition. If that stands for an emoji or another four-byte character, a " +
+            "Restore loses those values: take a physical Backup instead",
+        );
+      }
       const message = [`The backup is stored at ${location}${views}`, ...warnings].join(". ");
       return { reason: "Stored", message, result };
     }

@@ -7,16 +7,12 @@ import { PassThrough, type Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import zlib from "node:zlib";
 import { CompletenessCheck } from "../../mysql/dump/completeness.ts";
+import { LOSSY_COLUMNS_SQL } from "../../mysql/dump/lossy-columns.ts";
 import { MYSQLDUMP_FLAGS } from "../../mysql/dump/mysqldump-flags.ts";
 import { DumpError } from "../../mysql/dump/statement-reader.ts";
 import { isSystemDatabase } from "./decide-statement.ts";
 import { readDumpFile } from "./dump-file.ts";
 import { type Members, queryLines, type TransferOptions } from "./members.ts";
-
-/** MySQL shows a four-byte character in an ENUM or SET definition as "?", also to mysqldump. */
-const LOSSY_COLUMNS_SQL = `
-  SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) FROM information_schema.COLUMNS
-   WHERE DATA_TYPE IN ('enum', 'set') AND COLUMN_TYPE LIKE '%?%'`;
 
 /** Returns the report for the user. @throws DumpError, KubectlError */
 export async function exportDump(members: Members, options: TransferOptions): Promise<string> {

@@ -106,6 +106,13 @@ t.test("planBackup()", async (t) => {
       ]),
       { reason: "Stored", message: /without the views a\.v, whose/ },
     ],
+    [
+      "a dump that may lose ENUM values",
+      ran("complete", [
+        aTry("backup", 2, [0, renderBackupResult({ ...result, lossyColumns: ["a.t.c"] })]),
+      ]),
+      { reason: "Stored", message: /such as a\.t\.c .* take a physical Backup/ },
+    ],
     ["its Job runs", ran("running", [aTry("backup", 1)]), {
       reason: "Running",
       message: /is taking the backup$/,
