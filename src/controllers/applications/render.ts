@@ -33,7 +33,6 @@ import type { Secret as SecretValue } from "../../base/secret.ts";
 import { type RenderContext, renderObjectMetadata } from "../cluster/render/context.ts";
 import { withSortedKeys } from "../write/fingerprint.ts";
 import type { Acceptance, Accepted } from "./accept.ts";
-import { memoizeByIdentity } from "./memoize.ts";
 import { isDeleting, uidOf } from "./snapshot.ts";
 
 type Context = Pick<RenderContext, "cluster" | "settings">;
@@ -175,19 +174,8 @@ export function renderAgentObjects(
     },
     {
       ...renderObjectMetadata(context, { type: configMaps, name }),
-      data: { [APPLICATIONS_KEY]: serialize(wanted) },
+      // Sorted keys give a rendered entry and a parsed entry the same text.
+      data: { [APPLICATIONS_KEY]: JSON.stringify(withSortedKeys(wanted)) },
     },
   ];
-}
-
-const sortEntryKeys = memoizeByIdentity<Entry, unknown>(withSortedKeys);
-
-/** Sorts the keys, so that the text is the same whether an entry was built anew or parsed. */
-function serialize({ clusterUid, databases, revision, users }: WantedApplications): string {
-  return JSON.stringify({
-    clusterUid,
-    databases: databases.map(sortEntryKeys),
-    revision,
-    users: users.map(sortEntryKeys),
-  });
 }

@@ -125,10 +125,10 @@ const PRIVILEGE_SOURCES: readonly (readonly [string, (row: Row) => string[]])[] 
   ],
 ];
 
-/** Restricts a query to the rows in which `column` has one of the values, byte for byte. */
+/** Restricts a query to rows whose `column` has the bytes of a value. Each value gets a placeholder. */
 function restrict(sql: string, column: string, values: readonly string[] | undefined): string {
   if (values === undefined) return sql;
-  const list = values.map((value) => `x'${Buffer.from(value).toString("hex")}'`).join(", ");
+  const list = values.map(() => "?").join(", ");
   return `SELECT * FROM (${sql}) found WHERE CAST(${column} AS BINARY) IN (${list || "NULL"})`;
 }
 
@@ -139,9 +139,10 @@ export async function readApplicationAccounts(
   session: Session,
   names?: readonly string[],
 ): Promise<FoundAccounts> {
+  const grantees = names?.map(granteeOf);
   const privileges = new Map<string, Set<string>>();
   for (const [sql, spell] of PRIVILEGE_SOURCES) {
-    for (const row of await session.query(restrict(sql, "grantee", names?.map(granteeOf)))) {
+    for (const row of await session.query(restrict(sql, "grantee", grantees), grantees)) {
       const held = privileges.get(String(row.grantee)) ?? new Set();
       for (const privilege of spell(row)) held.add(privilege);
       privileges.set(String(row.grantee), held);
@@ -149,7 +150,7 @@ export async function readApplicationAccounts(
   }
   const accounts = new Map<string, FoundAccount>();
   const otherHosts = new Map<string, string>();
-  for (const row of await session.query(restrict(ACCOUNTS_SQL, "name", names))) {
+  for (const row of await session.query(restrict(ACCOUNTS_SQL, "name", names), names)) {
     const [name, host] = [String(row.name), String(row.host)];
     if (host === "%") accounts.set(name, parseAccount(row, privileges.get(granteeOf(name))));
     else if (!LOCAL_HOSTS.includes(host)) otherHosts.set(name, host);
