@@ -29,7 +29,7 @@ import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
 import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
 import { AGENT_USER } from "./api/names.ts";
 import { clusterStorageRoot } from "./api/backup/log-archive.ts";
-import { hashConfigTexts } from "./api/agent/instance-report.ts";
+import { readMountedConfigHash, SETTINGS_FILE } from "./agent/init/mounted-config.ts";
 import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
 import { openBackupStore, readBackupEncryptionKey } from "./backup/storage.ts";
@@ -44,7 +44,6 @@ import { type Login, openSession } from "./mysql/session.ts";
 import { readAccounts } from "./mysql/accounts/stored-accounts.ts";
 
 const TEMPORARY_DIRECTORY = "/tmp";
-const SETTINGS_FILE = "cluster.json";
 
 type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
@@ -168,10 +167,7 @@ export function createAgentIo(
       //
       // The hash is computed first, and the files are then read again for the check. If they change
       // in between, the reported hash is the old one, and the operator waits for the next report.
-      by: hashConfigTexts(
-        await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
-        await readOptionalFile(config.userConfigFile),
-      ),
+      by: await readMountedConfigHash(config),
       written: {
         text: await readFile(`${runDirectory}/my.cnf`, "utf8"),
         own: await readFile(`${runDirectory}/${BUILT_IN_SETTINGS_FILE}`, "utf8").catch(() =>

@@ -6,15 +6,16 @@
 //   1  failed; a restart may help
 //   2  invalid command line
 //   3  a backup command failed permanently; a retry does not help
+//   4  `agent init` did not get the configuration that --config-hash identifies
 //
 // Each command's code is imported on demand, so the operator never loads the mysql2 driver.
 
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
-import { PERMANENT_FAILURE_EXIT_CODE } from "./api/agent/pod-paths.ts";
+import { PERMANENT_FAILURE_EXIT_CODE, STALE_CONFIG_EXIT_CODE } from "./api/agent/pod-paths.ts";
 import { setUnrefTimer, systemClock } from "./base/clock.ts";
-import { createAbortError, describeError, TerminalError } from "./base/errors.ts";
+import { createAbortError, describeError, StaleConfigError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import {
   type OfflineBackupCommand,
@@ -71,6 +72,7 @@ async function main(): Promise<number> {
     return 0;
   } catch (error) {
     log.error(`${command.type} failed`, { err: describeError(error) });
+    if (error instanceof StaleConfigError) return STALE_CONFIG_EXIT_CODE;
     return (command.type === "backup" || command.type === "copy") && error instanceof TerminalError
       ? PERMANENT_FAILURE_EXIT_CODE
       : EXIT_CODE_FAILURE;
@@ -124,7 +126,7 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
   disableCompilers();
   const { runAgent, runAgentInit } = await import("./run-agent.ts");
   const config = { ...command.config, env };
-  if (command.type === "agentInit") return await runAgentInit(config, { log, clock });
+  if (command.type === "agentInit") return await runAgentInit(config, { log, clock }, signal);
   await runAgent(config, { log, clock }, signal);
 }
 

@@ -10,6 +10,12 @@ export class TerminalError extends Error {
   readonly code = "TERMINAL";
 }
 
+/** The Pod's mounted configuration is out of date. A new Pod may get the current version. */
+export class StaleConfigError extends Error {
+  override readonly name = "StaleConfigError";
+  readonly code = "STALE_CONFIG";
+}
+
 /** Formats an error and its causes as one line, with credentials redacted. */
 export function describeError(error: unknown): string {
   const parts: string[] = [];

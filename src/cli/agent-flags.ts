@@ -74,6 +74,14 @@ export const agentFlagDefinitions = {
     description: "Whether to keep or delete a member's old data when a Restore replaces it.",
     schema: enumFlagSchema(PREVIOUS_DATA_POLICIES),
   },
+  configHash: {
+    name: "config-hash",
+    type: "hash",
+    env: "MYSQL_CONFIG_HASH",
+    default: "",
+    description: "For `init`: hash that the mounted configuration must have in a preflight check.",
+    schema: anyStringSchema,
+  },
   healthAddress: {
     name: "address",
     type: "address",

@@ -71,6 +71,8 @@ export const TEMP_SERVER_ERRORS_FILE = "scratch-errors";
 
 /** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */
 export const PERMANENT_FAILURE_EXIT_CODE = 3;
+/** Exit code of `agent init` if the mounted configuration does not have the expected hash. */
+export const STALE_CONFIG_EXIT_CODE = 4;
 
 export const MYSQL_PORT = 3306;
 /** The agent serves probes, metrics and the preStop hook on this port. */

@@ -15,7 +15,7 @@ import {
 import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
-import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
+import { POD_PATHS, STALE_CONFIG_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import {
   emptyDirsForClaimTemplates,
@@ -84,8 +84,16 @@ export function planRestartPreflightCheck(
   );
   const trial = { of, ...result };
   if (isOver) return { trial, actions: evictPreflightPod(preflightPod), blocker };
-  const detail = result.message === undefined ? "" : `: ${result.message}`;
+  const cause = result.message ?? describeConfigWait(preflightPod);
+  const detail = cause === undefined ? "" : `: ${cause}`;
   return { trial, actions: [], blocker: waitingRestartBlocker(message + detail) };
+}
+
+function describeConfigWait(pod: Pod): string | undefined {
+  if (containerStatusOf(pod, "config")?.state?.running === undefined) return undefined;
+  return `it needs the current ConfigMaps on node ${pod.spec.nodeName}. ` +
+    "If this lasts, check that node's connection to the API server, " +
+    "or give a recreated immutable ConfigMap a new name";
 }
 
 type PreflightResult = Omit<PreflightStatus, "of"> & { readonly isOver: boolean };
@@ -95,6 +103,9 @@ const START_FAILURES = ["StartError", "ContainerCannotRun"];
 
 /** A sidecar only has to start. It may exit afterwards, because this Pod has no running mysqld. */
 function classifyPreflightPod(whole: Pod, sidecars: readonly Container[]): PreflightResult {
+  if (containerStatusOf(whole, "config")?.state?.terminated?.exitCode === STALE_CONFIG_EXIT_CODE) {
+    return { state: "Running", isOver: true }; // nothing was validated, so run the check again
+  }
   const states = sidecars.map(({ name }) => containerStatusOf(whole, name)?.state ?? {});
   const hasRun = ({ name, state }: ContainerStatus): boolean =>
     sidecars.some((sidecar) => sidecar.name === name) && state?.terminated !== undefined &&
@@ -176,6 +187,12 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
   const { spec } = statefulSet;
   const { metadata: { name, namespace } } = snapshot.cluster;
   const { annotations, labels } = inheritedPodMetadata(spec.template);
+  const config = mysqldConfigInitContainer(spec.template, name, PREFLIGHT_POD_RESOURCES);
+  // Without the hash, a node with a stale cache would validate the previous configuration.
+  const env = [...config.env ?? [], {
+    name: "MYSQL_CONFIG_HASH",
+    value: snapshot.configHash ?? "",
+  }];
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -188,7 +205,7 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
     },
     spec: {
       ...memberPodBaseSpec(spec.template),
-      initContainers: [mysqldConfigInitContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
+      initContainers: [{ ...config, env }],
       containers: [
         mysqlImageScriptContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES),
         ...userSidecarsOf(snapshot, statefulSet),

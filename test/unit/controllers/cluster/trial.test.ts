@@ -58,7 +58,7 @@ function pass(
     };
     return { ...pod, metadata: { ...pod.metadata, annotations } };
   });
-  const snapshot = aSnapshot({ cluster, live, pods, ...seen });
+  const snapshot = aSnapshot({ cluster, live, pods, configHash: "wanted", ...seen });
   const plan = planCluster(snapshot, OPTIONS);
   const after = deriveClusterStatus({ snapshot, plan, now: NOW });
   const change = {
@@ -197,4 +197,23 @@ t.test("a sidecar must start in the preflight Pod, and may then exit", async (t)
     const result = pass({ trial, preflightPod }, { sidecars }).after.trial;
     t.match(`${result?.state}: ${result?.message}`, expected);
   }
+});
+
+t.test("a node with stale ConfigMaps neither passes nor fails the check", async (t) => {
+  const made = ended("Pending");
+  const [config] = made.spec.initContainers ?? [];
+  t.strictSame(config?.env?.at(-1), { name: "MYSQL_CONFIG_HASH", value: "wanted" });
+  const trial = { of: pass().after.trial?.of ?? "", state: "Running" } as const;
+  const withConfigContainer = (phase: string, state: object) => {
+    const status = { phase, initContainerStatuses: [{ name: "config", state }] };
+    const spec = { ...made.spec, nodeName: "node2" };
+    return pass({ trial, preflightPod: { ...made, spec, status } as Pod });
+  };
+  const waiting = withConfigContainer("Pending", { running: {} });
+  t.strictSame([waiting.actions, waiting.after.trial], [[], trial]);
+  t.match(waiting.plan.rollout?.blocker?.message, /needs the current ConfigMaps on node node2/);
+  const stale = withConfigContainer("Failed", { terminated: { exitCode: 4 } });
+  t.strictSame([stale.actions, stale.after.trial], [["evict main-trial"], trial]);
+  const invalid = withConfigContainer("Failed", { terminated: { exitCode: 1 } });
+  t.equal(invalid.after.trial?.state, "Failed");
 });
