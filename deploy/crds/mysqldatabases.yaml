@@ -76,6 +76,8 @@ spec:
                   type: string
                   description: "Name in MySQL. Immutable. Default: metadata.name."
                   x-kubernetes-validations:
+                    - rule: "!self.matches(r'[\\x{10000}-\\x{10ffff}]')"
+                      message: MySQL cannot store emoji or other characters above U+FFFF in a name; choose another name
                     - rule: "!self.matches('(?i)^(mysql|sys|(information|performance)_schema|mysql_innodb_.*)$')"
                       message: this database belongs to MySQL or to the operator; choose another name
                   maxLength: 64

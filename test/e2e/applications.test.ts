@@ -98,6 +98,8 @@ await t.test("the API server refuses what would reach our accounts", async (t) =
     [{ name: "Root" }, /belongs to MySQL or to the operator/],
     [grant("mysql", "ReadOnly"), /belongs to MySQL or to the operator/],
     [{ grants: [{ database: "d", privileges: ["SUPER"] }] }, /Unsupported value/],
+    [{ name: "a😀" }, /cannot store emoji/],
+    [grant("a😀", "ReadOnly"), /cannot store emoji/],
     [{ grants: [{ database: "d" }] }, /either access or privileges/],
   ];
   for (const [spec, message] of refused) {

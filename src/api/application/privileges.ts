@@ -51,11 +51,19 @@ export const ACCESS_LEVELS = {
 /** The global privileges that the access level ChangeCapture adds, for reading the binary log. */
 export const CHANGE_CAPTURE_PRIVILEGES = ["REPLICATION CLIENT", "REPLICATION SLAVE"] as const;
 
-/** No control characters, backslashes or outer spaces. MySQL stores all other text unchanged. */
+/** No control characters, backslashes or outer spaces. */
 const NAME_PATTERN = String.raw`^[^\x00-\x20\x7f\\]([^\x00-\x1f\x7f\\]*[^\x00-\x20\x7f\\])?$`;
 
 export const sqlNameSchema = (maxLength: number): z.ZodString =>
   z.string().min(1).max(maxLength).regex(new RegExp(NAME_PATTERN));
+
+/** MySQL stores names as utf8mb3, and replaces any other character with a question mark. */
+const STORABLE_NAME_RULE: ValidationRule<string> = {
+  cel: String.raw`!self.matches(r'[\x{10000}-\x{10ffff}]')`,
+  check: (name) => !/[\u{10000}-\u{10ffff}]/u.test(name),
+  message: "MySQL cannot store emoji or other characters above U+FFFF in a name",
+  remedy: "choose another name",
+};
 
 function reservedNameRule(what: string, pattern: string): ValidationRule<string> {
   return {
@@ -67,9 +75,11 @@ function reservedNameRule(what: string, pattern: string): ValidationRule<string>
 }
 
 export const databaseNameSchema = withValidationRules(sqlNameSchema(64), [
+  STORABLE_NAME_RULE,
   reservedNameRule("database", "mysql|sys|(information|performance)_schema|mysql_innodb_.*"),
 ]);
 
 export const accountNameSchema = withValidationRules(sqlNameSchema(32), [
+  STORABLE_NAME_RULE,
   reservedNameRule("account", `root|${AGENT_USER}|${EXPORTER_USER}|mysql[.].*|mysql_innodb_.*`),
 ]);

@@ -62,6 +62,15 @@ t.test("which of two objects gets a name", async (t) => {
   t.equal(decideAcceptance({ cluster, databases, users: [] }, undefined).databases.length, 1);
 });
 
+t.test("a name that MySQL cannot store is refused", async (t) => {
+  const objects = [aUser("emoji", { name: "a😀" }), aUser("kanji", { name: "店" })];
+  for (const lists of [{ databases: objects, users: [] }, { databases: [], users: objects }]) {
+    const { refusals } = decideAcceptance({ cluster, ...lists }, undefined);
+    t.strictSame([...refusals.keys()], ["emoji"]);
+    t.match(refusals.get("emoji"), { reason: "InvalidSpec", message: /cannot store emoji/ });
+  }
+});
+
 t.test("the limits refuse the newest objects, and the list fits into a ConfigMap", async (t) => {
   const long = "x".repeat(240);
   const grants = Array.from({ length: 5 }, (_, n) => ({ database: `d${n}`, access: "Owner" }));
