@@ -30,10 +30,21 @@ export function describeClientError({ code, stderr }: ProgramExit): string {
 }
 
 const END_ROW = new RegExp(`^${END_MARKER}\\t([01])\\t([\\w:,-]*)$`);
+const DIAGNOSTIC = /^(?:Warning|Note) \(Code (\d+)\): (.*)/;
 /** The server stored another value than the dump has. Dumps turn off the strict SQL mode. */
-const CHANGED_VALUE = /^Warning \(Code (1062|1264|1265|1366|1406)\): (.*)/;
+const CHANGED_VALUE_CODES = [
+  ["1048", "1263", "1364"], // NULL or no value for a NOT NULL column
+  ["1264", "1265", "1406"], // out of range, rounded or truncated
+  ["1292", "1299"], // an invalid date, time or number
+].flat();
 /** INSERT IGNORE skipped a row. */
-const DUPLICATE_KEY = "1062";
+const SKIPPED_ROW_CODES = [
+  ["1062", "1451", "1452"], // unique or foreign key
+  ["1369", "1526", "3819"], // view, partition or check constraint
+].flat();
+/** The parts of a message that differ from row to row. */
+const ROW_DETAILS =
+  /(?<=^Duplicate entry) '.*?(?= for key '|$)|(?<= value):? ['\d-].*?(?= for column '|$)| at row \d+$/g;
 /** Text that is invalid in its character set. The server cuts it at the first invalid byte. */
 const INVALID_TEXT = "1366";
 const MAX_LISTED_CHANGES = 20;
@@ -53,12 +64,12 @@ export class ClientOutput {
       this.gtids = gtids;
       this.#isLogged = isLogged === "1";
     }
-    const [, code, warning] = CHANGED_VALUE.exec(line) ?? [];
+    const [, code = "", warning] = DIAGNOSTIC.exec(line) ?? [];
     if (warning === undefined) return;
     if (code === INVALID_TEXT) this.#invalidText ??= warning;
-    else if (code === DUPLICATE_KEY) {
-      this.#count(`skipped rows: ${warning.replace(/ '.*?(?= for key '|$)/, "")}`);
-    } else this.#count(`changed values: ${warning.replace(/ at row \d+$/, "")}`);
+    const cause = warning.replace(ROW_DETAILS, "");
+    if (SKIPPED_ROW_CODES.includes(code)) this.#count(`skipped rows: ${cause}`);
+    if (CHANGED_VALUE_CODES.includes(code)) this.#count(`changed values: ${cause}`);
   }
 
   #count(change: string): void {

@@ -142,6 +142,38 @@ t.test("changed values and skipped rows are counted by column and key", async (t
   ]);
 });
 
+t.test("constraints, NULLs and rounding are reported too", async (t) => {
+  const rows = [
+    [
+      "Warning (Code 1452): Cannot add or update a child row",
+      "skipped rows: Cannot add or update a child row",
+    ],
+    [
+      "Warning (Code 3819): Check constraint 'c' is violated.",
+      "skipped rows: Check constraint 'c' is violated.",
+    ],
+    [
+      "Warning (Code 1526): Table has no partition for value 9",
+      "skipped rows: Table has no partition for value",
+    ],
+    ["Warning (Code 1048): Column 'n' cannot be null", "changed values: Column 'n' cannot be null"],
+    [
+      "Note (Code 1265): Data truncated for column 'd' at row 2",
+      "changed values: Data truncated for column 'd'",
+    ],
+    [
+      "Note (Code 1292): Incorrect date value: '2020-01-01 10:00' for column 'd' at row 1",
+      "changed values: Incorrect date value for column 'd'",
+    ],
+  ] as const;
+  for (const [line, change] of rows) {
+    const output = new ClientOutput();
+    output.push("Note (Code 1051): Unknown table 'shop.t'");
+    output.push(line);
+    t.strictSame(output.describeChanges(), [`Warning: the server ${change} (at least 1).`]);
+  }
+});
+
 t.test("describeClientError()", async (t) => {
   const rows: [code: number | null, stderr: string, expected: RegExp][] = [
     [
