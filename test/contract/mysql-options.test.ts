@@ -66,7 +66,7 @@ t.test("it takes the same settings from any file", (t) => {
     const whole = ["[mysqld]", ...lines];
     // What it refuses the whole file for is left out of it.
     const { remarks } = parseOptionFile(whole.join("\n"), "9.7");
-    const refused = new Set(remarks.map(({ line }) => line));
+    const refused = new Set(remarks.filter(({ fatal }) => fatal).map(({ line }) => line));
     const rest = whole.filter((_, index) => !refused.has(index + 1));
     const text = `${rest.join(chance.of(["\n", "\r\n"]))}\n`;
     const ours = parseOptionFile(text, "9.7").options.map(({ name, value }) =>

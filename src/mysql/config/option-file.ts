@@ -29,6 +29,10 @@ export type OptionFile = {
 };
 
 const OPTION_NAME_PATTERN = /^[a-z][a-z0-9_.-]*$/i;
+const SERVER_LIKE_GROUP = /^\s*(mys|msy|msq|myq)/i;
+/** The option groups of MySQL's programs, including suffixed ones such as [mysqld_safe]. */
+const MYSQL_PROGRAM_GROUP =
+  /^mysql(d|admin|backup|binlog|check|dump|hotcopy|import|pump|router|sh|show|slap)?([\d._-].*)?$/i;
 
 /**
  * Returns the file's settings in order. Only option groups that mysqld reads are included, such as
@@ -53,6 +57,12 @@ export function parseOptionFile(text: string, series: string): OptionFile {
       const end = trimmed.indexOf("]");
       if (end < 0) remark(`the group header ${truncate(trimmed)} has no ] at its end`);
       group = trimmed.slice(1, end < 0 ? undefined : end).trimEnd();
+      if (end >= 0 && SERVER_LIKE_GROUP.test(group) && !MYSQL_PROGRAM_GROUP.test(group)) {
+        remark(
+          `the group ${truncate(trimmed)} is ignored: write [mysqld] for server settings`,
+          false,
+        );
+      }
     } else if (group === undefined) {
       remark(`${truncate(trimmed)} is in no group: put a line [mysqld] above it`);
     } else if (serverGroups.has(group.toLowerCase())) {

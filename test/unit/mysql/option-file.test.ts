@@ -57,3 +57,13 @@ t.test("lines of other programs may be anything", (t) => {
   t.strictSame(parseOptionFile("[mysqldump]\nsome thing : else\n", "9.7").remarks, []);
   t.end();
 });
+
+t.test("a misspelt [mysqld] is reported", async (t) => {
+  const remarksOn = (group: string) => parseOptionFile(`[${group}]\na=1`, "9.7").remarks;
+  for (const group of ["mysqdl", "myslqd", "msyqld", "mysqldd", " mysqld"]) {
+    t.match(remarksOn(group), [{ line: 1, message: /write \[mysqld\]/, fatal: false }], group);
+  }
+  for (const group of ["MYSQLD", "mysql", "mysqld_safe", "mysqld-8.0", "mysqld2", "myisamchk"]) {
+    t.strictSame(remarksOn(group), [], group);
+  }
+});
