@@ -43,21 +43,22 @@ const SPEC: Readonly<Record<string, string>> = {
   "init_replica": "'SET @token = 4711'",
 };
 
+const connectAsAgent = (server: Awaited<ReturnType<typeof startMysqld>>) =>
+  openSession({
+    server,
+    login: { user: AGENT_USER, password: new Secret(AGENT_PASSWORD) },
+    connectTimeoutMs: 20_000,
+    queryTimeoutMs: 20_000,
+    clock,
+  });
+
 t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   const server = await startMysqld({ port: 10_470, serverId: 1, options: SPEC });
   t.teardown(() => server.destroy());
   const lines = Object.entries(SPEC).map(([name, value]) => value ? `${name} = ${value}` : name);
   const userText = `[mysqld]\n${lines.join("\n")}\n`;
   const file = `${userText}gtid_mode = ON\nreplica_preserve_commit_order = ON\n`;
-  const connect = () =>
-    openSession({
-      server,
-      login: { user: AGENT_USER, password: new Secret(AGENT_PASSWORD) },
-      connectTimeoutMs: 20_000,
-      queryTimeoutMs: 20_000,
-      clock,
-    });
-  let agent = await connect();
+  let agent = await connectAsAgent(server);
   t.teardown(() => agent.close());
   const run = async (statements: string) => {
     for (const statement of statements.split("; ")) await server.query(statement);
@@ -102,7 +103,7 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   );
   // The agent's new session sets its own sql_mode.
   agent.close();
-  agent = await connect();
+  agent = await connectAsAgent(server);
   t.strictSame(await overrides(), [
     "binlog_format is set to another value, but the operator requires 'ROW'. Run on this member: SET GLOBAL binlog_format = 'ROW'",
     "innodb_adaptive_hash_index is set to ON, but the spec says OFF. Run on this member: SET GLOBAL innodb_adaptive_hash_index = OFF",
@@ -123,7 +124,7 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   );
   agent.close();
   await server.restart();
-  agent = await connect();
+  agent = await connectAsAgent(server);
   const restarted = await overrides();
   t.match(restarted, [
     /^init_replica is set to another value, but the spec says otherwise\. .*RESET PERSIST init_replica\. Then delete its Pod/,
@@ -133,4 +134,22 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   t.notMatch(restarted.join(), /4711|815/, "text that may be a secret is not shown");
   await run("RESET PERSIST");
   t.equal((await overrides()).length, 3, "RESET PERSIST alone leaves the running values");
+});
+
+t.test("a boolean that mysqld does not recognize", async (t) => {
+  const options = { require_secure_transport: "yes", slow_query_log: "ONN", general_log: "no" };
+  const server = await startMysqld({ port: 10_470, serverId: 1, options });
+  t.teardown(() => server.destroy());
+  const agent = await connectAsAgent(server);
+  t.teardown(() => agent.close());
+  const file = ["[mysqld]", ...Object.entries(options).map((pair) => pair.join("="))].join("\n");
+  const messages = describeOverriddenVariables({
+    variables: await readVariablesWithOrigins(agent),
+    written: file,
+    wanted: file,
+    user: { mysqld: options },
+    agentUser: AGENT_USER,
+  });
+  const cause = "is OFF, because mysqld did not recognize its value. Write ON or OFF in the spec";
+  t.strictSame(messages, [`require_secure_transport ${cause}`, `slow_query_log ${cause}`]);
 });

@@ -1,7 +1,7 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
 // builds the statements that restore the option file's values. A variable is checked only if a SET
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
-// adjusts some configured values in undocumented ways.
+// adjusts some configured values in undocumented ways. The exception is a misspelt boolean.
 
 import { isRaisedConnectionLimit } from "./connection-limits.ts";
 import { enforcedSettings } from "./enforced-settings.ts";
@@ -108,8 +108,21 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
     if ((now || later) && !sentences.has(key)) {
       sentences.set(key, describeOverride(variable, wanted, now));
     }
+    if (source === "" && isUnrecognizedBoolean(variable, wanted)) {
+      sentences.set(
+        key,
+        `${key} is OFF, because mysqld did not recognize its value. Write ON or OFF in the spec`,
+      );
+    }
   }
   return [...sentences.values()].sort();
+}
+
+/** mysqld takes an unknown word, such as "yes", as OFF, and only logs a warning. */
+function isUnrecognizedBoolean({ value }: VariableWithOrigin, expected: ExpectedValue): boolean {
+  return value === "OFF" && expected.by === "the spec says" &&
+    expected.started === expected.value &&
+    !/^(on|off|true|false|no?|disabled?|\d*)$/i.test(expected.value);
 }
 
 /**
