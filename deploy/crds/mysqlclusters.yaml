@@ -947,7 +947,7 @@ spec:
                   default: false
                 initFrom:
                   type: object
-                  description: "The data that a new Cluster starts from. The Cluster uses its own passwords and settings, not those in that data. This field can be changed until the data is restored. It can be removed at any time. A Cluster recreated with the same initFrom reuses its retained volumes. Default: no data."
+                  description: "The data that a new Cluster starts from. The Cluster uses its own system passwords and settings, not those in that data. This field can be changed until the data is restored. It can be removed at any time. A Cluster recreated with the same initFrom reuses its retained volumes. Default: no data."
                   x-kubernetes-validations:
                     - rule: "[has(self.backup), has(self.location), has(self.clone), has(self.source)].filter(x, x).size() == 1"
                       message: exactly one data source is required; set one of backup, location, clone and source

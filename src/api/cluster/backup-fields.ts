@@ -51,7 +51,7 @@ export const initFromSchema = withValidationRules(
     remedy: "set one of backup, location, clone and source",
   }],
 ).describe(
-  "The data that a new Cluster starts from. The Cluster uses its own passwords and " +
+  "The data that a new Cluster starts from. The Cluster uses its own system passwords and " +
     "settings, not those in that data. This field can be changed until the data is " +
     "restored. It can be removed at any time. A Cluster recreated with the same initFrom " +
     "reuses its retained volumes. Default: no data.",

@@ -26,7 +26,7 @@ export function planDatabase(wanted: WantedDatabase, found: FoundDatabase | unde
   const options = (characterSet ? ` CHARACTER SET ${quoteIdentifier(characterSet)}` : "") +
     (collation ? ` COLLATE ${quoteIdentifier(collation)}` : "");
   if (found === undefined) {
-    return [{ sql: `CREATE ${database}${options}`, what: "create the database, empty" }];
+    return [{ sql: `CREATE ${database}${options}`, what: "create an empty database" }];
   }
   const differs = (field: keyof FoundDatabase): boolean =>
     canonical(wanted[field] ?? found[field]) !== canonical(found[field]);

@@ -96,6 +96,14 @@ export function deriveConditions(
 
 const NO_PRIMARY_MESSAGE = "No member is an ONLINE primary that accepts writes";
 
+function describePreflightProblem({ trial }: ClusterConditionInput["plan"]): string[] {
+  if (trial?.message === undefined) return [];
+  return [
+    `The preflight check did not pass: ${trial.message.replace(/\.$/, "")}`,
+    "Correct the change now, because a member whose Pod is recreated gets it and may not start",
+  ];
+}
+
 function ready(facts: ClusterConditionInput): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
   const { effective, verdict } = plan;
@@ -107,7 +115,7 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const blocker = plan.rollout?.blocker;
   const restartRefusals = doesPlanUpdateStatefulSet(plan)
     ? []
-    : [plan.trial?.message ?? [], blocker?.kind === "refused" ? blocker.message : []].flat();
+    : [describePreflightProblem(plan), blocker?.kind === "refused" ? blocker.message : []].flat();
   if (refusals.length + restartRefusals.length > 0) {
     return no("ChangeRefused", [...refusals, ...restartRefusals].join(". "));
   }
