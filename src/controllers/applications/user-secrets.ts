@@ -77,6 +77,9 @@ function versionOf({ metadata }: KubeObject): WantedUser["secret"] {
   return { name, uid, resourceVersion };
 }
 
+const hasChanged = ({ object }: Accepted<UserSpec>): boolean =>
+  object.metadata.generation !== object.status?.observedGeneration;
+
 /** Tracks the Secrets of one Cluster's Users. */
 export class UserSecretTracker {
   readonly #client: KubeClient;
@@ -84,6 +87,7 @@ export class UserSecretTracker {
   /** By User UID, least recently checked first. */
   readonly #states = new Map<string, UserSecretState>();
   #polledAt = -Infinity;
+  #isPollPostponed = false;
 
   constructor({ client, clock }: { readonly client: KubeClient; readonly clock: Clock }) {
     this.#client = client;
@@ -100,7 +104,10 @@ export class UserSecretTracker {
     const byUid = new Map(living.map((user) => [uidOf(user.object), user]));
     for (const uid of this.#states.keys()) if (!byUid.has(uid)) this.#states.delete(uid);
     const due = [...byUid.keys()].filter((uid) => !this.#states.has(uid));
-    if (this.#clock.monotonic() - this.#polledAt >= POLL_INTERVAL_MS) {
+    const isPollDue = this.#clock.monotonic() - this.#polledAt >= POLL_INTERVAL_MS;
+    // A changed User does not wait for the poll. Its status update triggers the next reconcile.
+    this.#isPollPostponed = isPollDue && !this.#isPollPostponed && users.some(hasChanged);
+    if (isPollDue && !this.#isPollPostponed) {
       this.#polledAt = this.#clock.monotonic();
       due.push(...[...this.#states.keys()].slice(0, USERS_PER_POLL));
     }

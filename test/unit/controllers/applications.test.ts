@@ -18,7 +18,11 @@ import {
 } from "../../../src/controllers/applications/render.ts";
 import type { ApplicationsSnapshot } from "../../../src/controllers/applications/snapshot.ts";
 import { planObjects, type Publication } from "../../../src/controllers/applications/status.ts";
-import { classifyUserSecrets } from "../../../src/controllers/applications/user-secrets.ts";
+import {
+  classifyUserSecrets,
+  POLL_INTERVAL_MS,
+  UserSecretTracker,
+} from "../../../src/controllers/applications/user-secrets.ts";
 import { aCluster, OPTIONS } from "./cluster/builders.ts";
 
 const DELETING = { deletionTimestamp: "2026-01-02T00:00:00Z", finalizers: [DROP_FINALIZER] };
@@ -253,4 +257,28 @@ t.test("deleting a Database at a standby queues no drop for its promotion", asyn
     needsFinalizer: true,
     isReported: false,
   });
+});
+
+t.test("a changed User postpones the poll of the Secrets by one reconcile", async (t) => {
+  let now = 0;
+  const reads: string[] = [];
+  const get = ({ name }: { name: string }) => {
+    reads.push(name.replace("-connection", ""));
+    return Promise.resolve({ metadata: { name } });
+  };
+  const tracker = new UserSecretTracker(
+    { client: { of: () => ({ get }) }, clock: { monotonic: () => now } } as never,
+  );
+  const readsFor = async (...users: User[]) => {
+    const accepted = decideAcceptance({ cluster, databases: [], users }, undefined).users;
+    await tracker.refresh(cluster, accepted, new AbortController().signal);
+    return reads.splice(0);
+  };
+  const old = { ...aUser("old"), status: { observedGeneration: 1 } };
+  await readsFor(old);
+  now += POLL_INTERVAL_MS;
+  t.strictSame(await readsFor(old), ["old"], "without a change");
+  now += POLL_INTERVAL_MS;
+  t.strictSame(await readsFor(old, aUser("new")), ["new"]);
+  t.strictSame(await readsFor(old, aUser("new")), ["old", "new"], "even if changes continue");
 });
