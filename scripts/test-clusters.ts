@@ -79,6 +79,7 @@ export async function longFaults(): Promise<Count> {
       "long/sidecars",
       "long/extensions",
       "long/refusals",
+      "long/refused-settings",
       "long/stale-config",
       "long/pairs",
       "long/alerts",

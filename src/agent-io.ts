@@ -161,28 +161,7 @@ export function createAgentIo(
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
     misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
-    serverFiles: async () => ({
-      // `by` is a hash of the mounted configuration files. The agent reports it to the operator, to
-      // show which version of the configuration it has checked.
-      //
-      // The hash is computed first, and the files are then read again for the check. If they change
-      // in between, the reported hash is the old one, and the operator waits for the next report.
-      by: await readMountedConfigHash(config),
-      written: {
-        text: await readFile(`${runDirectory}/my.cnf`, "utf8"),
-        own: await readFile(`${runDirectory}/${BUILT_IN_SETTINGS_FILE}`, "utf8").catch(() =>
-          undefined
-        ),
-      },
-      wanted: {
-        text: (await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity))).text,
-        own: renderMyCnfWithoutUserSettings(),
-      },
-      user: {
-        userText: await readOptionalFile(config.userConfigFile),
-        mysqld: (await readAgentSettings(config)).mysqld,
-      },
-    }),
+    serverFiles: () => readServerFiles(config, identity),
     saveErrant: (session, discarded) =>
       saveErrantTransactions({ session, ...discarded, ...places }),
   };
@@ -224,6 +203,26 @@ async function openArchive(
 async function readCaBundle(config: AgentConfig): Promise<string> {
   const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
   return await readFile(caBundlePath(agentDirectoryOf(config)), "utf8").catch(mounted);
+}
+
+async function readServerFiles(
+  config: AgentConfig,
+  identity: Identity,
+): ReturnType<MyCnfFilesReader> {
+  const read = (name: string): Promise<string> =>
+    readFile(`${config.runDirectory}/${name}`, "utf8");
+  // `by` is a hash of the mounted configuration files. The agent reports it to the operator, to
+  // show which version of the configuration it has checked.
+  //
+  // The hash is computed first, and the files are then read again for the check. If they change
+  // in between, the reported hash is the old one, and the operator waits for the next report.
+  const by = await readMountedConfigHash(config);
+  const written = {
+    text: await read("my.cnf"),
+    own: await read(BUILT_IN_SETTINGS_FILE).catch(() => undefined),
+  };
+  const { text, user } = await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity));
+  return { by, written, wanted: { text, own: renderMyCnfWithoutUserSettings() }, user };
 }
 
 /** Reads the inputs from which the server's option files are rendered. */

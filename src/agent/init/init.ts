@@ -20,8 +20,10 @@ import {
   type RenderedMyCnf,
   renderMyCnf,
   renderMyCnfWithoutUserSettings,
+  type UserMysqldSettings,
 } from "../../mysql/config/my-cnf.ts";
 import { readOptionalFile, replaceFile } from "./files.ts";
+import { previousMyCnfName, readPreviousSettings } from "./previous-settings.ts";
 import {
   dataDirectoryPath,
   renderDataDirectoryInitScript,
@@ -110,6 +112,11 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
     [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],
   ];
+  const previous = await readPreviousSettings(options.volumeDirectory);
+  if (previous !== undefined) {
+    const { text } = renderMyCnf({ ...previous, place: instanceConfigOf(options) });
+    if (text !== myCnf.text) files.push([previousMyCnfName(previous.version), text, 0o644]);
+  }
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
   if (caFile !== undefined) {
     await replaceFile(caFile, await readFile(`${options.tlsDirectory}/ca.crt`, "utf8"), 0o644);
@@ -181,10 +188,10 @@ type ServerFileOptions = Omit<
 export async function renderMyCnfFromMountedFiles(
   options: ServerFileOptions,
   initialize = false,
-): Promise<RenderedMyCnf> {
+): Promise<RenderedMyCnf & { readonly user: UserMysqldSettings }> {
   const userText = (await Promise.all(options.userConfigFiles.map(readOptionalFile))).join("\n");
-  const { mysqld } = options.settings;
-  return renderMyCnf({ place: instanceConfigOf(options), userText, mysqld, initialize });
+  const user = { userText, mysqld: options.settings.mysqld };
+  return { ...renderMyCnf({ ...user, place: instanceConfigOf(options), initialize }), user };
 }
 
 function instanceConfigOf(options: ServerFileOptions): InstanceConfig {

@@ -24,6 +24,7 @@ import {
   restoredDataDirectory,
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
+import { renderFallBackShellFunction } from "./previous-settings.ts";
 import { renderWaitForDrainShellFunction } from "./stop-signal.ts";
 
 export type StartupScriptPaths = {
@@ -168,6 +169,8 @@ check_version() {
   fi
 }
 
+${renderFallBackShellFunction(places.runDirectory)}
+
 take_over() {
   echo "initialize: taking over the data of $2" >&2
   mysqld --defaults-file=${places.runDirectory}/my.cnf --datadir="$1" --persisted-globals-load=OFF --skip-networking \\
@@ -232,6 +235,7 @@ if [ -d "$data" ]; then
   if ! grep -qx 'uid=${mark.clusterUid}' "$mark"; then
     take_over "$data" "$(grep '^uid=' "$mark")"
   fi
+  fall_back_to_previous_settings
   exit 0
 fi
 

@@ -39,6 +39,8 @@ export type PendingSettings = {
   /** The texts of the two option files. */
   readonly written: string;
   readonly wanted: string;
+  /** The part of `wanted` that the user wrote. */
+  readonly user?: UserMysqldSettings;
 };
 
 const CHECK_INTERVAL_MS = 15_000;
@@ -70,9 +72,9 @@ export class PendingRestartChecker {
 
   async #read(): Promise<number> {
     try {
-      const { by, written, wanted } = await this.#files();
+      const { written, wanted, ...inputs } = await this.#files();
       const names = changedSettingNames(written, wanted);
-      this.#pending = { names, by, written: written.text, wanted: wanted.text };
+      this.#pending = { ...inputs, names, written: written.text, wanted: wanted.text };
     } catch (error) {
       // A mounted file may be in the middle of an update. Keep the last result.
       this.#log.debug("cannot check whether changed mysqld settings need a restart", {

@@ -49,6 +49,7 @@ import { SourceCredentials } from "./replica/source-credentials.ts";
 import { ScheduledEventEnabler } from "./scheduled-events.ts";
 import { GroupSettingsSync } from "./settings/group-settings.ts";
 import { LiveSettingsApplier } from "./settings/live-settings.ts";
+import { SettingsSaver } from "./settings/settings-saver.ts";
 import { SlowQueryLogger } from "./settings/slow-queries.ts";
 import { ServerSizer } from "./sizing/server-sizer.ts";
 import { VolumeGrowthObserver } from "./sizing/volume-growth.ts";
@@ -68,6 +69,7 @@ export type TaskDependencies = {
   readonly metrics: AgentMetrics;
   /** Connects to `spec.replica.source`. The context's `open` connects only to members. */
   readonly openSource: OpenSession;
+  readonly volumeDirectory: string;
   readonly dataDirectory: string;
   readonly runDirectory: string;
   /** The server's certificates; undefined if the server generates its own. */
@@ -195,6 +197,7 @@ function createTuningTasks(
     prepare: () => sizer.prepareFirstStart(),
     regular: [
       new LiveSettingsApplier({ ...parts, pending, sizer }),
+      new SettingsSaver({ pending, volumeDirectory: deps.volumeDirectory }),
       sizer,
       new BinaryLogPurger({
         ...parts,

@@ -100,7 +100,7 @@ function describePreflightProblem({ trial }: ClusterConditionInput["plan"]): str
   if (trial?.message === undefined) return [];
   return [
     `The preflight check did not pass: ${trial.message.replace(/\.$/, "")}`,
-    "Correct the change now, because a member whose Pod is recreated gets it and may not start",
+    "Correct the change now, because a new or recreated Pod may not start",
   ];
 }
 
