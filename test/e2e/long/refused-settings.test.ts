@@ -22,7 +22,7 @@ const untilRefused = (variable: string) =>
 
 const untilAllOnlineWith = (values: string) =>
   waitFor(`three ONLINE members with ${values}`, TIMEOUT_MS, async () => {
-    const query = `SELECT CONCAT_WS(' ', COUNT(*), @@back_log, @@max_error_count)
+    const query = `SELECT CONCAT_WS(' ', COUNT(*), @@back_log, @@GLOBAL.max_error_count)
       FROM performance_schema.replication_group_members WHERE MEMBER_STATE = 'ONLINE'`;
     const found = (await Promise.all(PODS.map((pod) => sql(main, pod, query)))).flat();
     return found.every((one) => one === `3 ${values}`) || found.join();
