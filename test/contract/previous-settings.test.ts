@@ -25,11 +25,14 @@ const DEFAULTS = {
   server: member(0, { version }),
   names: [] as string[],
   damage: "",
+  myCnf: "",
 };
 const CASES: [string, Partial<typeof DEFAULTS>, number][] = [
   ["an unknown variable", {}, PREVIOUS],
   ["an invalid value", { after: { sql_mode: "NO_SUCH_MODE" } }, PREVIOUS],
   ["a version with a suffix", { server: member(0, { version: `${version}-1.el9` }) }, PREVIOUS],
+  ["a syntax error", { after: {}, myCnf: "[mysqld\n" }, PREVIOUS],
+  ["an ignored setting", { after: { server_id: 5 } }, CURRENT],
   ["a valid change", { after: {} }, CURRENT],
   ["previous settings that are invalid too", { before: TYPO }, CURRENT],
   ["another MySQL version", { server: member(0, { version: "8.0.11" }) }, CURRENT],
@@ -40,12 +43,13 @@ const CASES: [string, Partial<typeof DEFAULTS>, number][] = [
 
 for (const [title, changes, expected] of CASES) {
   t.test(title, async (t) => {
-    const { after, before, damage, names, server } = { ...DEFAULTS, ...changes };
+    const { after, before, damage, myCnf, names, server } = { ...DEFAULTS, ...changes };
     const instance = renderVolumeOwnerFile({ cluster: "db/main", clusterUid: "", pod: "main-0" });
     const root = t.testdir({
       bin: { mysqld: `#!/bin/sh\nexec ${MYSQLD} "$@"\n` },
       volume: { data: {}, instance },
       password: "password",
+      myCnf,
     });
     chmodSync(`${root}/bin/mysqld`, 0o755);
     const volumeDirectory = `${root}/volume`;
@@ -64,7 +68,7 @@ for (const [title, changes, expected] of CASES) {
       runDirectory: `${root}/run`,
       volumeDirectory,
       temporaryDirectory: root,
-      userConfigFiles: [],
+      userConfigFiles: [`${root}/myCnf`],
       rootPasswordFile: `${root}/password`,
       agentPasswordFile: `${root}/password`,
       tlsDirectory: root,

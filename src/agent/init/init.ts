@@ -23,7 +23,11 @@ import {
   type UserMysqldSettings,
 } from "../../mysql/config/my-cnf.ts";
 import { readOptionalFile, replaceFile } from "./files.ts";
-import { previousMyCnfName, readPreviousSettings } from "./previous-settings.ts";
+import {
+  previousMyCnfName,
+  readPreviousSettings,
+  SYNTAX_ERRORS_FILE,
+} from "./previous-settings.ts";
 import {
   dataDirectoryPath,
   renderDataDirectoryInitScript,
@@ -116,6 +120,8 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
   if (previous !== undefined) {
     const { text } = renderMyCnf({ ...previous, place: instanceConfigOf(options) });
     if (text !== myCnf.text) files.push([previousMyCnfName(previous.version), text, 0o644]);
+    const errors = myCnf.ignored.filter(({ fatal }) => fatal).map(({ message }) => message);
+    files.push([SYNTAX_ERRORS_FILE, errors.join("\n"), 0o644]);
   }
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
   if (caFile !== undefined) {

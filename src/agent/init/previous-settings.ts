@@ -22,6 +22,9 @@ export type PreviousSettings = z.infer<typeof previousSettingsSchema>;
 
 const fileOn = (volumeDirectory: string): string => `${volumeDirectory}/settings.json`;
 
+/** Lists the user's malformed lines. my.cnf omits them, so mysqld cannot reject them itself. */
+export const SYNTAX_ERRORS_FILE = "syntax-errors";
+
 export const previousMyCnfName = (version: string): string => `previous-${version}.cnf`;
 
 /** Returns undefined if the file is missing, unreadable or damaged, which must not block a start. */
@@ -48,9 +51,9 @@ export function renderFallBackShellFunction(runDirectory: string): string {
   previous=${runDirectory}/${previousMyCnfName("$version")}
   [ -f "$previous" ] || return 0
   validate() { mysqld --defaults-file="$1" --persisted-globals-load=OFF --validate-config; }
-  validate ${runDirectory}/my.cnf
+  [ ! -s ${runDirectory}/${SYNTAX_ERRORS_FILE} ] && validate ${runDirectory}/my.cnf
   [ $? -eq 1 ] && validate "$previous" || return 0
-  echo "initialize: mysqld rejects the changed settings, and starts with the previous ones" >&2
+  echo "initialize: the changed settings are invalid, so mysqld starts with the previous ones" >&2
   mv "$previous" ${runDirectory}/my.cnf
 }`;
 }
