@@ -100,7 +100,7 @@ function describePreflightProblem({ trial }: ClusterConditionInput["plan"]): str
   if (trial?.message === undefined) return [];
   return [
     `The preflight check did not pass: ${trial.message.replace(/\.$/, "")}`,
-    "Correct the change now, because a new or recreated Pod may not start",
+    "Correct the change now, because physical backups, restores and new Pods may fail with it",
   ];
 }
 
@@ -292,7 +292,10 @@ function applied(
     ...withReason("Updating", describeResizingBufferPools(instances)),
     ...withReason("Updating", pending === undefined ? describeSupersededSettings(snapshot) : []),
   ];
-  if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");
+  const message = instances.some(({ pod }) => pod !== undefined)
+    ? "The spec is applied to every member"
+    : "No member is running. The settings are checked when the members start";
+  if (all[0] === undefined) return yes("AsExpected", message);
   return no(all[0].reason, describeProblems(all));
 }
 

@@ -81,6 +81,13 @@ const rows: {
     message: /^The spec is applied to every member$/,
   },
   {
+    name: "a stopped Cluster does not claim that members have the spec",
+    spec: { ...DATA_VOLUME, stopped: true },
+    pods: [],
+    reason: "AsExpected",
+    message: /^No member is running/,
+  },
+  {
     name: "what has changed was done in the Pods that run",
     spec: DATA_VOLUME,
     pods: [0, 1, 2].map(changedInPlace),
@@ -174,7 +181,7 @@ for (const { name, spec, userText, reason, message, ...row } of rows) {
     const pods = row.pods ?? [0, 1, 2].map((ordinal) => member(ordinal, "new"));
     const { applied, status } = derive(running(aCluster(spec, bootstrapped()), pods, { userText }));
     t.match(applied, { status: reason === "AsExpected" ? "True" : "False", reason, message });
-    t.equal(findCondition(status.conditions, "Ready")?.status, "True");
+    t.equal(findCondition(status.conditions, "Ready")?.status, spec.stopped ? "False" : "True");
   });
 }
 

@@ -133,7 +133,7 @@ t.test("what it finds decides", async (t) => {
   t.same(again.actions, [], "no member goes");
   const ready = again.after.conditions.find(({ type }) => type === "Ready");
   t.match(ready, { status: "False", reason: "ChangeRefused", message: /unknown variable 'x=1'/ });
-  t.match(ready?.message, /^The preflight check .*'\. Correct the change now, .* recreated/);
+  t.match(ready?.message, /^The preflight check .*'\. Correct the change now, .* backups/);
 
   const corrected = pass({ trial: trial!, userText: "[mysqld]\n" });
   t.same(corrected.actions, ["create main-trial"], "another change is tried anew");
