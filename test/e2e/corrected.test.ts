@@ -30,7 +30,8 @@ t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   t.strictSame(await sql(database, "main-0", zone), ["Europe/Berlin\t2026-07-01 14:00:00"]);
 
   await sql(database, "main-0", "CREATE USER kept");
-  await configure("expire-logs-days=7");
+  // This passes validation, so the member does not fall back to its previous settings.
+  await configure("default_storage_engine=NoSuchEngine");
   await kubectl(["-n", namespace, "delete", "pod", "main-0"]);
   await untilStuck();
   await configure("binlog_expire_logs_seconds=604800");
