@@ -10,6 +10,8 @@ import { instanceHost, MAX_MEMBERS, ordinalOf, podName, primaryServiceName } fro
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { type Endpoint, formatEndpoint } from "../mysql/shell/request.ts";
 
+export const mysqldVariablesSchema = z.record(z.string(), z.union([z.string(), z.number()]));
+
 const settingsSchema = z.object({
   clusterUid: z.string().default(""),
   serverVersion: z.string().default(""),
@@ -19,7 +21,7 @@ const settingsSchema = z.object({
   groupReplication: z.object({
     unreachableMajorityTimeoutSeconds: z.number().int().default(10),
   }).prefault({}),
-  mysqld: z.record(z.string(), z.union([z.string(), z.number()])).default({}),
+  mysqld: mysqldVariablesSchema.default({}),
   /** The name of the volume claim template; null if the data is in an emptyDir. */
   dataClaim: z.string().nullable().default(null),
   /**

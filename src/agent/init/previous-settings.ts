@@ -10,12 +10,13 @@
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
+import { mysqldVariablesSchema } from "../settings.ts";
 import { readOptionalFile, replaceFile } from "./files.ts";
 
 const previousSettingsSchema = z.object({
   version: z.string().regex(/^\d+\.\d+\.\d+$/),
   userText: z.string(),
-  mysqld: z.record(z.string(), z.union([z.string(), z.number()])),
+  mysqld: mysqldVariablesSchema,
 });
 
 export type PreviousSettings = z.infer<typeof previousSettingsSchema>;
@@ -51,8 +52,11 @@ export function renderFallBackShellFunction(runDirectory: string): string {
   previous=${runDirectory}/${previousMyCnfName("$version")}
   [ -f "$previous" ] || return 0
   validate() { mysqld --defaults-file="$1" --persisted-globals-load=OFF --validate-config; }
-  [ ! -s ${runDirectory}/${SYNTAX_ERRORS_FILE} ] && validate ${runDirectory}/my.cnf
-  [ $? -eq 1 ] && validate "$previous" || return 0
+  if [ ! -s ${runDirectory}/${SYNTAX_ERRORS_FILE} ]; then
+    validate ${runDirectory}/my.cnf
+    [ $? -eq 1 ] || return 0
+  fi
+  validate "$previous" || return 0
   echo "initialize: the changed settings are invalid, so mysqld starts with the previous ones" >&2
   mv "$previous" ${runDirectory}/my.cnf
 }`;

@@ -29,12 +29,8 @@ const untilAllOnlineWith = (values: string) =>
   });
 
 await t.test("a member keeps its last settings, including those changed live", async (t) => {
-  const volumeClaimTemplate = {
-    metadata: { name: "data" },
-    spec: { resources: { requests: { storage: "2Gi" } } },
-  };
   await writeMyCnf(main, "back_log = 77");
-  await apply(manifest(main, { ...WITH_MY_CNF, volumeClaimTemplate }));
+  await apply(manifest(main, WITH_MY_CNF));
   await untilApplied(main, TIMEOUT_MS);
   await patchSpec(main, { mysqld: { max_error_count: 100 } });
   await untilApplied(main, TIMEOUT_MS);
