@@ -26,10 +26,11 @@ import {
 import { dataDirectoryPath } from "./agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
-import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
+import type { AgentSettings, Identity } from "./agent/settings.ts";
+import { readMyCnfInputs } from "./agent-inputs.ts";
 import { AGENT_USER } from "./api/names.ts";
 import { clusterStorageRoot } from "./api/backup/log-archive.ts";
-import { readMountedConfigHash, SETTINGS_FILE } from "./agent/init/mounted-config.ts";
+import { readMountedConfigHash } from "./agent/init/mounted-config.ts";
 import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
 import { openBackupStore, readBackupEncryptionKey } from "./backup/storage.ts";
@@ -42,8 +43,6 @@ import { normaliseGtidSet } from "./mysql/replication/gtid.ts";
 import { renderMyCnfWithoutUserSettings } from "./mysql/config/my-cnf.ts";
 import { type Login, openSession } from "./mysql/session.ts";
 import { readAccounts } from "./mysql/accounts/stored-accounts.ts";
-
-const TEMPORARY_DIRECTORY = "/tmp";
 
 type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
@@ -223,26 +222,6 @@ async function readServerFiles(
   };
   const { text, user } = await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity));
   return { by, written, wanted: { text, own: renderMyCnfWithoutUserSettings() }, user };
-}
-
-/** Reads the inputs from which the server's option files are rendered. */
-export async function readMyCnfInputs(config: AgentConfig, identity: Identity) {
-  return {
-    ...config,
-    identity,
-    settings: await readAgentSettings(config),
-    temporaryDirectory: TEMPORARY_DIRECTORY,
-    userConfigFiles: [config.userConfigFile],
-  };
-}
-
-export async function readAgentSettings(config: AgentConfig): Promise<AgentSettings> {
-  const file = `${config.configDirectory}/${SETTINGS_FILE}`;
-  try {
-    return parseAgentSettings(await readFile(file, "utf8"));
-  } catch (cause) {
-    throw new Error(`Cannot read the operator's settings from ${file}`, { cause });
-  }
 }
 
 /**

@@ -121,13 +121,16 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
     const { runCopy } = await import("./run-copy.ts");
     return await runCopy({ ...command.config, env, log, clock }, signal);
   }
-  // Disable V8's JIT compilers to save 12 MB in every MySQL Pod. The agent needs little CPU, so it
-  // can do without them. The Node.js options that apply to every command are in deploy/Dockerfile.
+  if (command.type === "agentInit") {
+    const { runAgentInit } = await import("./run-agent-init.ts");
+    return await runAgentInit(command.config, { log, clock }, signal);
+  }
+  const { runAgent } = await import("./run-agent.ts");
+  // Disable V8's JIT compilers to save memory in every MySQL Pod. This must follow the import,
+  // because V8 rejects the image's compile cache once a flag has changed. The Node.js options that
+  // apply to every command are in deploy/Dockerfile.
   disableCompilers();
-  const { runAgent, runAgentInit } = await import("./run-agent.ts");
-  const config = { ...command.config, env };
-  if (command.type === "agentInit") return await runAgentInit(config, { log, clock }, signal);
-  await runAgent(config, { log, clock }, signal);
+  await runAgent({ ...command.config, env }, { log, clock }, signal);
 }
 
 /** The first SIGTERM or SIGINT starts a graceful shutdown. The second one exits at once. */
