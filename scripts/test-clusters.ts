@@ -9,13 +9,17 @@ const INDEPENDENT = [
   "applications",
   "shapes",
   "corrected",
-  "foreign",
-  "secrets",
   "volumes",
   "reasons",
+  "foreign",
+  "image",
+  "secrets",
 ];
-/** These also create their own Clusters, and spend most of their time waiting. */
-const MOSTLY_WAIT = ["backup", "history", "disk"];
+/**
+ * These also have a Cluster each. They run after the files above, because `disk` cordons nodes and
+ * `backup` kills the operator.
+ */
+const DISRUPTIVE = ["backup", "history", "disk", "memory"];
 /** This file allows only a second of stale reads, so it runs before the later levels start. */
 const ALONE = "expelled";
 /**
@@ -27,7 +31,7 @@ const LAST = ["rights", "upgrade"];
  * The remaining files run one at a time. With two at once, even on separate clusters, members
  * recover several times more slowly for lack of CPU.
  */
-const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ALONE, ...LAST].join("|")})`, ...LAST];
+const SERIAL = [`!(${[...INDEPENDENT, ...DISRUPTIVE, ALONE, ...LAST].join("|")})`, ...LAST];
 
 /** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
@@ -45,7 +49,7 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
     const serial = { ...files, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
     const parallel = { ...serial, jobs: 3 };
     const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
-    add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
+    add(total, await runFiles({ ...parallel, patterns: DISRUPTIVE.map(file) }));
     add(total, await runFiles({ ...serial, patterns: [file(ALONE)] }));
     whenLast();
     add(total, await runFiles({ ...serial, patterns: SERIAL.map(file) }));

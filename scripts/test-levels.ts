@@ -19,6 +19,8 @@ import {
 
 export type Level = {
   readonly name: string;
+  /** Distinguishes the entries of a level whose parts run at different times. */
+  readonly part?: string;
   /** A level calls `whenLast` once it leaves enough CPU for the next level to start. */
   readonly run: (whenLast: () => void) => Promise<Count>;
 };
@@ -30,6 +32,8 @@ const ON_ALL_RUNTIMES = "test/contract/{kube,runtime}-*.test.ts";
 const LONGEST = ["test/contract/kube-history-real.test.ts", "test/contract/kube-soak.test.ts"];
 /** This test allows 2 s to reconnect, so it must not run while other files start API servers. */
 const SILENCE = "test/contract/kube-silence-real.test.ts";
+/** Contract tests that start no mysqld. */
+const KUBERNETES_CONTRACTS = "test/contract/{kube-*,runtime-*,crd,crd-name,chart,manual}.test.ts";
 /** For the tests that open thousands of connections to mysqld. */
 const NODE_WITH_FAST_TLS: Runtime = {
   name: "node",
@@ -75,13 +79,14 @@ const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
   { name: "contract", run: contract },
+  { name: "simulation", run: simulationInBackground },
   { name: "integration", run: integration },
   { name: "e2e", run: endToEnd },
   { name: "operator", run: operator },
+  { name: "contract", part: "Kubernetes", run: kubernetesContracts },
   { name: "runtimes", run: onOtherRuntimes },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
-  { name: "simulation", run: () => seeded("simulation", 1000) },
   { name: "deno", run: onDeno },
   { name: "oldest", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE22) }) },
   { name: "model", run: () => seeded("model", 2000) },
@@ -98,6 +103,12 @@ function seeded(level: "model" | "simulation", seeds: number): Promise<Count> {
   };
   const patterns = [`test/${level}/*.test.ts`];
   return runFiles({ patterns, runtime: atLowPriority(NODE), jobs: 2, limitSeconds: 3600, env });
+}
+
+/** The simulation has a virtual clock, so it can wait for CPU that the next levels leave idle. */
+function simulationInBackground(whenLast: () => void): Promise<Count> {
+  whenLast();
+  return seeded("simulation", 1000);
 }
 
 /** Runs the unit tests on Deno, to show that the source files that they load work there. */
@@ -146,8 +157,8 @@ async function contract(whenLast: () => void): Promise<Count> {
   const patterns = [
     ...isReal || notePassed ? [REPLAYS] : [],
     ...isReal ? ["test/contract/long/*.test.ts"] : [],
-    "test/contract/{replay,mysql-offline,backup-kills}.test.ts",
-    NO_REPLAYS,
+    "test/contract/{replay,mysql-offline,backup-kills,recovery-damage}.test.ts",
+    ...filesExcept(NO_REPLAYS, globSync(KUBERNETES_CONTRACTS)),
   ];
   const count = await onServers({
     ...MOSTLY_WAIT,
@@ -157,6 +168,18 @@ async function contract(whenLast: () => void): Promise<Count> {
   });
   if (count.failed === 0) notePassed?.();
   return count;
+}
+
+async function kubernetesContracts(): Promise<Count> {
+  const files = { ...MOSTLY_WAIT, jobs: 2, runtime: inOwnSession(NODE) };
+  const patterns = filesExcept(KUBERNETES_CONTRACTS, [SILENCE]);
+  const total = await onServers({ ...files, patterns });
+  add(total, await onServers({ ...files, patterns: [SILENCE] }));
+  return total;
+}
+
+function filesExcept(pattern: string, excluded: readonly string[]): string[] {
+  return globSync(pattern).sort().filter((file) => !excluded.includes(file));
 }
 
 /** Starts the slowest files first. cluster-script is here because it starts its own Kubernetes. */
@@ -177,8 +200,7 @@ function operator(): Promise<Count> {
 }
 
 async function onOtherRuntimes(): Promise<Count> {
-  const apart = [...LONGEST, SILENCE];
-  const others = globSync(ON_ALL_RUNTIMES).sort().filter((file) => !apart.includes(file));
+  const others = filesExcept(ON_ALL_RUNTIMES, [...LONGEST, SILENCE]);
   const total = await onRuntimes(others, NODE22, DENO);
   add(total, await onRuntimes([SILENCE], NODE22, DENO));
   return total;

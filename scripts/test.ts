@@ -10,7 +10,7 @@ import { closingLines } from "./test-summary.ts";
 import { type Time, timesText } from "./test-times.ts";
 
 const named = process.argv.slice(2);
-const known = [...LEVELS, ...LONG].map(({ name }) => name);
+const known = [...new Set([...LEVELS, ...LONG].map(({ name }) => name))];
 const unknown = named.filter((name) => !known.includes(name));
 if (unknown.length > 0) {
   const all = known.join(", ");
@@ -25,10 +25,11 @@ process.env["GOGC"] ??= "400";
 const total: Count = { passed: 0, failed: 0 };
 const levels: Time[] = [];
 
-async function runLevel({ name, run }: Level, whenLast: () => unknown): Promise<void> {
+async function runLevel(level: Level, whenLast: () => unknown): Promise<void> {
+  const name = level.part === undefined ? level.name : `${level.name} (${level.part})`;
   const start = performance.now();
   process.stdout.write(`\n== ${name}\n`);
-  const count = await run(whenLast);
+  const count = await level.run(whenLast);
   const seconds = (performance.now() - start) / 1000;
   const took = `${seconds.toFixed(0)} s`;
   process.stdout.write(`== ${name}: ${count.passed} ok, ${count.failed} not ok, in ${took}\n`);

@@ -17,6 +17,8 @@ import { installSysbench, sysbench } from "./sysbench.ts";
 const LIMITS = (process.env["MEMORY_LIMITS"] ?? "1").split(" ").map(Number);
 const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 20);
 const LIMIT_MS = 600_000;
+/** backup.test.ts runs at the same time, with the default port. */
+const S3_PORT = 9020;
 /** The agents and the test need some of the connections. */
 const OWN_CONNECTIONS = 8;
 const VOLUME = { spec: { resources: { requests: { storage: "20Gi" } } } };
@@ -24,7 +26,7 @@ const SORT = "SELECT COUNT(*) FROM (SELECT c, pad, COUNT(*) FROM sbtest.sbtest1 
   "GROUP BY c, pad ORDER BY pad, c LIMIT 1000000) sorted";
 
 await installSysbench();
-const s3 = await s3ForPods(t);
+const s3 = await s3ForPods(t, { port: S3_PORT });
 
 for (const gib of LIMITS) {
   await t.test(`a limit of ${gib} GiB`, async (t) => {

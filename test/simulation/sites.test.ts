@@ -5,7 +5,7 @@ import { runSites } from "./sites/run.ts";
 
 const RUNS = Number(process.env.SITES_RUNS ?? 200);
 const seeds = Array.from({ length: RUNS }, (_, index) => index + 1);
-t.setTimeout(600_000);
+t.setTimeout(3_500_000); // the runner gives the simulation only idle CPU
 
 t.test("at most one site acknowledges writes, and none is lost, unless a plan is approved", async (t) => {
   const switchovers = seeds.reduce((sum, seed) => sum + runSites(seed, false), 0);
