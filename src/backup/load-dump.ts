@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
+import { NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { DumpError } from "../mysql/dump/statement-reader.ts";
@@ -70,7 +71,7 @@ async function checkDump(
     }
   }
   const refusal = (why: string): string =>
-    `the dump at ${path} ${why}, so nothing was loaded: restore another Backup`;
+    `the dump at ${path} ${why}, so ${NOTHING_WAS_LOADED}: restore another Backup`;
   const ending = new DumpEndCheck();
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
@@ -134,7 +135,7 @@ async function findPrimaryFor({ sizes }: VerifiedDump, options: LoadOptions): Pr
     (session) => session.query("SELECT @@max_allowed_packet bytes"),
   );
   const problem = sizes.describeProblem(Number(row?.bytes));
-  if (problem !== undefined) throw new Error(`nothing was loaded, because ${problem}`);
+  if (problem !== undefined) throw new Error(`${NOTHING_WAS_LOADED}, because ${problem}`);
   return primary;
 }
 

@@ -68,3 +68,6 @@ export interface Restore extends KubeObject {
 export function parseRestoreSpec(spec: unknown): SpecParseResult<RestoreSpec> {
   return parseSpec(restoreSpecSchema, spec, "mysqlrestore");
 }
+
+/** In the error of a Restore's Job, this text tells the operator that the data is unchanged. */
+export const NOTHING_WAS_LOADED = "nothing was loaded";

@@ -128,6 +128,7 @@ export type JobOutcome =
   }
   /** `message` is the main container's termination message, or undefined if the Pod is gone. */
   | { readonly state: "succeeded"; readonly message: string | undefined }
+  /** `failure` has no final full stop, so that a message can continue after it. */
   | { readonly state: "failed"; readonly failure: string };
 
 /**
@@ -173,7 +174,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const end = is("Failed");
   if (end !== undefined) {
     const fallback = end.message ?? end.reason ?? "no cause was reported";
-    return { state: "failed", failure: failure ?? fallback };
+    return { state: "failed", failure: (failure ?? fallback).replace(/\.$/, "") };
   }
   // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };

@@ -21,7 +21,11 @@ import { describeStandbyRefusal } from "../../api/backup/standby.ts";
 import type { Job } from "../../api/kinds.ts";
 import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
-import type { RestoreSpec, RestoreStatus } from "../../api/backup/restore.ts";
+import {
+  NOTHING_WAS_LOADED,
+  type RestoreSpec,
+  type RestoreStatus,
+} from "../../api/backup/restore.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
@@ -99,12 +103,15 @@ function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestoreP
     }
     case "succeeded":
       return { reason: "Loaded", message: "The dump is fully loaded" };
-    case "failed":
-      return {
-        reason: "JobFailed",
-        message: `${what} has failed, and the dump may be partly loaded: ${outcome.failure}. Fix ` +
-          `the cause and ${RETRY_RESTORE_ADVICE}`,
-      };
+    case "failed": {
+      const { failure } = outcome;
+      const risk = failure.includes(NOTHING_WAS_LOADED)
+        ? ""
+        : ", and the dump may be partly loaded";
+      const message =
+        `${what} has failed${risk}: ${failure}. Fix the cause and ${RETRY_RESTORE_ADVICE}`;
+      return { reason: "JobFailed", message };
+    }
   }
 }
 

@@ -74,7 +74,16 @@ t.test("planRestore()", async (t) => {
         pods: [aTry("load", 1, [1, "ERROR 1146 at line 3"])],
       }),
       "JobFailed",
-      /ERROR 1146 at line 3\. Fix the cause and create another/,
+      /partly loaded: ERROR 1146 at line 3\. Fix the cause and create another/,
+    ],
+    [
+      "the Job refuses the dump before it loads anything",
+      snapshot({
+        jobs: [aJob("back-load", "failed")],
+        pods: [aTry("load", 1, [1, "the dump is damaged, so nothing was loaded."])],
+      }),
+      "JobFailed",
+      /has failed: the dump is damaged, so nothing was loaded\. Fix the cause/,
     ],
     [
       "somebody deletes its Job",
