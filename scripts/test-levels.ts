@@ -32,8 +32,9 @@ const ON_ALL_RUNTIMES = "test/contract/{kube,runtime}-*.test.ts";
 const LONGEST = ["test/contract/kube-history-real.test.ts", "test/contract/kube-soak.test.ts"];
 /** This test allows 2 s to reconnect, so it must not run while other files start API servers. */
 const SILENCE = "test/contract/kube-silence-real.test.ts";
-/** Contract tests that start no mysqld. */
-const KUBERNETES_CONTRACTS = "test/contract/{kube-*,runtime-*,crd,crd-name,chart,manual}.test.ts";
+/** These can run beside the serial end-to-end tests. */
+const CONTRACTS_WITHOUT_MYSQLD =
+  "test/contract/{kube-*,runtime-*,crd,crd-name,chart,manual,alerts,exit,compile-cache}.test.ts";
 /** For the tests that open thousands of connections to mysqld. */
 const NODE_WITH_FAST_TLS: Runtime = {
   name: "node",
@@ -79,11 +80,11 @@ const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
   { name: "contract", run: contract },
-  { name: "simulation", run: simulationInBackground },
   { name: "integration", run: integration },
   { name: "e2e", run: endToEnd },
+  { name: "simulation", run: simulationInBackground },
   { name: "operator", run: operator },
-  { name: "contract", part: "Kubernetes", run: kubernetesContracts },
+  { name: "contract", part: "without mysqld", run: contractWithoutMysqld },
   { name: "runtimes", run: onOtherRuntimes },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
@@ -105,7 +106,7 @@ function seeded(level: "model" | "simulation", seeds: number): Promise<Count> {
   return runFiles({ patterns, runtime: atLowPriority(NODE), jobs: 2, limitSeconds: 3600, env });
 }
 
-/** The simulation has a virtual clock, so it can wait for CPU that the next levels leave idle. */
+/** The simulation has a virtual clock, so it can wait for CPU that the other levels leave idle. */
 function simulationInBackground(whenLast: () => void): Promise<Count> {
   whenLast();
   return seeded("simulation", 1000);
@@ -158,7 +159,7 @@ async function contract(whenLast: () => void): Promise<Count> {
     ...isReal || notePassed ? [REPLAYS] : [],
     ...isReal ? ["test/contract/long/*.test.ts"] : [],
     "test/contract/{replay,mysql-offline,backup-kills,recovery-damage}.test.ts",
-    ...filesExcept(NO_REPLAYS, globSync(KUBERNETES_CONTRACTS)),
+    ...filesExcept(NO_REPLAYS, globSync(CONTRACTS_WITHOUT_MYSQLD)),
   ];
   const count = await onServers({
     ...MOSTLY_WAIT,
@@ -170,9 +171,9 @@ async function contract(whenLast: () => void): Promise<Count> {
   return count;
 }
 
-async function kubernetesContracts(): Promise<Count> {
+async function contractWithoutMysqld(): Promise<Count> {
   const files = { ...MOSTLY_WAIT, jobs: 2, runtime: inOwnSession(NODE) };
-  const patterns = filesExcept(KUBERNETES_CONTRACTS, [SILENCE]);
+  const patterns = filesExcept(CONTRACTS_WITHOUT_MYSQLD, [SILENCE]);
   const total = await onServers({ ...files, patterns });
   add(total, await onServers({ ...files, patterns: [SILENCE] }));
   return total;
