@@ -79,6 +79,16 @@ t.test("initialize.sh makes the data directory once", async (t) => {
   t.equal(read(root, "runs").trim().split("\n").length, 1, "the second run does nothing");
 });
 
+t.test("initialize.sh flushes only its own volume, unless sync lacks -f", async (t) => {
+  for (const [code, fallback] of [[0, ""], [1, "sync\n"]] as const) {
+    const { root, run } = place(t);
+    const sync = `#!/bin/sh\necho sync "$@" >> syncs\n[ $# = 0 ] || exit ${code}\n`;
+    writeFileSync(join(root, "bin/sync"), sync, { mode: 0o755 });
+    t.match(await run("initialize.sh").ended, { code: 0 });
+    t.equal(read(root, "syncs"), `sync -f ${root}/volume\n${fallback}`.repeat(2));
+  }
+});
+
 t.test("initialize.sh starts over after a failure", async (t) => {
   const { root, run } = place(t);
   writeFileSync(join(root, "initialize"), "1");

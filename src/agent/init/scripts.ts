@@ -99,7 +99,7 @@ if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
     { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}; }; then
     echo "initialize: a backup takes the place of the data: ${mark.previousData ?? "Keep"}" >&2
     mv "$data" ${before} || refuse "cannot rename $data to ${before}"
-    sync
+    sync_volume
   fi
 fi
 ${isFirst ? "" : renderDeletePreviousData({ volumeDirectory }, mark)}
@@ -151,10 +151,13 @@ newer() { # is series $1 newer than series $2
   [ "\${1%%.*}" -eq "\${2%%.*}" ] && [ "\${1#*.}" -gt "\${2#*.}" ]
 }
 
+# A plain sync waits for every file system of the node. It is the fallback for a sync without -f.
+sync_volume() { sync -f ${places.volumeDirectory} || sync; }
+
 write_mark() {
   cat > "$mark.new" <<'END' && mv "$mark.new" "$mark" || refuse "cannot write $mark"
 ${renderVolumeOwnerFile(mark)}END
-  sync
+  sync_volume
 }
 
 # What last ran on the data $1, as the server itself keeps it; servers before 8.4 do not.
@@ -220,7 +223,7 @@ if [ -d "$restored" ] && [ ! -d "$data" ]; then
   take_over "$restored" "a backup"
   ${renderDeletePreviousData(places, mark)}
   mv "$restored" "$data" || refuse "cannot rename $restored to $data"
-  sync
+  sync_volume
   exit 0
 fi
 
@@ -243,7 +246,7 @@ rm -f ${places.volumeDirectory}/${RESTORED_BACKUP_INFO_FILE} ${places.volumeDire
 initialize_new
 write_mark
 mv "$new" "$data" || refuse "cannot rename $new to $data"
-sync
+sync_volume
 `;
 }
 
