@@ -22,6 +22,8 @@ const INDEPENDENT = [
 const DISRUPTIVE = ["backup", "history", "disk", "memory"];
 /** This file allows only a second of stale reads, so it runs before the later levels start. */
 const ALONE = "expelled";
+/** These run together: `creation` kills the operator, which `import` does not need. */
+const PAIRED = ["creation", "import"];
 /**
  * The RBAC test runs after every permission has been used, and before the upgrade test installs an
  * older release.
@@ -31,7 +33,7 @@ const LAST = ["rights", "upgrade"];
  * The remaining files run one at a time. With two at once, even on separate clusters, members
  * recover several times more slowly for lack of CPU.
  */
-const SERIAL = [`!(${[...INDEPENDENT, ...DISRUPTIVE, ALONE, ...LAST].join("|")})`, ...LAST];
+const SERIAL = `!(${[...INDEPENDENT, ...DISRUPTIVE, ALONE, ...PAIRED, ...LAST].join("|")})`;
 
 /** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
@@ -52,7 +54,9 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
     add(total, await runFiles({ ...parallel, patterns: DISRUPTIVE.map(file) }));
     add(total, await runFiles({ ...serial, patterns: [file(ALONE)] }));
     whenLast();
-    add(total, await runFiles({ ...serial, patterns: SERIAL.map(file) }));
+    add(total, await runFiles({ ...serial, patterns: [file(SERIAL)] }));
+    add(total, await runFiles({ ...parallel, patterns: PAIRED.map(file) }));
+    add(total, await runFiles({ ...serial, patterns: LAST.map(file) }));
     return total;
   });
 }

@@ -35,6 +35,11 @@ const SILENCE = "test/contract/kube-silence-real.test.ts";
 /** These can run beside the serial end-to-end tests. */
 const CONTRACTS_WITHOUT_MYSQLD =
   "test/contract/{kube-*,runtime-*,crd,crd-name,chart,manual,alerts,exit,compile-cache}.test.ts";
+/** These start mysqld, but measure no durations. They run beside the last end-to-end tests. */
+const DATA_CONTRACTS = [
+  "test/contract/{recovery-damage,copy}.test.ts",
+  "test/contract/{applications,backup,backup-complete,backup-extract,binary-logs,dump}.test.ts",
+];
 /** For the tests that open thousands of connections to mysqld. */
 const NODE_WITH_FAST_TLS: Runtime = {
   name: "node",
@@ -75,17 +80,18 @@ const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
  * CPU-bound levels run in sequence, because in parallel they would only slow each other down. The
  * last end-to-end tests leave half of the CPU idle, so the levels after them start early. The
  * end-to-end tests measure write pauses and recovery times, so each later level must either run at
- * low priority, or mostly wait and start no mysqld.
+ * low priority, or in its own session. Tests with mysqld come late, after the tightest bounds.
  */
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
+  { name: "simulation", run: simulationInBackground },
   { name: "contract", run: contract },
   { name: "integration", run: integration },
   { name: "e2e", run: endToEnd },
-  { name: "simulation", run: simulationInBackground },
   { name: "operator", run: operator },
   { name: "contract", part: "without mysqld", run: contractWithoutMysqld },
   { name: "runtimes", run: onOtherRuntimes },
+  { name: "contract", part: "data", run: dataContracts },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
   { name: "deno", run: onDeno },
@@ -158,8 +164,8 @@ async function contract(whenLast: () => void): Promise<Count> {
   const patterns = [
     ...isReal || notePassed ? [REPLAYS] : [],
     ...isReal ? ["test/contract/long/*.test.ts"] : [],
-    "test/contract/{replay,mysql-offline,backup-kills,recovery-damage}.test.ts",
-    ...filesExcept(NO_REPLAYS, globSync(CONTRACTS_WITHOUT_MYSQLD)),
+    "test/contract/{replay,mysql-offline,backup-kills,mysql-fixed}.test.ts",
+    ...filesExcept(NO_REPLAYS, globSync([CONTRACTS_WITHOUT_MYSQLD, ...DATA_CONTRACTS])),
   ];
   const count = await onServers({
     ...MOSTLY_WAIT,
@@ -179,20 +185,30 @@ async function contractWithoutMysqld(): Promise<Count> {
   return total;
 }
 
+function dataContracts(whenLast: () => void): Promise<Count> {
+  const runtime = inOwnSession(NODE_WITH_FAST_TLS);
+  return onServers({ ...MOSTLY_WAIT, jobs: 2, patterns: DATA_CONTRACTS, runtime, whenLast });
+}
+
 function filesExcept(pattern: string, excluded: readonly string[]): string[] {
   return globSync(pattern).sort().filter((file) => !excluded.includes(file));
 }
 
-/** Starts the slowest files first. cluster-script is here because it starts its own Kubernetes. */
-function integration(): Promise<Count> {
+/**
+ * Starts the slowest files first. cluster-script starts its own Kubernetes, so it runs well before
+ * the end-to-end tests.
+ */
+function integration(whenLast: () => void): Promise<Count> {
   const patterns = [
     "test/integration/agent-{diverged,outage}.test.ts",
     "test/integration/agent.test.ts",
-    "test/integration/agent-{faults,leaves,replica,switchover}.test.ts",
+    "test/integration/agent-faults.test.ts",
     "test/integration/cluster-script.test.ts",
+    "test/integration/agent-{drift,outage-backlog,switchover}.test.ts",
+    "test/integration/agent-{leaves,recreated,replica,shapes}.test.ts",
     "test/integration/agent-*.test.ts",
   ];
-  return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS });
+  return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS, whenLast });
 }
 
 function operator(): Promise<Count> {
