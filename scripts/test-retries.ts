@@ -12,7 +12,13 @@ export type Retry = {
   readonly crashOf?: string;
 };
 
+/** The first matching entry gives the reason. */
 export const RETRIES: readonly Retry[] = [
+  {
+    files: "test/contract/{kube,runtime}-*.test.ts",
+    crashOf: "deno",
+    reason: "Deno 2.9.6 can crash when a connection closes (nghttp2: find_stream_on_goaway_func)",
+  },
   {
     files: "test/contract/kube-connections.test.ts",
     reason: "on a busy machine a timeout can expire on Node.js 22",
@@ -41,11 +47,6 @@ export const RETRIES: readonly Retry[] = [
     files: "test/integration/agent-diverged.test.ts",
     reason:
       "on a busy machine the approved restart can fail to start in 90 s; the cause is not known",
-  },
-  {
-    files: "test/contract/{kube,runtime}-*.test.ts",
-    crashOf: "deno",
-    reason: "Deno 2.9.6 can crash when a connection closes (nghttp2: find_stream_on_goaway_func)",
   },
 ];
 
