@@ -7,11 +7,11 @@ import { add, command, type Count, failed, NODE, run, runFiles } from "./test-fi
 const INDEPENDENT = [
   "certificates",
   "applications",
-  "shapes",
-  "corrected",
+  "topologies",
+  "corrected-config",
   "volumes",
-  "reasons",
-  "foreign",
+  "startup-failures",
+  "name-collisions",
   "image",
   "secrets",
 ];
@@ -21,14 +21,14 @@ const INDEPENDENT = [
  */
 const DISRUPTIVE = ["backup", "history", "disk", "memory"];
 /** This file allows only a second of stale reads, so it runs before the later levels start. */
-const ALONE = "expelled";
+const ALONE = "expelled-primary";
 /** These run together: `creation` kills the operator, which `import` does not need. */
 const PAIRED = ["creation", "import"];
 /**
  * The RBAC test runs after every permission has been used, and before the upgrade test installs an
  * older release.
  */
-const LAST = ["rights", "upgrade"];
+const LAST = ["rbac", "upgrade"];
 /**
  * The remaining files run one at a time. With two at once, even on separate clusters, members
  * recover several times more slowly for lack of CPU.
@@ -83,13 +83,13 @@ export async function longFaults(): Promise<Count> {
     const others = [
       "api-down",
       "changes",
-      "long/members",
+      "long/scaling",
       "long/sidecars",
       "long/extensions",
-      "long/refusals",
+      "long/refused-changes",
       "long/refused-settings",
       "long/stale-config",
-      "long/pairs",
+      "long/concurrent-changes",
       "long/alerts",
       "long/churn",
       "long/churn-archive",

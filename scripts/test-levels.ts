@@ -164,7 +164,7 @@ async function contract(whenLast: () => void): Promise<Count> {
   const patterns = [
     ...isReal || notePassed ? [REPLAYS] : [],
     ...isReal ? ["test/contract/long/*.test.ts"] : [],
-    "test/contract/{replay,mysql-offline,backup-kills,mysql-fixed}.test.ts",
+    "test/contract/{replay,mysql-offline,backup-kills,mysql-fixed-settings}.test.ts",
     ...filesExcept(NO_REPLAYS, globSync([CONTRACTS_WITHOUT_MYSQLD, ...DATA_CONTRACTS])),
   ];
   const count = await onServers({
@@ -205,7 +205,7 @@ function integration(whenLast: () => void): Promise<Count> {
     "test/integration/agent-faults.test.ts",
     "test/integration/cluster-script.test.ts",
     "test/integration/agent-{drift,outage-backlog,switchover}.test.ts",
-    "test/integration/agent-{leaves,recreated,replica,shapes}.test.ts",
+    "test/integration/agent-{scale-down,recreated,replica,topologies}.test.ts",
     "test/integration/agent-*.test.ts",
   ];
   return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS, whenLast });

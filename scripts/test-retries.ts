@@ -32,15 +32,15 @@ export const RETRIES: readonly Retry[] = [
     reason: "on a busy machine a member can leave its group before the test sees the lost quorum",
   },
   {
-    files: "test/e2e/{foreign,reasons,volumes}.test.ts",
+    files: "test/e2e/{name-collisions,startup-failures,volumes}.test.ts",
     reason: "three files create Clusters at once, which can exceed the timeout on two cores",
   },
   {
-    files: "test/e2e/shapes.test.ts",
+    files: "test/e2e/topologies.test.ts",
     reason: "on a busy machine a member can be silent while others join, which causes an Event",
   },
   {
-    files: "test/integration/agent-leaves.test.ts",
+    files: "test/integration/agent-scale-down.test.ts",
     reason: "a server sometimes closes one of the test's own connections; the cause is not known",
   },
   {

@@ -29,7 +29,7 @@ const { values: flags } = parseArgs({
 });
 const MB = Number(flags.mb);
 const TIMES = Number(flags.times);
-const BACKUP_PROGRAM = new URL("../../test/contract/backup-try.ts", import.meta.url).pathname;
+const BACKUP_PROGRAM = new URL("../../test/contract/backup-process.ts", import.meta.url).pathname;
 const SCRATCH_SERVER_OPTIONS = {
   "plugin-load-add": "mysql_clone.so",
   "event-scheduler": "OFF",

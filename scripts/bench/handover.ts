@@ -13,7 +13,7 @@ import {
 } from "../../test/e2e/database.ts";
 import { deletePod, nodeOf } from "../../test/e2e/faults.ts";
 import { kubectl } from "../../test/e2e/kubectl.ts";
-import { makePrimary } from "../../test/e2e/standing.ts";
+import { makePrimary } from "../../test/e2e/shared-cluster.ts";
 import {
   hasTakenOver,
   haveAgentsOf,

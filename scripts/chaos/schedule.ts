@@ -1,7 +1,7 @@
 // Pure: derives the faults from a seed. First every kind occurs once, alone and in random order;
 // then one or two occur at a time.
 
-import { Chance } from "../../test/model/chance.ts";
+import { Chance } from "../../test/model/random.ts";
 
 /** The shortest and longest duration of each kind, in seconds; 0 for an instantaneous fault. */
 export const KINDS = {

@@ -16,7 +16,7 @@ import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import { login } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -24,7 +24,7 @@ const SEEDS = Number(process.env["BACKUP_SEEDS"] ?? 3);
 const FIRST = Number(process.env["BACKUP_FIRST_SEED"] ?? 1);
 t.setTimeout(120_000 + SEEDS * 120_000);
 const signal = new AbortController().signal;
-const TRY = new URL("./backup-try.ts", import.meta.url).pathname;
+const TRY = new URL("./backup-process.ts", import.meta.url).pathname;
 const MOST_TRIES = 5; // as a Job has them
 const SCRATCH = {
   "plugin-load-add": "mysql_clone.so",

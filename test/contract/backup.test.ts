@@ -14,7 +14,7 @@ import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-even
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { Chance, ModelClock } from "../model/chance.ts";
+import { Chance, ModelClock } from "../model/random.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 

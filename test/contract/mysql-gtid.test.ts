@@ -3,7 +3,7 @@
 import t from "tap";
 import { unionGtidSets } from "../../src/mysql/replication/gtid.ts";
 import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);

@@ -8,7 +8,7 @@ import t from "tap";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { type InstanceConfig, renderMyCnf } from "../../src/mysql/config/my-cnf.ts";
 import { parseOptionFile, unquoteOptionValue } from "../../src/mysql/config/option-file.ts";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 
 const FILES = 80;
 const folder = mkdtempSync(join(tmpdir(), "options-"));

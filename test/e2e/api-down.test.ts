@@ -19,7 +19,7 @@ import { wholeAt } from "./healing.ts";
 import { kubectlJson } from "./kubectl.ts";
 import { ask, type Server } from "./mysql.ts";
 import { startWriterOutside } from "./outside-writer.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { countOf, everyRowIsEverywhere, type Writer } from "./writer.ts";
 

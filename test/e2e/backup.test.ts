@@ -35,10 +35,10 @@ import { restrictedNamespace } from "./namespace.ts";
 import { enforcePolicies } from "./network-policies.ts";
 import { killOperator, leader } from "./operator.ts";
 import { correctsAndKeeps, deletesPreviousData, keepsDataOfFailedRestore } from "./restores.ts";
-import { isComplete, lastScheduled, scheduled } from "./scheduled.ts";
+import { isComplete, lastScheduled, scheduled } from "./scheduled-backups.ts";
 import { findLeakedSecrets } from "./secrets.ts";
-import { undoes } from "./undo.ts";
-import { saysWhatIsWrong } from "./unusable.ts";
+import { undoes } from "./in-place-recovery.ts";
+import { saysWhatIsWrong } from "./unusable-backups.ts";
 import { expectWithin, waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, missingRows, startWriter } from "./writer.ts";
 

@@ -2,7 +2,7 @@
 // while clients write.
 
 import t from "tap";
-import { DAY_MS, openAuthority, servedBy } from "./authority.ts";
+import { DAY_MS, openAuthority, servedBy } from "./certificate-authority.ts";
 import {
   type Database,
   getPods,

@@ -6,8 +6,13 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { Chance } from "../model/chance.ts";
-import { checkedLoad, hasShortPause, PLANNED_PAUSE_MS, STOPPED_PAUSE_MS } from "./checked.ts";
+import { Chance } from "../model/random.ts";
+import {
+  checkedLoad,
+  hasShortPause,
+  PLANNED_PAUSE_MS,
+  STOPPED_PAUSE_MS,
+} from "./client-guarantees.ts";
 import {
   condition,
   type Database,
@@ -20,7 +25,7 @@ import {
 import { anotherVersion, REQUESTED, SERVER, SERVER_IMAGES } from "./day-two.ts";
 import { kubectl, patchSpec } from "./kubectl.ts";
 import { killOperator, leader } from "./operator.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import type { Writer } from "./writer.ts";
 

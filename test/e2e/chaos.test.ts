@@ -4,14 +4,14 @@
 import t, { type Test } from "tap";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
 import { safety } from "../safety.ts";
-import { eachOnce } from "./checked.ts";
+import { eachOnce } from "./client-guarantees.ts";
 import { type Database, primaryOf, secondariesOf, sql, waitUntilRight } from "./database.ts";
 import { powerCycle } from "./faults.ts";
 import { healedByItself, wholeAt } from "./healing.ts";
 import { kubectl } from "./kubectl.ts";
 import { operatorIs } from "./operator.ts";
 import { startWriterOutside } from "./outside-writer.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { lives } from "./versions.ts";
 import { waitFor } from "./wait.ts";
 import { countOf, everyRowIsEverywhere } from "./writer.ts";

@@ -4,7 +4,7 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import { safety } from "../safety.ts";
 import { type Database, getPods, manifest, sql, waitUntilRight } from "./database.ts";
 import { killAgent } from "./faults.ts";

@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { agentLeaseName } from "../../src/api/names.ts";
 import { read } from "./api.ts";
-import { checkedLoad } from "./checked.ts";
+import { checkedLoad } from "./client-guarantees.ts";
 import {
   condition,
   type Database,
@@ -21,7 +21,7 @@ import { type End, fillDisk, freezeDisk } from "./disk.ts";
 import { wholeAt } from "./healing.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { expectWithin, waitFor } from "./wait.ts";
 import { countOf, type Writer } from "./writer.ts";
 

@@ -3,7 +3,7 @@
 import type { Test } from "tap";
 import { AGENT_PORT } from "../../src/api/agent/pod-paths.ts";
 import { read } from "./api.ts";
-import { hasShortPause } from "./checked.ts";
+import { hasShortPause } from "./client-guarantees.ts";
 import { type Database, getPods, primaryOf, sql } from "./database.ts";
 import { deletePod } from "./faults.ts";
 import { kubectl } from "./kubectl.ts";

@@ -12,7 +12,7 @@ import t, { type Test } from "tap";
 import { IPV4 } from "../../fixtures/kubernetes/plan.ts";
 import { startFaultProxy } from "../../fixtures/objectstore/fault-proxy.ts";
 import { startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import { safety } from "../safety.ts";
 import { secret, secretsOf, storage } from "./backups.ts";
 import { manifest, primaryOf, sql, waitUntilRight } from "./database.ts";

@@ -12,7 +12,7 @@ import { primaryOf, rootPassword, sql } from "./database.ts";
 import * as forms from "./dump-forms.ts";
 import { kubectlArgv } from "./kubectl.ts";
 import { runPlugin } from "./run-plugin.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 
 const MEMBERS = ["main-0", "main-1", "main-2"];
 const SAMPLE_DATABASES = ["shop", "gröbe-Näme"];

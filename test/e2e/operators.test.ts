@@ -11,7 +11,7 @@ import { deletePod } from "./faults.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { operatorIs, operatorPods, waitForOperatorRollout } from "./operator.ts";
-import { kubeconfig } from "./place.ts";
+import { kubeconfig } from "./kubeconfig.ts";
 
 const NAMESPACE = "mysql-operator";
 const ACCOUNT = "system:serviceaccount:mysql-operator:mysql-operator";

@@ -4,7 +4,7 @@ import t from "tap";
 import { getCluster } from "./database.ts";
 import { apply, kubectl, type RunOptions } from "./kubectl.ts";
 import { runPlugin } from "./run-plugin.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 
 t.test("kubectl mysql", async (t) => {

@@ -5,7 +5,7 @@ import t from "tap";
 import { primaryOf, secondariesOf, sql, uids, waitUntilRight } from "./database.ts";
 import { deletePod } from "./faults.ts";
 import { MYSQL2_APPLICATION, preparePools, switchOverUnderLoad } from "./pools.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere } from "./writer.ts";
 

@@ -4,7 +4,7 @@
 
 import process from "node:process";
 import t, { type Test } from "tap";
-import { hasShortPause } from "./checked.ts";
+import { hasShortPause } from "./client-guarantees.ts";
 import {
   type Database,
   getCluster,
@@ -19,7 +19,7 @@ import { deletePod, killServer } from "./faults.ts";
 import { rightAsBefore } from "./healing.ts";
 import { apply, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { makePrimary, standingCluster } from "./standing.ts";
+import { makePrimary, standingCluster } from "./shared-cluster.ts";
 import {
   agents,
   hasTakenOver,

@@ -6,9 +6,9 @@ import type { ListOptions, ListPage } from "../../src/kube/objects.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import { TransportError } from "../../src/kube/transport.ts";
-import { Judge } from "./judge.ts";
+import { Judge } from "./request-checker.ts";
 import { type ModelEvent, type ModelObject, type View, wireOf } from "./server.ts";
-import { Telling } from "./telling.ts";
+import { Telling } from "./watch-stream.ts";
 import type { World } from "./world.ts";
 
 /** Stands in for a KubeClient. */

@@ -2,7 +2,7 @@
 // still remembers. Knows nothing of connections; faults.ts is how it behaves.
 
 import type { ConfigMap } from "../../src/api/kinds.ts";
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./random.ts";
 
 export type ModelObject = {
   key: string;

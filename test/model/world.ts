@@ -1,6 +1,6 @@
 // What everything in one run of the model has in common.
 
-import type { Chance, ModelClock } from "./chance.ts";
+import type { Chance, ModelClock } from "./random.ts";
 import type { ModelServer } from "./server.ts";
 
 export interface World {

@@ -4,7 +4,7 @@
 import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { OPEN } from "./open.ts";
-import { describePlan, planOf } from "./plan.ts";
+import { describePlan, planOf } from "./schedule.ts";
 import { simulate } from "./run.ts";
 import { shrink } from "./shrink.ts";
 import type { Report } from "./worker.ts";

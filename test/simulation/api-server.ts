@@ -11,7 +11,7 @@ import {
   TransportError,
   type TransportResponse,
 } from "../../src/kube/transport.ts";
-import type { Chance } from "../model/chance.ts";
+import type { Chance } from "../model/random.ts";
 import type { Process, VirtualClock } from "./clock.ts";
 import type { Network } from "./network.ts";
 

@@ -4,7 +4,7 @@
 
 import { type Clock, sleepUsingTimer } from "../../src/base/clock.ts";
 import { FakeClock } from "../unit/base/fake-clock.ts";
-import type { Chance } from "../model/chance.ts";
+import type { Chance } from "../model/random.ts";
 
 export class VirtualClock extends FakeClock {
   /** Runs the next timer that is due by then; false when there is none. */

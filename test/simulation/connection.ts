@@ -4,7 +4,7 @@
 import type { Connection } from "mysql2";
 import { AGENT_USER } from "../../src/api/names.ts";
 import { Session, type SessionOptions, SqlError } from "../../src/mysql/session.ts";
-import type { Chance } from "../model/chance.ts";
+import type { Chance } from "../model/random.ts";
 import type { Process, VirtualClock } from "./clock.ts";
 import type { Network } from "./network.ts";
 import type { Listener, Mysqld } from "./server.ts";

@@ -1,7 +1,7 @@
 // More days of directed.ts: a process stands still, or dies, at one certain step, and what it knows is from another time
 // when it goes on.
 
-import type { Day } from "./day.ts";
+import type { Day } from "./scenario.ts";
 
 export const STEP_DAYS: readonly Day[] = [
   // It has the Lease, and then for so long no turn that another one takes it, is done and gives it up.

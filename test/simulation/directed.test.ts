@@ -3,7 +3,7 @@
 
 import process from "node:process";
 import { directed } from "./directed.ts";
-import { describePlan } from "./plan.ts";
+import { describePlan } from "./schedule.ts";
 import { simulate } from "./run.ts";
 
 const wrong = new Map<string, string[]>();

@@ -1,7 +1,7 @@
 // Faults that are dangerous only together, in one order and at one distance, which chance rarely finds: in each of
 // these days one guard of the agents is all that keeps a rule. By the names of mutations.txt.
 
-import { type Day, type Directed, triesOf } from "./day.ts";
+import { type Day, type Directed, triesOf } from "./scenario.ts";
 import { STEP_DAYS } from "./directed-steps.ts";
 
 /** All tries of all days, at most so many of each. */

@@ -4,7 +4,7 @@ import { PATHS } from "./objects.ts";
 import type { World } from "./world.ts";
 import { API } from "./api-server.ts";
 import type { Incarnation } from "./instance.ts";
-import type { Fault, FaultKind } from "./plan.ts";
+import type { Fault, FaultKind } from "./schedule.ts";
 import { Volume } from "./server.ts";
 import { CLIENT } from "./writer.ts";
 

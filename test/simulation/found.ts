@@ -1,6 +1,6 @@
 // Plans that once broke a rule: what they show, and what was changed.
 
-import type { Fault, FaultKind, Plan } from "./plan.ts";
+import type { Fault, FaultKind, Plan } from "./schedule.ts";
 
 type Place = Pick<Fault, "at" | "ordinal"> & Partial<Fault>;
 

@@ -1,7 +1,7 @@
 // Group Replication as a whole: views, suspicion and expulsion, elections, joins, recovery, commits. The
 // times are those that were measured with expelTimeout 0 and unreachableMajorityTimeout 10.
 
-import { Agreement, SUSPECT_MS } from "./agreement.ts";
+import { Agreement, SUSPECT_MS } from "./consensus.ts";
 import { Membership, type Mysqld } from "./server.ts";
 import { subtractSets, TransactionLog } from "./transactions.ts";
 import { View, type ViewMember } from "./view.ts";

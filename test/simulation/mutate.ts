@@ -1,5 +1,5 @@
 // `node test/simulation/mutate.ts [SEEDS] [NAME…]`: takes each guard away in turn, in a copy of the sources, and
-// says what of the simulation notices (first.ts). With EACH=1 the parts of those that are several changes are
+// says what of the simulation notices (first-violation.ts). With EACH=1 the parts of those that are several changes are
 // also tried alone; with RECORD=1 the numbers are written to mutations.txt.
 
 import { spawnSync } from "node:child_process";
@@ -42,7 +42,7 @@ function run(copy: string, seeds: string, name: string): string {
   const how = { cwd: copy, encoding: "utf8", timeout: 900_000 } as const;
   const { status, stderr, stdout } = spawnSync(
     "node",
-    ["test/simulation/first.ts", seeds, name],
+    ["test/simulation/first-violation.ts", seeds, name],
     how,
   );
   if (status !== 0) throw new Error(stderr.trim().slice(0, 500) || "no end");

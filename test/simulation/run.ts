@@ -6,8 +6,8 @@ import type { Logger } from "../../src/base/log.ts";
 import { Process } from "./clock.ts";
 import { carryOut } from "./faults.ts";
 import type { Incarnation } from "./instance.ts";
-import { Judge } from "./judge.ts";
-import { endOf, type Plan } from "./plan.ts";
+import { Judge } from "./invariants.ts";
+import { endOf, type Plan } from "./schedule.ts";
 import { type Violation, World } from "./world.ts";
 import { Writer } from "./writer.ts";
 

@@ -1,6 +1,6 @@
 // The smallest plan that still breaks the same rule: faults are left out as long as it does.
 
-import type { Plan } from "./plan.ts";
+import type { Plan } from "./schedule.ts";
 import { simulate } from "./run.ts";
 
 export async function shrink(plan: Plan, rule: string): Promise<Plan> {

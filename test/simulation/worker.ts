@@ -1,7 +1,7 @@
 // One thread of the simulation: runs the seeds that it is given.
 
 import { parentPort } from "node:worker_threads";
-import { planOf } from "./plan.ts";
+import { planOf } from "./schedule.ts";
 import { simulate } from "./run.ts";
 import type { Violation } from "./world.ts";
 

@@ -5,17 +5,17 @@ import type { Logger } from "../../src/base/log.ts";
 import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { formatTime } from "../../src/base/clock.ts";
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import { ApiServer } from "./api-server.ts";
 import { VirtualClock } from "./clock.ts";
-import { Deeds } from "./deeds.ts";
+import { Deeds } from "./action-checks.ts";
 import { Groups } from "./group.ts";
 import { Incarnation } from "./instance.ts";
 import { Network } from "./network.ts";
 import { CLUSTER, NAMESPACE, PATHS, POD_NAME_LABEL } from "./objects.ts";
 import { type Mysqld, Volume } from "./server.ts";
 import type { Transaction } from "./transactions.ts";
-import { Waste } from "./waste.ts";
+import { Waste } from "./efficiency-checks.ts";
 
 export type Recovery = {
   readonly completeOutage?: "Automatic" | "Manual";

@@ -6,7 +6,7 @@ import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import { findCondition, isConditionTrue } from "../../../src/api/conditions.ts";
 import { SCHEDULE_LABEL } from "../../../src/api/labels.ts";
 import type { Restore } from "../../../src/api/backup/restore.ts";
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { read } from "../api.ts";
 import { backup, getBackup, waitUntilComplete } from "../backups.ts";
 import { condition, getCluster, isRight, manifest, waitUntilRight } from "../database.ts";

@@ -2,7 +2,7 @@
 // ledger. If an acknowledgement is lost, it reads the next primary to learn the outcome.
 
 import type { Connection, ResultSetHeader } from "mysql2/promise";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 import { waitFor } from "../wait.ts";
 import { readContents, SCHEMA } from "./contents.ts";
 import { type Contents, diffContents, type Ledger } from "./ledger.ts";

@@ -1,7 +1,7 @@
 // Operations that copy the running Cluster into a second one, compare that with the ledger, and delete
 // it. Like those of daily-use.ts, they leave the generator's model as it is.
 
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { secret } from "../backups.ts";
 import { type Database, manifest, type Spec } from "../database.ts";
 import { apply, kubectl, patchSpec } from "../kubectl.ts";

@@ -3,7 +3,7 @@
 
 import type { Connection } from "mysql2/promise";
 import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { getCluster, primaryOf, sql, uids } from "../database.ts";
 import { deletePod } from "../faults.ts";
 import { patchSpec } from "../kubectl.ts";

@@ -3,7 +3,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import type { StorageFault } from "../../../fixtures/objectstore/fault-proxy.ts";
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { condition, getCluster, getPods, primaryOf, sql, uids } from "../database.ts";
 import { IN_PLACE } from "../day-two.ts";
 import { killServer, loseVolume } from "../faults.ts";

@@ -1,6 +1,6 @@
 // Pure: draws the steps of a history from the table of operations. A seed always gives the same plan.
 
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 import { COPIES } from "./copies.ts";
 import { DAILY_USE } from "./daily-use.ts";
 import { type Model, type Operation, type OperationName, OPERATIONS } from "./operations.ts";

@@ -1,6 +1,6 @@
 // A requested switchover in a history.
 
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { getCluster, primaryOf } from "../database.ts";
 import { requestPrimary } from "../pools.ts";
 import { waitFor } from "../wait.ts";

@@ -2,7 +2,7 @@
 // recovery window has promised.
 
 import type { RecoveryTargetSpec } from "../../../src/api/backup/recovery-target.ts";
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import type { Entry, Ledger, Prefixes } from "./ledger.ts";
 
 /** Times are in milliseconds since 1970. */

@@ -1,7 +1,7 @@
 // Pure: the writes that a history draws from. Each is one transaction, with the facts that it
 // changes. A write whose object does not exist yet creates one instead.
 
-import type { Chance } from "../../model/chance.ts";
+import type { Chance } from "../../model/random.ts";
 import { digest, namesOf, SCHEMA } from "./contents.ts";
 import type { Changes, Contents } from "./ledger.ts";
 

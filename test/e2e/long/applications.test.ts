@@ -14,7 +14,7 @@ import {
   untilReason,
   userManifest,
 } from "../applications.ts";
-import { readAudited } from "../audited.ts";
+import { readAudited } from "../audit-log.ts";
 import { backup, restore, s3ForPods, secretsOf, storage, waitUntilComplete } from "../backups.ts";
 import { type Database, manifest, primaryOf, sql, waitUntilRight } from "../database.ts";
 import { killServer } from "../faults.ts";

@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 import t from "tap";
 import { primaryOf, sql } from "../database.ts";
 import { runPlugin } from "../run-plugin.ts";
-import { standingCluster } from "../standing.ts";
+import { standingCluster } from "../shared-cluster.ts";
 
 const MEBIBYTES = 100;
 /** Covers the differences in garbage collection between two runs. */

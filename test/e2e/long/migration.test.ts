@@ -11,7 +11,7 @@ import { initialCopySchema } from "../../../src/api/backup/initial-copy.ts";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../../fixtures/mysqld/every-kind.ts";
 import { safety } from "../../safety.ts";
 import { getClusterStatus } from "../backups.ts";
-import { hasShortPause } from "../checked.ts";
+import { hasShortPause } from "../client-guarantees.ts";
 import {
   condition,
   type Database,

@@ -10,11 +10,11 @@ import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { figureTable } from "../../../scripts/bench/figures.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 import { safety } from "../../safety.ts";
 import { approve, planFor } from "../approval.ts";
 import { often } from "../backups.ts";
-import { hasShortPause } from "../checked.ts";
+import { hasShortPause } from "../client-guarantees.ts";
 import { primaryOf, sql, waitUntilRight } from "../database.ts";
 import { powerOff, powerOn } from "../faults.ts";
 import { healedByItself } from "../healing.ts";
@@ -30,7 +30,7 @@ import {
   waitForReplica,
   waitForWrites,
 } from "../replica/standby.ts";
-import { waitForDrill } from "../scheduled.ts";
+import { waitForDrill } from "../scheduled-backups.ts";
 import { waitFor } from "../wait.ts";
 import { everyRowIsEverywhere, missingRows, type Report } from "../writer.ts";
 

@@ -3,7 +3,7 @@
 import { buildFirstRecord } from "../../../src/agent/replica/decide.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
 import { CLOSED_RECORD } from "../../../src/mysql/source/site-record.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 import { Site } from "./site.ts";
 
 const EAST = "aaaaaaaa-0000-0000-0000-000000000000";

@@ -6,7 +6,7 @@ import {
   type SchemaDifference,
 } from "../../../src/agent/tasks/drift/schema-difference.ts";
 import { type SchemaObjectChecksums, schemaObjectKey } from "../../../src/mysql/schemas.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const database = (schema: string) => ({ kind: "database", schema, name: "" });
 const table = (schema: string, name: string) => ({ kind: "table", schema, name });

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { assertDumpComplete, DumpEndCheck, DumpLoadFilter } from "../../../src/backup/dump-text.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const SET = "'11111111-1111-1111-1111-111111111111:1-5,\n22222222-1111-1111-1111-111111111111:1-5'";
 const DUMP: readonly [text: string, isKept: boolean][] = [

@@ -3,7 +3,7 @@
 import t from "tap";
 import { BinaryLogTransactionCollector } from "../../../src/backup/point-in-time/log-content.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 import { buildLog, UUID, type Written } from "./binlog-builder.ts";
 
 const START = Date.parse("2026-01-02T03:04:05Z");

@@ -13,7 +13,7 @@ import {
   decryptAndDecompress,
   deriveEncryptionKey,
 } from "../../../src/objectstore/seal.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const manifest: Manifest = {
   format: 1,

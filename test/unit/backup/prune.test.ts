@@ -3,7 +3,7 @@
 import process from "node:process";
 import t from "tap";
 import { findUnneededArchivedLogs } from "../../../src/backup/prune.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 /** What one log has, in transactions counted from 1; the sets of servers and backups are all that came before a number. */
 type Log = { name: string; from: number; to: number; isClosed: boolean; isContained: boolean };

@@ -4,7 +4,7 @@ import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../../src/mysql/binlog/logged-statements.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const classify = (text: string) => classifyStatementForReplay({ schema: "shop", text });
 const DAILY = "ON SCHEDULE EVERY 1 DAY";

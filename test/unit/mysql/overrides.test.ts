@@ -5,7 +5,7 @@ import {
   parseSizeWithSuffix,
 } from "../../../src/mysql/config/variable-value.ts";
 import type { VariableWithOrigin } from "../../../src/mysql/config/variable-origins.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const VALUES: readonly [name: string, wanted: string, actual: string, isSame: boolean][] = [
   ["tmp_table_size", "1G", "1073741824", true],

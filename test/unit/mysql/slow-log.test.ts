@@ -1,6 +1,6 @@
 import t from "tap";
 import { parseSlowLog } from "../../../src/mysql/slow-log.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const FILE_HEAD = "/usr/sbin/mysqld, Version: 9.7.4 (MySQL). started with:\n" +
   "Tcp port: 3306  Unix socket: /run/mysqld.sock\nTime                 Id Command    Argument\n";

@@ -5,7 +5,7 @@ import {
   StatementReader,
 } from "../../../src/mysql/dump/statement-reader.ts";
 import { countLineBreaks, StatementWriter } from "../../../src/mysql/dump/statement-writer.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 const SMALL: ReaderLimits = { partBytes: 16, statementBytes: 10_000 };
 

@@ -7,7 +7,7 @@ import {
   findXmlElementText,
   parseObjectListing,
 } from "../../../src/objectstore/s3-xml.ts";
-import { Chance } from "../../model/chance.ts";
+import { Chance } from "../../model/random.ts";
 
 t.test("parseObjectListing() reads a page and where the next one begins", async (t) => {
   const page =

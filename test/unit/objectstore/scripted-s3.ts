@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import type { Test } from "tap";
 import { Secret } from "../../../src/base/secret.ts";
 import { type S3BucketConfig, type S3Options, S3Store } from "../../../src/objectstore/s3.ts";
-import { Chance, ModelClock } from "../../model/chance.ts";
+import { Chance, ModelClock } from "../../model/random.ts";
 
 export type Scripted = {
   readonly status: number;

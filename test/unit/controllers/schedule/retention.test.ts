@@ -7,7 +7,7 @@ import { isConditionTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { UNSCHEDULED_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
-import { Chance } from "../../../model/chance.ts";
+import { Chance } from "../../../model/random.ts";
 
 const DAY = 86_400_000;
 const NOW = Date.UTC(2026, 5, 1);

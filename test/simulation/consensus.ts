@@ -1,7 +1,7 @@
 // What the members of a group agree on: views by a majority of the one before, transactions in the order
 // of a view's log, and who is the primary. The times are those that were measured with expelTimeout 0.
 
-import type { Chance } from "../model/chance.ts";
+import type { Chance } from "../model/random.ts";
 import type { VirtualClock } from "./clock.ts";
 import type { Network } from "./network.ts";
 import type { Mysqld } from "./server.ts";

@@ -6,7 +6,7 @@ import { safety } from "../safety.ts";
 import { type Database, getPods, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { cluster } from "./kubectl.ts";
 import { startWriterOutside } from "./outside-writer.ts";
-import { makePrimary, standingCluster } from "./standing.ts";
+import { makePrimary, standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { wrongRows } from "./writer.ts";
 

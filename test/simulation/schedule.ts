@@ -1,7 +1,7 @@
 // A run as data: how many members, whether their group is there at the start, and what goes wrong when.
 // Made from a seed; a shrinker takes faults out of it.
 
-import { Chance } from "../model/chance.ts";
+import { Chance } from "../model/random.ts";
 import type { Recovery } from "./world.ts";
 
 /** How often each is chosen. */

@@ -2,7 +2,7 @@
 // that cannot grow hold up nothing else, and grow under writes once they can.
 
 import t, { type Test } from "tap";
-import { checkedLoad } from "../checked.ts";
+import { checkedLoad } from "../client-guarantees.ts";
 import { type Database, manifest, uids } from "../database.ts";
 import {
   resizeVolumes,

@@ -2,7 +2,7 @@
 // fault, and so is one that comes too early.
 
 import type { KubeRequest } from "../../src/kube/request.ts";
-import type { ModelClock } from "./chance.ts";
+import type { ModelClock } from "./random.ts";
 import type { View } from "./server.ts";
 
 const REFUSAL_MS = 600_000;

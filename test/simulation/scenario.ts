@@ -1,7 +1,7 @@
 // A day as a plan with room for chance: which faults, from when to when, and how often it is tried.
 
-import { Chance } from "../model/chance.ts";
-import type { Fault, FaultKind, Plan } from "./plan.ts";
+import { Chance } from "../model/random.ts";
+import type { Fault, FaultKind, Plan } from "./schedule.ts";
 import type { Recovery } from "./world.ts";
 
 /** A number, or from the first to before the second. */

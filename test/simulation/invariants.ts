@@ -1,9 +1,9 @@
 // What must hold at every step of a run, and what must be true at its end.
 
 import { OFFLINE_MODE_DELAY_MS } from "../../src/agent/decide/guards.ts";
-import { Entrance } from "./entrance.ts";
+import { Entrance } from "./fencing-checks.ts";
 import type { Incarnation } from "./instance.ts";
-import { Person } from "./person.ts";
+import { Person } from "./intervention-checks.ts";
 import type { Mysqld } from "./server.ts";
 import type { World } from "./world.ts";
 import type { Writer } from "./writer.ts";

@@ -12,11 +12,11 @@ import {
   waitUntilRight,
 } from "./database.ts";
 import { approve, approveSomethingElse, changesNothing, errantFile, planFor } from "./approval.ts";
-import { writeByHand } from "./by-hand.ts";
+import { writeByHand } from "./out-of-band.ts";
 import { loseVolume, nodeOf, powerOff, powerOn } from "./faults.ts";
 import { operatorPods } from "./operator.ts";
 import { runPlugin } from "./run-plugin.ts";
-import { standingCluster } from "./standing.ts";
+import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 
 const ROWS = [

@@ -1,10 +1,10 @@
-// `node test/simulation/first.ts SEEDS [GUARD]`: runs the days of directed.ts that are of that guard, the cases of found.ts,
+// `node test/simulation/first-violation.ts SEEDS [GUARD]`: runs the days of directed.ts that are of that guard, the cases of found.ts,
 // a few seeds, the other days, and the other seeds, until one breaks a rule and prints that; nothing: none.
 
 import process from "node:process";
 import { directed } from "./directed.ts";
 import { FOUND } from "./found.ts";
-import { type Plan, planOf } from "./plan.ts";
+import { type Plan, planOf } from "./schedule.ts";
 import { simulate } from "./run.ts";
 
 /** Cheaper than all days. */

@@ -5,9 +5,14 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t from "tap";
-import { Chance } from "../../model/chance.ts";
-import { DAY_MS, type Issue, openAuthority, servedBy } from "../authority.ts";
-import { checkedLoad, hasShortPause, PLANNED_PAUSE_MS, STOPPED_PAUSE_MS } from "../checked.ts";
+import { Chance } from "../../model/random.ts";
+import { DAY_MS, type Issue, openAuthority, servedBy } from "../certificate-authority.ts";
+import {
+  checkedLoad,
+  hasShortPause,
+  PLANNED_PAUSE_MS,
+  STOPPED_PAUSE_MS,
+} from "../client-guarantees.ts";
 import { type Database, getCluster, manifest } from "../database.ts";
 import {
   type Change,

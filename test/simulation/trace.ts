@@ -1,10 +1,10 @@
-// Tells one run: `node test/simulation/tell.ts SEED [agents]`, with what the agents log; `tell.ts GUARD TRY [agents]` that
+// Tells one run: `node test/simulation/trace.ts SEED [agents]`, with what the agents log; `trace.ts GUARD TRY [agents]` that
 // try of the guard's day.
 
 import process from "node:process";
 import { createLogger } from "../../src/base/log.ts";
 import { directed } from "./directed.ts";
-import { describePlan, planOf } from "./plan.ts";
+import { describePlan, planOf } from "./schedule.ts";
 import { simulate } from "./run.ts";
 
 const [what = "1", ...rest] = process.argv.slice(2);

@@ -1,7 +1,7 @@
 // Members come and go under load: more, fewer, one, as many as before. One leaves while its node has no power.
 
 import t from "tap";
-import { checkedLoad } from "../checked.ts";
+import { checkedLoad } from "../client-guarantees.ts";
 import {
   condition,
   type Database,
@@ -12,7 +12,7 @@ import {
 } from "../database.ts";
 import { nodeOf, powerOff, powerOn } from "../faults.ts";
 import { kubectl } from "../kubectl.ts";
-import { makePrimary, standingCluster } from "../standing.ts";
+import { makePrimary, standingCluster } from "../shared-cluster.ts";
 import { waitFor } from "../wait.ts";
 
 const RIGHT_MS = 400_000;

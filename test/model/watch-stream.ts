@@ -1,7 +1,7 @@
 // One open watch: what it says next, truly or by chance. Knows what has arrived and tells the judge.
 
 import { TransportError } from "../../src/kube/transport.ts";
-import type { Judge } from "./judge.ts";
+import type { Judge } from "./request-checker.ts";
 import { type ModelEvent, type ModelObject, type View, wireOf } from "./server.ts";
 import type { World } from "./world.ts";
 
