@@ -13,7 +13,7 @@ import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { readApplicationAccounts } from "../../src/mysql/applications/read-accounts.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Login, sqlErrno } from "../../src/mysql/session.ts";
-import { wantedDatabase, wantedUser } from "../unit/agent/wanted-applications.ts";
+import { wantedDatabase, wantedUser } from "../unit/agent/tasks/applications/builders.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 
 t.setTimeout(180_000);

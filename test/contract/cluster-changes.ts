@@ -1,8 +1,8 @@
 // Changes of a Cluster that exists: those that the API server must refuse, with the path that it must name,
 // and those that it must let through.
 
-import { fullSpec } from "../unit/api/full-spec.ts";
-import { specWith } from "../unit/api/bad-specs.ts";
+import { fullSpec } from "../unit/api/cluster/full-spec.ts";
+import { specWith } from "../unit/api/cluster/invalid-specs.ts";
 
 export type Change = {
   name: string;

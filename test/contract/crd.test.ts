@@ -15,9 +15,9 @@ import { backups, clusters } from "../../src/api/group.ts";
 import { ApiError } from "../../src/kube/api-error.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { resourcePath, type ResourceType } from "../../src/kube/resource.ts";
-import { badNames, badSpecs, specSchema } from "../unit/api/bad-specs.ts";
+import { badNames, badSpecs, specSchema } from "../unit/api/cluster/invalid-specs.ts";
 import { type Change, changes } from "./cluster-changes.ts";
-import { fullSpec } from "../unit/api/full-spec.ts";
+import { fullSpec } from "../unit/api/cluster/full-spec.ts";
 
 const NAMESPACE = "default";
 const LIMIT_MS = 60_000;

@@ -143,7 +143,7 @@ t.test("each moment after a backup can be restored", async (t) => {
     });
   }
   // Counts rounds instead of time, which depends on the machine's load. Two rounds fit into one
-  // interval (unit/agent/archive.test.ts).
+  // interval (unit/agent/tasks/archive/archive.test.ts).
   await t.test(safety("everything burns: one interval is lost at most"), async (t) => {
     let rounds = 0;
     const archiver = current.archiver(second, { intervalMs: 1_000, reached: () => rounds++ });

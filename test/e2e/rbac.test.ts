@@ -6,7 +6,7 @@ import { crdDefinitions } from "../../src/api/definition.ts";
 import { ApiError, isForbidden } from "../../src/kube/api-error.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import { LIMIT, World } from "../integration/operator-world.ts";
-import { rightsOf, type Rule, rulesOf } from "../unit/api/rights.ts";
+import { rightsOf, type Rule, rulesOf } from "../unit/deploy/rbac-rules.ts";
 import { dryRequest, NAMESPACE, oneOfEach, orphanOf, readAudited, replaysOf } from "./audit-log.ts";
 import { SERVICE_MONITORS } from "./service-monitors.ts";
 import { waitFor } from "./wait.ts";

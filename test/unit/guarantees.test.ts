@@ -3,7 +3,7 @@
 
 import { existsSync } from "node:fs";
 import t from "tap";
-import { read, rowsOf } from "./api/pages.ts";
+import { read, rowsOf } from "./docs/markdown.ts";
 
 const TABLES = [
   { page: "test/README.md", heading: "Guarantees", minRows: 40 },

@@ -3,7 +3,7 @@
 import { globSync } from "node:fs";
 import { resolve } from "node:path";
 import t from "tap";
-import { read } from "./api/pages.ts";
+import { read } from "./docs/markdown.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const LINES = globSync(["README.md", "{deploy,src}/**/*.md"], { cwd: ROOT })

@@ -10,7 +10,7 @@ import { metadataOnly } from "../../../src/kube/resource.ts";
 import { configMaps } from "../../../src/api/kinds.ts";
 import { watch } from "../../../src/kube/watch.ts";
 import { settle } from "../base/fake-clock.ts";
-import { bookmark, change, initialEnd, object, page, start } from "./watch-streams.ts";
+import { bookmark, change, initialEnd, object, page, start } from "./fake-streams.ts";
 
 const UTF8 = new TextEncoder();
 

@@ -9,7 +9,7 @@ import { keyOf } from "../../../src/kube/store.ts";
 import { Controller, type ControllerOptions } from "../../../src/runtime/controller.ts";
 import { Stores } from "../../../src/runtime/stores.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
-import { Streams } from "./streams.ts";
+import { Streams } from "./fake-watches.ts";
 
 const ALL = "/api/v1/configmaps";
 

@@ -28,7 +28,7 @@ import {
   set,
   source,
   spec,
-} from "./site-facts.ts";
+} from "./builders.ts";
 
 const FAILED = { isRunning: false, error: "failed" };
 const paused = set({ wanted: undefined });

@@ -14,7 +14,7 @@ import {
 import { Stores } from "../../../../src/runtime/stores.ts";
 import { generatePassword } from "../../../../src/controllers/cluster/passwords.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
-import { Streams } from "../../runtime/streams.ts";
+import { Streams } from "../../runtime/fake-watches.ts";
 import { aCluster, bootstrapped } from "./builders.ts";
 
 const owner = (kind: string, apiVersion: string, controller = true) => ({

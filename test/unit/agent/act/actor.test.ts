@@ -1,0 +1,317 @@
+// The actor with a Lease, a decision and an action of the test's own: what is done, and what is not.
+
+import t from "tap";
+import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
+import { ActionRunner } from "../../../../src/agent/act/actor.ts";
+import { AgentMetrics } from "../../../../src/agent/publish/metrics.ts";
+import {
+  ActionError,
+  type ActionLeaseHandle,
+  type ActionRunnerOptions,
+  SwitchoverPostponed,
+} from "../../../../src/agent/act/call.ts";
+import { systemClock } from "../../../../src/base/clock.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import type { LeaseLock } from "../../../../src/runtime/lease.ts";
+import { decide } from "../../../../src/agent/decide/decide.ts";
+import * as a from "../builders.ts";
+import { approved, compared, DOWN, outage } from "../decide/case-builders.ts";
+
+const ADD: AgentAction = { type: "add-instance", via: "main-0:3306", method: "incremental" };
+const START: AgentAction = { type: "start-group-replication" };
+const NEVER = new AbortController().signal;
+
+type World = {
+  actor: ActionRunner;
+  done: string[];
+  lease: { free: boolean; lost: boolean; held: number };
+};
+
+function world(changes: Partial<ActionRunnerOptions> = {}): World {
+  const done: string[] = [];
+  const lease = { free: true, lost: false, held: 0 };
+  const actionLease = {
+    holder: "main-1_uid",
+    tryAcquire: () => {
+      if (!lease.free) return Promise.resolve(undefined);
+      lease.held++;
+      return Promise.resolve({
+        signal: NEVER,
+        isStillHeld: () => !lease.lost,
+        release: () => Promise.resolve(void lease.held--),
+      });
+    },
+  } as unknown as LeaseLock;
+  const actor = new ActionRunner({
+    lease: actionLease,
+    observeAgain: () => Promise.resolve(a.facts(2)),
+    decide: () => ADD,
+    perform: (action) => Promise.resolve(void done.push(action.type)),
+    ended: () => done.push("ended"),
+    metrics: new AgentMetrics(a.identity(2)),
+    clock: { ...systemClock, monotonic: () => a.NOW, random: () => 0 },
+    log: silentLogger,
+    ...changes,
+  });
+  return { actor, done, lease };
+}
+
+async function settle({ actor }: World, action: AgentAction): Promise<void> {
+  actor.startIfIdle(action, NEVER);
+  while (actor.running !== undefined) await new Promise((resolve) => setImmediate(resolve));
+}
+
+t.test("an action under the Lease is decided again, done, and the Lease given up", async (t) => {
+  const w = world();
+  await settle(w, ADD);
+  t.same(w.done, ["add-instance", "ended"]);
+  t.equal(w.lease.held, 0);
+});
+
+t.test("an action that is no longer right is not done", async (t) => {
+  const w = world({ decide: () => ({ type: "steady" }) });
+  await settle(w, ADD);
+  t.same(w.done, ["ended"]);
+  t.equal(w.lease.held, 0);
+});
+
+const FAILOVER: AgentAction = { type: "leave-group", diskFailover: true };
+
+t.test("a disk failover does not wait for another agent's Lease", async (t) => {
+  const w = world({ decide: () => FAILOVER });
+  w.lease.free = false;
+  await settle(w, FAILOVER);
+  t.same(w.done, ["leave-group", "ended"]);
+});
+
+t.test("a disk failover is decided again, and no other action runs in its place", async (t) => {
+  const w = world({ decide: () => ({ type: "leave-group" }) });
+  await settle(w, FAILOVER);
+  t.same(w.done, ["ended"]);
+});
+
+t.test("a disk failover runs beside an action that hangs", async (t) => {
+  let next: AgentAction = { type: "set-label" };
+  let started = Promise.withResolvers<string>();
+  const thawed = Promise.withResolvers<void>();
+  const w = world({
+    decide: () => next,
+    perform: ({ type }) => {
+      started.resolve(type);
+      return thawed.promise;
+    },
+  });
+  w.actor.startIfIdle(next, NEVER);
+  t.equal(await started.promise, "set-label");
+  started = Promise.withResolvers();
+  w.actor.startIfIdle(next = FAILOVER, NEVER);
+  t.equal(await started.promise, "leave-group");
+  t.equal(w.actor.performing, "leave-group");
+  t.ok(w.actor.ranSince(a.NOW), "the fencing loop leaves super_read_only alone");
+  w.actor.startIfIdle(FAILOVER, NEVER);
+  thawed.resolve();
+  await w.actor.stop();
+  t.same(w.done, ["ended", "ended"], "each ran once");
+});
+
+t.test("a failed disk failover is retried after 2 s", async (t) => {
+  let now = a.NOW;
+  const attempts: (number | undefined)[] = [];
+  const w = world({
+    decide: () => FAILOVER,
+    perform: () => {
+      attempts.push(w.actor.running?.attempt);
+      return Promise.reject(new Error("timeout"));
+    },
+    clock: { ...systemClock, monotonic: () => now },
+  });
+  for (const ms of [0, 1_999, 2_000]) {
+    now = a.NOW + ms;
+    await settle(w, FAILOVER);
+  }
+  t.same(attempts, [1, 2]);
+});
+
+t.test("somebody else's Lease is waited for", async (t) => {
+  const w = world();
+  w.lease.free = false;
+  await settle(w, ADD);
+  t.same(w.done, ["ended"]);
+  t.equal(w.actor.leaseHolder, "main-1_uid");
+  w.lease.free = true;
+  await settle(w, ADD);
+  t.same(w.done, ["ended"], "not asked for again at once");
+  await settle(w, { type: "steady" });
+  t.equal(w.actor.leaseHolder, undefined);
+});
+
+t.test("what a healthy member fails at is tried less and less often, and says nothing of its return", async (t) => {
+  const NAME: AgentAction = { type: "set-label" };
+  let now = a.NOW;
+  const seen: (string | undefined)[] = [];
+  const w = world({
+    decide: (facts) => facts.local.server === "up" ? NAME : ADD,
+    perform: ({ type }) => {
+      seen.push(w.actor.performing);
+      return Promise.reject(new ActionError("other", `${type} failed`));
+    },
+    observeAgain: () => Promise.resolve(a.facts(2, { local: joined ? a.facts(2).local : DOWN })),
+    clock: { ...systemClock, monotonic: () => now, random: () => 0 },
+  });
+  let joined = false;
+  await settle(w, ADD);
+  t.same(w.actor.history.failures, { "add-instance": 1 });
+  joined = true;
+  const delays: number[] = [];
+  for (let time = 0; time < 3; time++) {
+    await settle(w, NAME);
+    delays.push(w.actor.history.retryAt - now);
+    await settle(w, { type: "steady", postponed: true });
+    now = w.actor.history.retryAt;
+  }
+  t.same(w.actor.history.failures, { "set-label": 3 }, "how it came back is forgotten");
+  t.ok(delays.every((delay, i) => delay >= 2 * (delays[i - 1] ?? 0)), delays.join(", "));
+  t.same(seen, ["add-instance", ...Array(3).fill(undefined)], "its switches are not held");
+  await settle(w, { type: "steady" });
+  t.same(w.actor.history.failures, {});
+});
+
+t.test("a server without a free connection says nothing of the action", async (t) => {
+  const w = world({ perform: () => Promise.reject(new ActionError("unreachable", "1040")) });
+  await settle(w, ADD);
+  t.same(w.actor.history.failures, { "add-instance": 0 });
+  t.ok(w.actor.history.retryAt > 0);
+});
+
+t.test("the own member is not started while somebody has the Lease", async (t) => {
+  const w = world({ decide: () => START });
+  w.lease.free = false;
+  await settle(w, START);
+  t.same(w.done, ["ended"], "MySQL Shell may be giving the members new passwords");
+  t.equal(w.actor.leaseHolder, "main-1_uid");
+});
+
+t.test("the own member is started without the API server", async (t) => {
+  const away = () => Promise.reject(new Error("ECONNREFUSED"));
+  const noLease = { holder: "", tryAcquire: away } as unknown as LeaseLock;
+  const observeAgain = (how: "withApi" | "withoutApi") =>
+    how === "withApi" ? away() : Promise.resolve(a.facts(2));
+  for (const changes of [{ lease: noLease, observeAgain }, { observeAgain }]) {
+    const changed = world({ ...changes, decide: () => ADD });
+    await settle(changed, START);
+    t.same(changed.done, ["ended"], "it is decided again, too");
+    const w = world({ ...changes, decide: () => START });
+    await settle(w, START);
+    t.same(w.done, ["start-group-replication", "ended"]);
+    t.same(w.actor.history.failures, {});
+    t.equal(w.lease.held, 0);
+    await settle(w, ADD);
+    t.same(w.done, ["start-group-replication", "ended", "ended"], "and nothing else is done");
+  }
+});
+
+t.test("a step learns that the Lease is lost", async (t) => {
+  let permit: ActionLeaseHandle | undefined;
+  const w = world({
+    perform: (_action, _facts, given) => {
+      permit = given;
+      return Promise.resolve();
+    },
+  });
+  await settle(w, ADD);
+  t.ok(permit?.isStillHeld());
+  w.lease.lost = true;
+  t.notOk(permit?.isStillHeld());
+});
+
+t.test("a failure is remembered until the member is steady", async (t) => {
+  const w = world({
+    perform: () => Promise.reject(new ActionError("other", "add-instance failed: locked")),
+  });
+  await settle(w, ADD);
+  await settle(w, ADD);
+  t.match(w.actor.history, {
+    failures: { "add-instance": 2 },
+    retryAt: a.NOW + 2_000,
+    lastFailure: "add-instance failed: locked",
+  });
+  t.equal(w.lease.held, 0, "the Lease is given up");
+  await settle(w, { type: "wait", reason: "WaitingForPrimary", message: "" });
+  t.match(w.actor.history, { failures: { "add-instance": 2 } });
+  await settle(w, { type: "steady" });
+  t.same(w.actor.history.failures, {});
+});
+
+t.test("what time does not cure is tried rarely", async (t) => {
+  const w = world({ perform: () => Promise.reject(new ActionError("denied", "1045")) });
+  await settle(w, ADD);
+  t.equal(w.actor.history.retryAt, a.NOW + 30_000);
+});
+
+t.test("one action at a time, none after stop()", async (t) => {
+  let finish: () => void = () => {};
+  const w = world({ perform: () => new Promise((resolve) => finish = resolve) });
+  w.actor.startIfIdle(START, NEVER);
+  w.actor.startIfIdle(ADD, NEVER);
+  t.equal(w.actor.running?.type, "start-group-replication");
+  const stopped = w.actor.stop();
+  finish();
+  await stopped;
+  t.equal(w.actor.running, undefined);
+  w.actor.startIfIdle(START, NEVER);
+  t.equal(w.actor.running, undefined);
+});
+
+t.test("of two agents that want to start the group again, the second finds it started", async (t) => {
+  const before = outage(0, { 0: 10, 1: 10, 2: 10 });
+  const after = { ...before, peers: [1, 2].map((n) => a.peer(n)), outage: undefined };
+  const w = world({ decide, observeAgain: () => Promise.resolve(after) });
+  t.equal(decide(before).type, "reboot-cluster");
+  await settle(w, decide(before));
+  t.same(w.done, ["ended"]);
+  t.equal(w.lease.held, 0);
+});
+
+t.test("an approved plan is not carried out once a member holds more than it says", async (t) => {
+  const cluster = a.cluster({ stopped: ["main-2"] });
+  const before = approved(outage(1, { 0: 10, 1: 12 }, { cluster }));
+  const after = { ...before, outage: compared({ 0: 10, 1: 13 }) };
+  t.equal(decide(before).type, "reboot-cluster");
+  const w = world({ decide, observeAgain: () => Promise.resolve(after) });
+  await settle(w, decide(before));
+  t.same(w.done, ["ended"]);
+});
+
+const CHORES: readonly AgentAction[] = [
+  { type: "set-primary", to: "main-1:3306" },
+  { type: "remove-member", address: "main-2:3306", via: "main-0:3306", online: true },
+  { type: "set-label" },
+  { type: "keep-account" },
+];
+
+for (const chore of CHORES) {
+  t.test(`${chore.type} that keeps failing is reported with its cause`, async (t) => {
+    const perform = () => Promise.reject(new ActionError("unreachable", "Too many connections"));
+    const w = world({ decide: () => chore, perform });
+    for (let n = 0; n < 3; n++) {
+      t.strictSame(w.actor.findings, []);
+      await settle(w, chore);
+      await settle(w, { type: "steady", postponed: true });
+    }
+    const message = new RegExp(`^${chore.type} keeps failing: Too many connections\\. .+\\. .+`);
+    t.match(w.actor.findings, [{ reason: "ActionFailing", message }]);
+    await settle(w, { type: "steady" });
+    t.strictSame(w.actor.findings, [], "until it is no longer needed");
+  });
+}
+
+t.test("a switchover that is held has not failed", async (t) => {
+  const chore: AgentAction = { type: "set-primary", to: "main-1:3306" };
+  const w = world({
+    decide: () => chore,
+    perform: () => Promise.reject(new SwitchoverPostponed("7")),
+  });
+  for (let n = 0; n < 3; n++) await settle(w, chore);
+  t.strictSame(w.actor.findings, []);
+  t.ok(w.actor.history.retryAt > a.NOW, "and is not tried again at once");
+});

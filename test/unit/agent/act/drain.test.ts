@@ -1,0 +1,282 @@
+import t from "tap";
+import {
+  SwitchoverAndShutdownHandler,
+  type SwitchoverAndShutdownOptions,
+} from "../../../../src/agent/act/drain.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import * as a from "../builders.ts";
+import type { ViewMember } from "../../../../src/mysql/queries.ts";
+import type { ShellCall } from "../../../../src/mysql/shell/request.ts";
+import { FakeClock, settle } from "../../base/fake-clock.ts";
+
+const NEVER = new AbortController().signal;
+const SWITCHED = [a.row(0, { role: "SECONDARY" }), a.row(1, { role: "PRIMARY" }), a.row(2)];
+
+const STARTED = ["labels held", "redirected", "labels held", "Shell started"];
+
+type World = { outcome?: object; own?: object; members?: readonly ViewMember[] };
+
+/** The agent of the primary, MySQL Shell still at work; `done` says what happened in which order. */
+function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = {}) {
+  const clock = new FakeClock();
+  const done: string[] = [];
+  const calls: ShellCall[] = [];
+  const view = { members, refused: false };
+  let end: () => void = () => {};
+  const shell = {
+    run: (call: ShellCall) => {
+      calls.push(call);
+      done.push("Shell started");
+      return new Promise((resolve) => end = () => resolve((done.push("Shell ended"), outcome)));
+    },
+  };
+  const note = (what: string) => (...args: unknown[]) =>
+    Promise.resolve(void done.push(`${what} ${args[0] ?? ""}`.trim()));
+  const held = { isStillHeld: () => true, release: note("Lease given up") };
+  const server = { blocked: false, lags: false, kills: 0, isWatched: false, hasClients: true };
+  const blockers = {
+    findBlockingReason: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
+    catchUpOrUnblock: () => Promise.resolve(!server.lags),
+    end: () => Promise.resolve(server.blocked ? [server.kills++] : []),
+    keepKilling: () => server.isWatched = true,
+    close: () => server.isWatched = false,
+  };
+  const drainer = new SwitchoverAndShutdownHandler({
+    blockersOf: () => blockers,
+    redirectOf: () => {
+      let ending: Promise<void> | undefined;
+      return { begin: () => note("redirected")(), end: () => ending ??= note("redirect ended")() };
+    },
+    closerOf: () => ({
+      prepare: () => Promise.resolve(server.hasClients),
+      closeAll: () => note("idle clients closed")(),
+      close: () => {},
+    }),
+    identity: a.identity(0),
+    multiPrimary: false,
+    observe: () => {
+      if (view.refused) return Promise.resolve({ server: "unusable", at: 0, detail: "switching" });
+      return Promise.resolve(a.up(a.member(0, { members: view.members })));
+    },
+    endClients: note("clients ended"),
+    close: note("closed"),
+    lease: { tryAcquire: () => Promise.resolve(held) },
+    shell,
+    roles: {
+      hold: note("labels held"),
+      release: note("labels go on"),
+      pointServiceToPrimary: note("Service to"),
+    },
+    client: {
+      of: () => ({
+        get: ({ name }: { name: string }) =>
+          Promise.resolve({ metadata: name === "main-0" ? { uid: "uid-0", ...own } : {} }),
+      }),
+    },
+    clock,
+    log: silentLogger,
+  } as unknown as SwitchoverAndShutdownOptions);
+  return { calls, clock, done, drainer, server, view, end: () => end() };
+}
+
+t.test("an open transaction keeps everybody else from the tables for 2 s at most", async (t) => {
+  const w = world();
+  const drained = w.drainer.drain(NEVER);
+  await w.clock.advance(2_500);
+  const target = { host: a.hostOf(1), port: 3306 };
+  const expected = { type: "set-primary-instance", target, runningTransactionsTimeoutSeconds: 2 };
+  t.match(w.calls, [expected]);
+  w.view.members = SWITCHED;
+  await w.clock.advance(50);
+  w.end();
+  await drained;
+});
+
+t.test("the Service moves as soon as the group has switched, under the Lease to the Shell's end", async (t) => {
+  const w = world();
+  const drained = w.drainer.drain(NEVER);
+  await settle();
+  await w.clock.advance(2_000);
+  t.strictSame(w.done.splice(0), STARTED, "not before");
+  w.view.refused = true;
+  await w.clock.advance(500);
+  w.view.refused = false;
+  w.view.members = SWITCHED;
+  await w.clock.advance(100);
+  t.strictSame(w.done, ["redirect ended", "Service to main-1", "clients ended", "labels go on"]);
+  w.end();
+  t.equal(await drained, "switched over to main-1");
+  t.strictSame(w.done.slice(4), ["Shell ended", "Lease given up", "closed"]);
+});
+
+t.test("a Shell that fails, and a group that did not switch", async (t) => {
+  const w = world({ outcome: { ok: false, failure: { message: "51004" } } });
+  const drained = w.drainer.drain(NEVER);
+  await settle();
+  w.end();
+  await settle();
+  t.strictSame(w.done.slice(4), ["Shell ended", "redirect ended"], "held clients do not wait on");
+  for (let n = 0; n < 110; n++) await w.clock.advance(50);
+  t.match(await drained, /switchover failed: 51004/);
+  t.strictSame(w.done.slice(6), ["labels go on", "Lease given up", "closed"]);
+});
+
+const DELETED = { deletionTimestamp: "2026-01-01T00:02:00Z", deletionGracePeriodSeconds: 120 };
+
+t.test("a Pod that is being deleted keeps kube-proxy busy: the switch waits", async (t) => {
+  const w = world({ own: DELETED });
+  w.drainer.drain(NEVER);
+  await settle();
+  await w.clock.advance(2_400);
+  t.strictSame(w.done, [], "two of its turns, of a second each, and some time to take changes in");
+  await w.clock.advance(100);
+  t.strictSame(w.done, STARTED);
+});
+
+t.test("who is elected away meanwhile has nothing to hand over", async (t) => {
+  const w = world({ own: DELETED });
+  const drained = w.drainer.drain(NEVER);
+  await settle();
+  w.view.members = SWITCHED;
+  await w.clock.advance(2_500);
+  t.equal(await drained, "not the primary");
+});
+
+t.test("no wait where it helps nobody", async (t) => {
+  const short = world({ own: { ...DELETED, deletionGracePeriodSeconds: 10 } });
+  short.drainer.drain(NEVER);
+  await settle();
+  t.match(short.done, STARTED, "little time is left to stop");
+  const alone = world({ own: DELETED, members: [a.row(0)] });
+  t.equal(await alone.drainer.drain(NEVER), "no other ONLINE member");
+  const secondary = world({ own: DELETED, members: SWITCHED });
+  secondary.server.hasClients = false;
+  t.equal(await secondary.drainer.drain(NEVER), "not the primary");
+});
+
+t.test("readers leave a deleted secondary once kube-proxy has dropped it, before fencing", async (t) => {
+  const w = world({ own: DELETED, members: SWITCHED });
+  const drained = w.drainer.drain(NEVER);
+  await settle();
+  await w.clock.advance(2_400);
+  t.strictSame(w.done, []);
+  await w.clock.advance(100);
+  await drained;
+  t.strictSame(w.done, ["idle clients closed", "closed"]);
+});
+
+t.test("a Pod that was deleted by force hands nothing over: its name is another one's", async (t) => {
+  const w = world({ own: { uid: "another" } });
+  t.match(await w.drainer.drain(NEVER), /^the Pod is gone/);
+  t.strictSame(w.done, ["closed"], "clients are kept out before mysqld leaves the group");
+});
+
+t.test("clients stay outside until mysqld has stopped, or nobody stops it", async (t) => {
+  const w = world({ members: SWITCHED });
+  t.notOk(w.drainer.closed);
+  await w.drainer.drain(NEVER);
+  t.strictSame(w.done, ["closed"], "of a secondary, too");
+  t.ok(w.drainer.closed);
+  w.drainer.noteStopped();
+  t.notOk(w.drainer.closed, "the next mysqld lets them in");
+  await w.drainer.drain(NEVER);
+  await w.clock.advance(59_999);
+  t.ok(w.drainer.closed);
+  await w.clock.advance(1);
+  t.notOk(w.drainer.closed);
+});
+
+t.test("who is asked to take over makes itself the primary", async (t) => {
+  const w = world({ members: SWITCHED });
+  const done = w.drainer.switchOverTo({ to: a.addressOfOrdinal(0) }, NEVER);
+  await settle();
+  w.view.members = [a.row(0), a.row(1)];
+  await w.clock.advance(100);
+  t.strictSame(w.done, [...STARTED, "redirect ended", "Service to main-0", "labels go on"]);
+  w.end();
+  await done;
+});
+
+async function pass(w: ReturnType<typeof world>, ms: number): Promise<void> {
+  await settle();
+  for (let left = ms; left > 0; left -= 100) await w.clock.advance(100);
+}
+
+t.test("a drain ends a blocker, and switches over only after its rollback", async (t) => {
+  const w = world();
+  w.server.blocked = true;
+  w.drainer.drain(NEVER);
+  await pass(w, 20_000);
+  t.ok(w.server.kills > 0);
+  t.strictSame(w.done, [], "other clients write meanwhile");
+  w.server.blocked = false;
+  await pass(w, 200);
+  t.strictSame(w.done, STARTED);
+  t.ok(w.server.isWatched, "later blockers are ended too");
+  w.view.members = SWITCHED;
+  await pass(w, 100);
+  t.notOk(w.server.isWatched, "until the group has switched");
+});
+
+t.test("a rollback that outlasts the drain leaves the primary to an election", async (t) => {
+  const w = world();
+  w.server.blocked = true;
+  const drained = w.drainer.drain(NEVER);
+  await pass(w, 25_200);
+  t.match(await drained, /^switchover failed: a killed statement is still being rolled back/);
+  t.strictSame(w.calls, []);
+});
+
+t.test("a drain waits for the new primary to catch up, but not for ever", async (t) => {
+  const w = world();
+  w.server.lags = true;
+  w.drainer.drain(NEVER);
+  await pass(w, 24_000);
+  t.equal(w.calls.length, 0);
+  await pass(w, 1_200);
+  t.equal(w.calls.length, 1);
+});
+
+t.test("a drain tries again when MySQL Shell finds a member full", async (t) => {
+  const w = world({ outcome: { ok: false, failure: { kind: "unreachable", message: "1040" } } });
+  const drained = w.drainer.drain(NEVER);
+  for (let n = 0; n < 3; n++) {
+    await settle();
+    w.end();
+    await pass(w, 5_500);
+  }
+  t.match(await drained, /switchover failed: 1040/);
+  t.equal(w.calls.length, 3);
+});
+
+t.test("a requested switchover ends a blocker only if it is forced", async (t) => {
+  const w = world();
+  const to = a.addressOfOrdinal(1);
+  w.server.blocked = true;
+  await t.rejects(w.drainer.switchOverTo({ to }, NEVER), { name: "SwitchoverPostponed" });
+  t.equal(w.server.kills, 0);
+  w.drainer.switchOverTo({ to, force: true }, NEVER);
+  await pass(w, 1_000);
+  t.ok(w.server.kills > 0);
+  t.strictSame(w.calls, [], "neither starts before the rollback has ended");
+  w.server.blocked = false;
+  await pass(w, 200);
+  t.equal(w.calls.length, 1);
+});
+
+t.test("a refused drain request is reported unless the Pod then stops", async (t) => {
+  const w = world({ members: SWITCHED });
+  const reasons = () => w.drainer.refusals.findings.map(({ reason }) => reason);
+  w.drainer.refusals.noteRefused();
+  t.strictSame(reasons(), []);
+  await w.drainer.drain(NEVER);
+  await w.clock.advance(5_000);
+  t.strictSame(reasons(), [], "it was the kubelet's");
+  for (let n = 0; n < 5; n++) {
+    w.drainer.refusals.noteRefused();
+    await w.clock.advance(1_000);
+  }
+  t.strictSame(reasons(), ["DrainRefused"]);
+  await w.clock.advance(600_000);
+  t.strictSame(reasons(), []);
+});

@@ -1,0 +1,290 @@
+import t from "tap";
+import { OFFLINE_MODE_DELAY_MS } from "../../../../src/agent/decide/guards.ts";
+import {
+  type FencingContext,
+  FencingLoop,
+  type FencingLoopOptions,
+} from "../../../../src/agent/act/guard.ts";
+import { AgentLoop, type AgentLoopOptions } from "../../../../src/agent/loop.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import type { MemberFacts } from "../../../../src/mysql/queries.ts";
+import type { Session } from "../../../../src/mysql/session.ts";
+import { FakeClock, settle } from "../../base/fake-clock.ts";
+import * as a from "../builders.ts";
+
+/** The own server: says what it is, takes the switches, and notes what it was told. */
+function ownServer(member: MemberFacts) {
+  const server = {
+    member,
+    told: [] as string[],
+    refuses: false,
+    behind: false,
+    sessions: 0,
+    asked: 0,
+    looks: 0,
+    hangs: false,
+  };
+  const rows = (): object[] =>
+    server.member.members.map((row) => ({
+      ...server.member,
+      superReadOnly: Number(server.member.superReadOnly),
+      offlineMode: Number(server.member.offlineMode),
+      refusing: Number(server.member.refusing),
+      ...{ memberId: row.uuid, host: row.host, port: row.port, state: row.state, role: row.role },
+    }));
+  const query = (sql: string): Promise<object[]> => {
+    if (/PROCESSLIST_ID/.test(sql)) server.told.push("clients");
+    if (/metadata\.clusters/.test(sql)) {
+      server.asked++;
+      if (server.behind) return Promise.reject(new Error("4094"));
+    }
+    if (/@@server_uuid/.test(sql)) server.looks++;
+    const refusal = /init_connect = (CONCAT)?/.exec(sql);
+    const [, name, value] = /GLOBAL (offline_mode|super_read_only|read_only) = (\w+)/.exec(sql) ??
+      [];
+    if (name !== undefined) server.told.push(`${name} ${value}`);
+    else if (refusal !== null) server.told.push("refuse");
+    else return Promise.resolve(/@@server_uuid/.test(sql) ? rows() : []);
+    if (server.hangs) return new Promise(() => {});
+    if (server.refuses) return Promise.reject(new Error("refused"));
+    if (refusal !== null) {
+      server.member = { ...server.member, refusing: refusal[1] !== undefined };
+    }
+    if (name === undefined) return Promise.resolve([]);
+    const field = name === "offline_mode" ? "offlineMode" : "superReadOnly";
+    server.member = { ...server.member, [field]: value === "ON" };
+    return Promise.resolve([]);
+  };
+  const open = (): Promise<Session> => {
+    server.sessions++;
+    const session = { broken: false, query, close: () => server.sessions-- };
+    return Promise.resolve(session as unknown as Session);
+  };
+  return { server, open };
+}
+
+/** Nobody has anything to say of the own server. */
+const calm = {
+  isSuspected: false,
+  awaitsConfirmation: false,
+  check: (member: MemberFacts) => member,
+};
+const closed = { offlineMode: true };
+const opened = { ...a.outside(1), superReadOnly: false };
+
+t.test("a peer that hangs keeps it from nothing", async (t) => {
+  const clock = new FakeClock();
+  const { open, server } = ownServer({ ...a.outside(1), ...closed });
+  const stop = new AbortController();
+  let asked = 0;
+  const local = { open, session: undefined, observe: () => Promise.resolve(a.up(server.member)) };
+  const hangs = () => new Promise(() => asked++);
+  const loop = new AgentLoop({
+    tasks: { pollEarly: () => {} },
+    ...{ local, expulsion: calm, clock, log: silentLogger },
+    observer: { allFacts: hangs },
+    disk: { poll: () => undefined },
+    cluster: { read: () => Promise.resolve(), facts: { bootstrap: { at: "then" } } },
+    actor: { ranSince: () => false, history: {} },
+    drainer: { closed: false, noteStopped: () => {} },
+  } as unknown as AgentLoopOptions);
+  const ended = loop.run(stop.signal);
+  await settle();
+  t.equal(asked, 1, "the loop asks the others, and waits");
+  server.member = opened;
+  await clock.advance(6_200);
+  const switches = ["offline_mode ON", "super_read_only ON"];
+  t.same(server.told.splice(0), switches, "no client, nor a write for long");
+  server.member = a.member(1, closed);
+  await clock.advance(400);
+  t.same(server.told.splice(0), ["offline_mode OFF"], "clients are let in");
+  await clock.advance(10_000);
+  t.same(server.told, [], "and that is all");
+  t.equal(asked, 1, "the others still hang");
+  stop.abort();
+  void ended; // the tick that hangs never ends
+  await settle();
+  t.equal(server.sessions, 0);
+});
+
+function guarded(
+  member: MemberFacts,
+  known: Partial<FencingContext> = {},
+  expulsion: FencingLoopOptions["expulsion"] = calm,
+) {
+  const clock = new FakeClock();
+  const { open, server } = ownServer(member);
+  const idle = { acting: false, leaving: false, recorded: true, paused: false, disk: undefined };
+  const all = { ...idle, ...known };
+  const stop = new AbortController();
+  const guard = new FencingLoop({
+    ...{ open, context: () => all, expulsion, clock, log: silentLogger },
+  });
+  t.teardown(() => stop.abort());
+  void guard.run(stop.signal);
+  return { clock, guard, server };
+}
+
+t.test("the guard of a healthy member checks for an expulsion twice a second", async (t) => {
+  let checks = 0;
+  const check = (member: MemberFacts): MemberFacts => {
+    checks++;
+    return member;
+  };
+  const { clock } = guarded(a.member(1), {}, { ...calm, check });
+  await clock.advance(1_000);
+  checks = 0;
+  await clock.advance(10_000);
+  t.equal(checks, 20);
+});
+
+t.test("who looks in the same moment as the guard shares its statement", async (t) => {
+  const { clock, guard, server } = guarded(a.member(1));
+  await clock.advance(10_000);
+  const before = server.looks;
+  await clock.advance(500);
+  t.match(await guard.share(), { at: clock.monotonic(), member: { uuid: a.member(1).uuid } });
+  t.equal(server.looks - before, 1);
+  await clock.advance(100);
+  await guard.share();
+  t.equal(server.looks - before, 2, "and later makes one of its own");
+  server.member = a.member(1, closed);
+  server.hangs = true;
+  await clock.advance(2_000);
+  t.equal(guard.share(), undefined, "nor waits for a switch");
+});
+
+t.test("every time that MySQL Shell opens it, what it starts is given its time", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(1), ...closed });
+  await settle();
+  for (let time = 0; time < 3; time++) {
+    await clock.advance(5_000);
+    server.member = { ...server.member, offlineMode: false };
+    await clock.advance(OFFLINE_MODE_DELAY_MS - 200);
+    t.same(server.told, [], "nobody came in, and administrators are left alone");
+    await clock.advance(400);
+    t.equal(server.told.splice(0).at(-1), "offline_mode ON");
+  }
+});
+
+t.test("what MySQL Shell opens and makes writable is not fenced", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(1), ...closed });
+  await settle();
+  server.member = { ...opened, refusing: false };
+  await clock.advance(2_000);
+  t.same(server.told, ["refuse", "clients"], "who came in is ended, once");
+});
+
+t.test("a member that is being taken out of the group stays closed", async (t) => {
+  const { clock, server } = guarded(a.member(0, closed), { acting: true, leaving: true });
+  await settle();
+  await clock.advance(5_000);
+  t.same(server.told, []);
+  t.equal(server.asked, 0, "nor does it wait for the group: mysqld would not end meanwhile");
+});
+
+t.test("a primary that the others expelled lets nobody in, and is not fenced", async (t) => {
+  const member = a.member(0, { members: [a.row(0), a.row(1, { state: "UNREACHABLE" }), a.row(2)] });
+  const said: { expelledIn?: string } = {};
+  const expulsion = {
+    isSuspected: true,
+    awaitsConfirmation: false,
+    check: (read: MemberFacts): MemberFacts => ({ ...read, ...said }),
+  };
+  const { clock, server } = guarded(member, {}, expulsion);
+  await clock.advance(5_000);
+  t.same(server.told, [], "cut off from one member is no reason");
+  said.expelledIn = "17954600589357117:6";
+  await clock.advance(100);
+  t.same(server.told.splice(0), ["offline_mode ON", "clients"], "at the next look");
+  await clock.advance(5_000);
+  t.same(server.told, []);
+});
+
+t.test("a member is let in when the others have said that it is one", async (t) => {
+  const expulsion = { ...calm, isSuspected: true, awaitsConfirmation: true };
+  const { clock, server } = guarded(a.member(1, closed), {}, expulsion);
+  await clock.advance(2_000);
+  t.same(server.told, []);
+  expulsion.awaitsConfirmation = false;
+  await clock.advance(200);
+  t.same(server.told, ["offline_mode OFF"]);
+});
+
+t.test("MySQL Shell opens it: clients are refused before and after, until it has caught up", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(1), ...closed, refusing: false });
+  await settle();
+  t.same(server.told.splice(0), ["refuse"], "before");
+  server.behind = true;
+  server.member = a.member(1, { refusing: true });
+  await clock.advance(60_000);
+  t.same(server.told, [], "ONLINE, and what was acknowledged before is not applied yet");
+  server.behind = false;
+  await clock.advance(400);
+  t.same(server.told, ["offline_mode OFF"]);
+  t.notOk(server.member.refusing);
+  t.equal(server.sessions, 1, "the question is over");
+});
+
+t.test("what is refused is tried again until it is done", async (t) => {
+  const { clock, server } = guarded(a.member(1, closed));
+  server.refuses = true;
+  await settle();
+  await clock.advance(1_000);
+  t.ok(server.told.length > 3);
+  server.refuses = false;
+  await clock.advance(1_000);
+  t.notOk(server.member.offlineMode);
+});
+
+t.test("a closed server that MySQL Shell makes writable is fenced after 5 s", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(1), ...closed });
+  await settle();
+  server.member = { ...opened, ...closed };
+  await clock.advance(4_000);
+  t.same(server.told, []);
+  await clock.advance(2_000);
+  t.same(server.told, ["super_read_only ON"]);
+});
+
+t.test("the next MySQL Shell that makes it writable right after that has its time, too", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(1), ...closed });
+  await settle();
+  server.member = { ...opened, ...closed };
+  await clock.advance(4_900);
+  t.same(server.told, []);
+  await clock.advance(200);
+  t.same(server.told.splice(0), ["super_read_only ON"]);
+  server.member = { ...opened, ...closed };
+  await clock.advance(2_400);
+  t.same(server.told, [], "though no look has found it read-only");
+  await clock.advance(600);
+  t.same(server.told, ["super_read_only ON"]);
+});
+
+t.test("on a disk that takes no writes it is fenced once", async (t) => {
+  const disk = { type: "stalled", since: 1, detail: "" } as const;
+  const { clock, server } = guarded({ ...opened, ...closed }, { disk });
+  server.refuses = true;
+  await settle();
+  await clock.advance(10_000);
+  t.same(server.told, ["super_read_only ON"]);
+});
+
+t.test("a fence that took hold when the server was a primary again is lifted, a person's is not", async (t) => {
+  const { clock, server } = guarded({ ...a.outside(0), ...closed });
+  await settle();
+  server.member = { ...a.outside(0), ...closed, superReadOnly: false };
+  await clock.advance(6_000);
+  t.same(server.told.splice(0), ["super_read_only ON"]);
+  server.member = a.member(0, { superReadOnly: true });
+  await clock.advance(4_000);
+  t.same(server.told, [], "an election would end it within this time");
+  await clock.advance(3_000);
+  t.same(server.told.splice(0), ["read_only OFF"]);
+  server.member = a.member(0);
+  await clock.advance(2_000);
+  server.member = a.member(0, { superReadOnly: true });
+  await clock.advance(60_000);
+  t.same(server.told, [], "a person's");
+});

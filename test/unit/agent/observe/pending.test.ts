@@ -1,0 +1,77 @@
+import t from "tap";
+import {
+  changedSettingNames,
+  PendingRestartChecker,
+} from "../../../../src/agent/observe/pending.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import { FakeClock, settle } from "../../base/fake-clock.ts";
+
+const file = (text: string, own?: string) => ({
+  text: `[mysqld]\n${text}\n`,
+  own: own === undefined ? undefined : `[mysqld]\n${own}\n`,
+});
+
+t.test("changedSettingNames() names what differs, whatever the order", (t) => {
+  const cases: [written: string, wanted: string, names: string[]][] = [
+    ["a = 1\nb = 2", "b = 2\na = 1", []],
+    ["a = 1", "a = 2", ["a"]],
+    ["a = 1", "", ["a"]],
+    ["", "loose_a = 1", ["a"]],
+    ["p = x\np = y", "p = x", ["p"]],
+    ["# enforced: one reason\na = 1", "# enforced: another\na = 1", []],
+  ];
+  for (const [written, wanted, names] of cases) {
+    t.strictSame(changedSettingNames(file(written), file(wanted)), names, `${written} → ${wanted}`);
+  }
+  t.end();
+});
+
+t.test("what another version sets by itself is nobody's change", (t) => {
+  const own = { v1: "a = 1\nold = 1", v2: "a = 2\nnew = 1" };
+  const cases: [why: string, written: string, wanted: string, names: string[], early?: boolean][] =
+    [
+      ["nobody asks for anything", own.v1, own.v2, []],
+      ["the user has a value of his own", "a = 7\nold = 1", "a = 7\nnew = 1", []],
+      ["and changes it", "a = 7\nold = 1", "a = 8\nnew = 1", ["a"]],
+      ["and takes it back", "a = 7\nold = 1", own.v2, ["a"]],
+      ["and has one from now on", own.v1, "a = 7\nnew = 1", ["a"]],
+      ["a Pod that does not tell: what is new", "b = 1", "b = 1\nnew = 1", [], true],
+      ["the same, and a change", "b = 1", "b = 2\nnew = 1", ["b"], true],
+      ["what the agent puts before the user's own", "", "init_connect = CLOSED_BY_THE_AGENT;", []],
+      [
+        "and before something",
+        "init_connect = SET @a = 1",
+        "init_connect = CLOSED_BY_THE_AGENT;SET @a = 1",
+        [],
+        true,
+      ],
+    ];
+  for (const [why, written, wanted, names, early] of cases) {
+    const before = early ? file(written) : file(written, own.v1);
+    t.strictSame(changedSettingNames(before, file(wanted, own.v2)), names, why);
+  }
+  t.end();
+});
+
+t.test("PendingRestartChecker looks again after a while, and keeps what it knows when a file is gone", async (t) => {
+  const clock = new FakeClock();
+  let wanted: string | undefined = "a = 1";
+  const serverFiles = () =>
+    wanted === undefined
+      ? Promise.reject(new Error("gone"))
+      : Promise.resolve({ written: file("a = 1"), wanted: file(wanted), by: wanted });
+  const pending = new PendingRestartChecker({ serverFiles, clock, log: silentLogger });
+  const poll = async () => {
+    pending.poll();
+    await settle();
+    return pending.poll()?.names;
+  };
+  t.strictSame(await poll(), []);
+  wanted = "a = 2";
+  t.strictSame(await poll(), [], "not asked again at once");
+  await clock.advance(15_000);
+  t.strictSame(await poll(), ["a"]);
+  wanted = undefined;
+  await clock.advance(15_000);
+  t.strictSame(await poll(), ["a"]);
+});

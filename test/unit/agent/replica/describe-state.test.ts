@@ -1,0 +1,176 @@
+import t from "tap";
+import { withUnresolvedErrors } from "../../../../src/agent/replica/channel-errors.ts";
+import { describeCutover, planPromotion } from "../../../../src/agent/replica/describe-cutover.ts";
+import {
+  deriveReplicaState,
+  summariseChannelError,
+} from "../../../../src/agent/replica/describe-state.ts";
+import {
+  deriveLagSeconds,
+  deriveUnappliedSamples,
+  type SourceSample,
+} from "../../../../src/agent/replica/lag.ts";
+import { changesApplicationData } from "../../../../src/mysql/source/extra-transactions.ts";
+import {
+  active,
+  away,
+  behind,
+  type Change,
+  CHANNEL,
+  channel,
+  extra,
+  factsWith,
+  holder,
+  noChannel,
+  OTHER,
+  peer,
+  record,
+  SELF,
+  set,
+  source,
+  spec,
+} from "./builders.ts";
+
+const FAILED = { isRunning: false, error: "failed" };
+
+t.test("the state of replication", async (t) => {
+  const rows: [Change[], string, number?][] = [
+    [[], "Following", 30],
+    [[], "ReplicaLagging", 31],
+    [[spec({ delaySeconds: 60 })], "Following", 90],
+    [[noChannel], "Connecting"],
+    [[noChannel, set({ wanted: undefined })], "ReplicationStopped"],
+    [[away(0)], "Connecting"],
+    [[away()], "SourceUnreachable"],
+    [[channel({ applier: FAILED })], "ReplicationStopped"],
+    [[channel({ receiver: FAILED })], "ReplicationStopped"],
+    [[channel({ receiver: FAILED }), source({ purged: `${OTHER}:1-10` })], "SourceLogsPurged"],
+    [[extra({ errant: `${SELF}:4` })], "ReplicaDiverged"],
+    [[peer(), holder], "ReplicationStopped"],
+    [[peer({ requestedAt: "then" }), holder], "Connecting"],
+    [[active], "Active"],
+    [[active, away()], "Active"],
+    [[active, behind], "SourceStillWritten"],
+    [[peer(), active, away()], "SourceUnreachable"],
+    [[peer({ openIn: "5" }), active], "SourceStillWritten"],
+  ];
+  for (const [changes, expected, lag = 0] of rows) {
+    t.equal(deriveReplicaState(factsWith(...changes), lag).state, expected);
+  }
+});
+
+t.test("an active site names the plan that forced its promotion", async (t) => {
+  const messageOf = (...changes: Change[]) => deriveReplicaState(factsWith(...changes), 0).message;
+  t.match(messageOf(active, record({ openedBy: "abc" })), /approved plan abc has forced/);
+  t.notMatch(messageOf(active), /forced/);
+});
+
+t.test("a diverged Cluster is first told how to keep its data", async (t) => {
+  const { message } = deriveReplicaState(factsWith(extra({ errant: `${SELF}:4` })), 0);
+  t.match(message, /set spec.replica.enabled to false and approve.*Only if the source.*delete/);
+});
+
+t.test("a returning site is told that its peer is active", async (t) => {
+  const errant = extra({ errant: `${SELF}:4` });
+  const facts = factsWith(peer({ term: 2, openIn: "5", openedBy: "abc" }), errant);
+  const { message } = deriveReplicaState(facts, 0);
+  t.match(message, /peer is the active site.*enabled: true/);
+  t.notMatch(message, /approve/);
+  const cutoverOf = (facts: ReturnType<typeof factsWith>) =>
+    describeCutover(facts, { type: "blocked", obstacle: "Diverged" }, {
+      clusterName: "main",
+      namespace: "db",
+    });
+  t.match(cutoverOf(facts), /^The peer was promoted.*enabled to true here/);
+  t.notMatch(cutoverOf(factsWith(peer({ openIn: "5" }), errant)), /was promoted/);
+  const { promotion } = planPromotion(facts, "Diverged", { gtid: `${OTHER}:1`, committedAt: 1 });
+  t.match(promotion?.cost, /peer takes writes now/);
+  t.equal(promotion?.lastTransaction, undefined);
+});
+
+t.test("a refused certificate gets its own remedy", async (t) => {
+  const receiver = { isRunning: false, error: "SSL routines::certificate verify failed" };
+  t.match(deriveReplicaState(factsWith(channel({ receiver })), 0).message, /host must be a DNS/);
+});
+
+t.test("settings that do not work are not reported as having ended replication", async (t) => {
+  t.match(deriveReplicaState(factsWith(away()), 0).message, /keeps its earlier connection/);
+  t.notMatch(deriveReplicaState(factsWith(away(), noChannel), 0).message, /earlier connection/);
+});
+
+t.test("a plan names what is missing, and the last applied transaction", async (t) => {
+  const last = { gtid: `${OTHER}:9`, committedAt: Date.UTC(2026, 0, 2) };
+  t.match(planPromotion(factsWith(behind), "SourceWritable", last).promotion, {
+    cost: `including ${OTHER}:10-12.`,
+    lastTransaction: `${OTHER}:9`,
+    lastTransactionTime: "2026-01-02T00:00:00Z",
+  });
+});
+
+t.test("a retry does not hide an error", async (t) => {
+  const before = { applied: "1", channel: { ...CHANNEL, applier: FAILED, receiver: FAILED } };
+  const retried = withUnresolvedErrors({ applied: "1", channel: CHANNEL }, before, true);
+  t.strictSame([retried?.applier.error, retried?.receiver.error], ["failed", "failed"]);
+  t.strictSame(withUnresolvedErrors({ applied: "2", channel: CHANNEL }, before, false), CHANNEL);
+});
+
+t.test("errors are reported without SQL text and row values", async (t) => {
+  const rows = [
+    [
+      "Worker 2 failed at source log b.01, end_log_pos 9; Duplicate entry 'it's' for key 'k'; handler error X",
+      "failed; Duplicate entry for key 'k'",
+    ],
+    ["Error 'Unknown table' on query. Query: 'DROP\nTABLE t'", "Error 'Unknown table' on query"],
+    [
+      "Error connecting. This was attempt 3/9, with a delay. Message: no",
+      "Error connecting. Message: no",
+    ],
+  ] as const;
+  for (const [error, expected] of rows) t.equal(summariseChannelError(error), expected);
+});
+
+t.test("the lag starts at the oldest sample that is not applied", async (t) => {
+  const sample = (at: number) => ({ at, executed: `${OTHER}:1-${at}` });
+  let samples: readonly SourceSample[] = [];
+  for (let at = 1; at <= 2_000; at++) {
+    samples = deriveUnappliedSamples(samples, sample(at), `${OTHER}:1-4`);
+  }
+  t.equal(samples[0]?.at, 5);
+  t.ok(samples.length <= 600, "the samples are bounded");
+  t.strictSame(deriveUnappliedSamples(samples, sample(2_000), `${OTHER}:1-2000`), []);
+  t.strictSame(deriveUnappliedSamples(samples, sample(4), `${OTHER}:1-4`), [], "a restored source");
+});
+
+t.test("a stopped standby's lag is unknown if its backlog predates the samples", async (t) => {
+  const stopped = { ...CHANNEL, receiver: FAILED };
+  const rows = [
+    [undefined, stopped, 0],
+    [1_000, stopped, undefined],
+    [1_000, undefined, undefined],
+    [2_000, stopped, 7],
+    [1_000, CHANNEL, 8],
+    [1_000, { ...CHANNEL, secondsBehind: 60 }, 60],
+  ] as const;
+  for (const [at, channel, expected] of rows) {
+    const oldest = at && { at, executed: `${OTHER}:1` };
+    t.equal(deriveLagSeconds({ at: 9_000, channel, oldest, sampledSince: 1_000 }), expected);
+  }
+});
+
+t.test("which binary log events change application data", async (t) => {
+  const rows = [
+    ["Table_map", "table_id: 9 (app.t)", true],
+    ["Table_map", "table_id: 9 (mysql2.t)", true],
+    ["Table_map", "table_id: 9 (mysql_innodb_cluster_metadata.instances)", false],
+    ["Query", "use `mysql`; DROP TABLE app.t", true],
+    ["Query", "CREATE DATABASE user", true],
+    ["Query", "/*!50000 DROP */ TABLE t", true],
+    ["Query", "/* GRANT */ TRUNCATE t", true],
+    ["Query", "use `a``b`; /* note */ alter user x ACCOUNT LOCK", false],
+    ["Query", "FLUSH OPTIMIZER_COSTS", false],
+    ["Query", "BEGIN", false],
+  ] as const;
+  for (const [type, info, expected] of rows) {
+    t.equal(changesApplicationData({ type, info }), expected, info);
+  }
+});

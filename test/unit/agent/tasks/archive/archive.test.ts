@@ -1,0 +1,146 @@
+// What the archiving agent stores and reports, with a scripted server and a storage that can stop answering.
+
+import t, { type Test } from "tap";
+import { BinlogArchiver } from "../../../../../src/agent/tasks/archive/archive.ts";
+import { parseArchiveCheckpoint } from "../../../../../src/api/backup/log-archive.ts";
+import { silentLogger as log } from "../../../../../src/base/log.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../../../../src/mysql/binlog/file.ts";
+import type { Session } from "../../../../../src/mysql/session.ts";
+import {
+  type ObjectStore,
+  StoreError,
+  type UploadBody,
+} from "../../../../../src/objectstore/object-store.ts";
+import { UUID } from "../../../backup/binlog-builder.ts";
+import { FakeClock } from "../../../base/fake-clock.ts";
+import { pollTask } from "../../poll-task.ts";
+
+const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
+
+function start(t: Test, dataDirectory = "/nowhere") {
+  const clock = new FakeClock();
+  const world = {
+    executed: `${UUID}:1-5`,
+    hasBacklog: false,
+    hangs: false,
+    fails: false,
+    isDown: false,
+    hasExited: false,
+  };
+  const objects = new Map<string, Buffer>();
+  const uploads: string[] = [];
+  const store = {
+    async put(key: string, { data }: UploadBody) {
+      if (world.hangs) await new Promise(() => {});
+      if (world.fails) throw new StoreError("503");
+      objects.set(key, data);
+      uploads.push(key);
+    },
+    get: async (key: string) => objects.get(key),
+    async *list(prefix: string) {
+      for (const key of objects.keys()) if (key.startsWith(prefix)) yield { key };
+    },
+    close: async () => {},
+  } as unknown as ObjectStore;
+  // One row that answers every query. The log stays empty, so no file is read.
+  const query = async () =>
+    world.isDown ? Promise.reject(new Error("no answer")) : [{
+      ...{ server: UUID, version: "9.7.4", Log_name: "binlog.1", File: "binlog.1", Position: 0 },
+      ...{ Event_type: "Previous_gtids", Info: "", purged: "" },
+      executed: world.executed,
+      timedOut: Number(world.hasBacklog),
+    }];
+  const archive = new BinlogArchiver({
+    clock,
+    log,
+    place: async () => ({ store, root: "c", intervalMs: 10_000 }),
+    openSession: async () => ({ query, broken: false, close() {} }) as unknown as Session,
+    isRunning: async () => !world.hasExited,
+    dataDirectory,
+    reached: () => {},
+  });
+  t.teardown(() => Promise.all([archive.close(), clock.advance(5_000)]));
+  const windows = new Set<string>();
+  const run = async (seconds: number, role: "primary" | "secondary" = "primary") => {
+    for (let second = 0; second < seconds; second++) {
+      pollTask(archive, { archiveRole: role, cluster: HISTORY }, clock);
+      await clock.advance(1_000);
+      if (archive.window) windows.add(archive.window.latest);
+    }
+  };
+  const checkpoint = () =>
+    parseArchiveCheckpoint(objects.get("c/logs/aaaaaaaa-0/alive")?.toString());
+  const age = () => clock.now() - Date.parse(checkpoint()?.until ?? "");
+  return { age, archive, checkpoint, clock, run, uploads, windows, world };
+}
+
+t.test("an idle primary stores a checkpoint in each interval, and publishes one a minute", async (t) => {
+  const { age, archive, run, windows } = start(t);
+  await run(10);
+  const ages = [];
+  for (let second = 0; second < 180; second++) ages.push(await run(1).then(age));
+  t.ok(Math.max(...ages) <= 15_000, `at most ${Math.max(...ages)} ms old`);
+  t.equal(windows.size, 3);
+  t.match(archive, { failure: "", lacksBackup: true });
+});
+
+t.test("a primary with a backlog stores no checkpoint", async (t) => {
+  const { archive, checkpoint, run, world } = start(t);
+  await run(10);
+  Object.assign(world, { hasBacklog: true, executed: `${UUID}:1-6` });
+  await run(60);
+  t.equal(checkpoint()?.gtids, `${UUID}:1-5`);
+  t.match(archive.failure, /backlog; the last restorable time is 2023/);
+  world.hasBacklog = false;
+  await run(12);
+  t.equal(checkpoint()?.gtids, `${UUID}:1-6`);
+  t.equal(archive.failure, "");
+});
+
+t.test("a storage that does not answer is reported", async (t) => {
+  const { archive, run, world } = start(t);
+  await run(10);
+  world.hangs = true;
+  await run(45);
+  t.match(archive.failure, /does not answer.*; the last restorable time is 2023/);
+});
+
+t.test("a failure lasts until a checkpoint is stored, and only on the primary", async (t) => {
+  const { archive, checkpoint, run, world } = start(t);
+  await run(10);
+  world.fails = true;
+  await run(15);
+  const failures = new Set();
+  for (let second = 0; second < 60; second++) {
+    failures.add(await run(1).then(() => archive.failure));
+  }
+  const latest = checkpoint()?.until.replace(".000", "");
+  t.strictSame([...failures], [`503; the last restorable time is ${latest}`]);
+  t.equal(archive.window?.latest, latest);
+  await run(1, "secondary");
+  t.match(archive, { failure: /^$/, lacksBackup: false, window: undefined });
+});
+
+t.test("a failing storage replaces an earlier cause, and is not replaced", async (t) => {
+  const { archive, run, world } = start(t);
+  await run(10);
+  const causes = [];
+  for (const isDown of [true, false, true]) {
+    Object.assign(world, { isDown, fails: true });
+    await run(20);
+    causes.push(archive.failure.split(";")[0]);
+  }
+  t.strictSame(causes, ["no answer", "503", "503"]);
+});
+
+t.test("a shutdown during the last upload does not upload the same bytes again", async (t) => {
+  const folder = t.testdir({ "binlog.000001": Buffer.from(BINLOG_MAGIC_NUMBER) });
+  const { archive, clock, run, uploads, world } = start(t, folder);
+  await run(10);
+  world.hasExited = true;
+  await clock.advance(10_000);
+  pollTask(archive, { archiveRole: undefined, cluster: HISTORY }, clock);
+  await archive.close();
+  const chunks = uploads.flatMap((key) => /\d{12}-\d{12}$/.exec(key) ?? []);
+  t.strictSame(chunks, ["000000000000-000000000004"]);
+});

@@ -1,0 +1,155 @@
+// What blocks a switchover, when it is checked, and when connections are reserved.
+
+import t from "tap";
+import {
+  SwitchoverBlockerCheck,
+  type SwitchoverBlockerCheckOptions,
+} from "../../../../src/agent/tasks/switchover-check.ts";
+import { describeBlockers, findBlockers } from "../../../../src/agent/decide/blockers.ts";
+import type { ClusterFacts } from "../../../../src/agent/decide/facts.ts";
+import { shouldRaiseMaxConnections } from "../../../../src/agent/decide/reserve.ts";
+import type { Finding } from "../../../../src/api/agent/findings.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import type { Client } from "../../../../src/mysql/clients/activity.ts";
+import { raisedConnectionLimits } from "../../../../src/mysql/config/connection-limits.ts";
+import { FakeClock, settle } from "../../base/fake-clock.ts";
+import * as a from "../builders.ts";
+import { pollTask } from "../poll-task.ts";
+
+const UPDATE = { statement: "UPDATE", writes: true };
+const CLIENTS: readonly [string, Partial<Client>, string | undefined, string | undefined][] = [
+  // name, client, blocks at first, blocks once the switchover is overdue
+  ["an idle connection", { seconds: 900 }, undefined, undefined],
+  ["a short write", { ...UPDATE, seconds: 1 }, undefined, "UPDATE"],
+  ["a long write", { ...UPDATE, seconds: 2 }, "UPDATE", "UPDATE"],
+  ["a short read", { statement: "SELECT" }, undefined, undefined],
+  ["a long read", { statement: "SELECT", seconds: 900 }, undefined, "SELECT"],
+  ["a table lock of any age", { lock: "LOCK TABLES" }, "LOCK TABLES", "LOCK TABLES"],
+  ["a small open transaction", { rowsModified: 99_999 }, undefined, undefined],
+  ["a large one", { rowsModified: 100_000 }, "large transaction", "large transaction"],
+];
+
+for (const [name, client, atFirst, overdue] of CLIENTS) {
+  t.test(`blockers: ${name}`, async (t) => {
+    const clients = [{ id: 7, user: "app", seconds: 0, ...client }];
+    t.equal(findBlockers(clients, 1_999)[0]?.kind, atFirst);
+    t.equal(findBlockers(clients, 2_000)[0]?.kind, overdue);
+  });
+}
+
+t.test("the message names three connections at most", async (t) => {
+  const blockers = [1, 2, 3, 4].map((id) => ({ id, user: "a\nb", kind: "DELETE" }));
+  const message = describeBlockers(blockers, "main-0");
+  t.match(message, 'connection 3 (user "a\\nb", DELETE) and others on main-0');
+  t.match(message, "KILL 1");
+});
+
+const RESERVE: readonly [string, boolean, number, number, boolean][] = [
+  // name, is open, connected of 151, ms since full, is needed
+  ["a full server", false, 151, 0, true],
+  ["a nearly full server that refused a connection", false, 148, 0, true],
+  ["a nearly full server", false, 148, 2_000, false],
+  ["a burst that is over", false, 30, 0, false],
+  ["open, and a refused action may be retried", true, 148, 9_000, true],
+  ["open, and not full for some time", true, 148, 10_000, false],
+  ["open, and clients have left", true, 126, 100, false],
+];
+
+for (const [name, isOpen, connected, sinceFullMs, expected] of RESERVE) {
+  t.test(`reserve: ${name}`, async (t) => {
+    t.equal(shouldRaiseMaxConnections({ isOpen, limit: 151, connected, sinceFullMs }), expected);
+  });
+}
+
+t.test("the reserve stays within MySQL's range and the user's limit per account", async (t) => {
+  t.strictSame(raisedConnectionLimits({ total: 151, perAccount: 0 }), {
+    total: 351,
+    perAccount: 25,
+  });
+  t.strictSame(raisedConnectionLimits({ total: 99_999, perAccount: 10 }), {
+    total: 100_000,
+    perAccount: 10,
+  });
+});
+
+/** The check of a member whose primary runs a long UPDATE until `server.isBusy` is false. */
+function world(ordinal = 0) {
+  const clock = new FakeClock();
+  const server = { isBusy: true, lags: false, hosts: new Set<string>(), isHeld: false };
+  const answer = (sql: string): object[] => {
+    if (/WAIT_FOR/.test(sql)) return [{ applied: server.lags ? 0 : 1 }];
+    if (!server.isBusy || /INNODB_TRX|metadata_locks/.test(sql)) return [];
+    return [{ thread: 1, id: 7, user: "app", seconds: 9, name: "statement/sql/update" }];
+  };
+  const session = { broken: false, query: async (sql: string) => answer(sql), close: () => {} };
+  let cluster = a.cluster();
+  const check = new SwitchoverBlockerCheck({
+    identity: a.identity(ordinal),
+    clock,
+    log: silentLogger,
+    login: async () => ({ user: "agent" }),
+    open: async (to: { server: { host: string } }) => (server.hosts.add(to.server.host), session),
+    observer: { localFacts: () => a.facts(ordinal, { cluster }) },
+    actor: { setSwitchoverBlocked: (isHeld: boolean) => server.isHeld = isHeld },
+    drainer: { draining: false },
+  } as unknown as SwitchoverBlockerCheckOptions);
+  const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
+    cluster = a.cluster(changes);
+    for (let n = 0; n < 2; n++) {
+      pollTask(check, { local: a.facts(ordinal).local, findings }, clock);
+      await settle();
+      await clock.advance(1_000);
+    }
+    return check.findings.map(({ message, reason }) => `${reason}: ${message}`).join();
+  };
+  return { check, look, server };
+}
+
+t.test("a Cluster that wants no switchover is not checked", async (t) => {
+  const w = world();
+  t.equal(await w.look({}), "");
+  t.equal(w.server.hosts.size, 0);
+  t.equal(w.check.switchover, "unchecked");
+});
+
+t.test("a request is held by a statement, then by the new primary's backlog", async (t) => {
+  const w = world();
+  const request = { wantedPrimary: "main-1" };
+  t.match(await w.look(request), /^SwitchoverBlocked: .* connection 7 \(user "app", UPDATE\)/);
+  Object.assign(w.server, { isBusy: false, lags: true });
+  t.match(await w.look(request), /^SwitchoverBlocked: .* main-1, which is more than 2 s behind/);
+  t.ok(w.server.isHeld);
+  w.server.lags = false;
+  t.equal(await w.look(request), "");
+  t.notOk(w.server.isHeld);
+});
+
+t.test("a secondary that is to take over checks the primary's server", async (t) => {
+  const w = world(1);
+  t.match(await w.look({ upgradeCandidate: "main-1" }), /connection 7 .* on main-0/);
+  t.strictSame([...w.server.hosts], [a.hostOf(0)]);
+});
+
+t.test("the primary is clear for a restart only after a check that was asked for", async (t) => {
+  const w = world();
+  const asked = { switchover: { restartNext: "main-0" } };
+  t.match(await w.look(asked), /connection 7/);
+  t.equal(w.check.switchover, "unchecked");
+  w.server.isBusy = false;
+  await w.look(asked);
+  t.equal(w.check.switchover, "clear");
+  await w.look({});
+  t.equal(w.check.switchover, "unchecked");
+});
+
+t.test("differing schemas hold a request, unless it is forced", async (t) => {
+  const w = world();
+  const findings: Finding[] = [{ reason: "SchemasDiffer", message: "" }];
+  t.equal(await w.look({}, findings), "");
+  t.ok(w.server.isHeld, "before a request arrives");
+  t.match(await w.look({ wantedPrimary: "main-1" }, findings), /schemas differ.*force-switchover/);
+  t.equal(
+    await w.look({ wantedPrimary: "main-1", switchover: { forcedTo: "main-1" } }, findings),
+    "",
+  );
+});
