@@ -6,7 +6,7 @@ import { isSameStorage } from "../../../../src/controllers/backup/archive-match.
 import { withArchiveMismatchEvents } from "../../../../src/controllers/backup/controller.ts";
 import { planBackup } from "../../../../src/controllers/backup/plan.ts";
 import type { EventContent } from "../../../../src/controllers/write/recorder.ts";
-import { aJob, aTry } from "../jobs.ts";
+import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, archiving } from "../schedule/builders.ts";
 
 t.test("isSameStorage()", async (t) => {

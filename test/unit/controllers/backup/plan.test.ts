@@ -14,7 +14,7 @@ import {
 } from "../../../../src/controllers/backup/plan.ts";
 import type { BackupReconcileInput } from "../../../../src/controllers/backup/snapshot.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
-import { aJob, aTry, unscheduled } from "../jobs.ts";
+import { aJob, aTry, unscheduled } from "../job-builders.ts";
 
 const storageProvider = {
   s3: { bucket: "b", credentialsSecret: { name: "keys" }, prefix: "a/b", caBundle: "$(HOME)" },

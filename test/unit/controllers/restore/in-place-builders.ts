@@ -5,7 +5,7 @@ import type { Job, Pod } from "../../../../src/api/kinds.ts";
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aCluster, bootstrapped, DATA_VOLUME } from "../cluster/builders.ts";
-import { aJob, type End } from "../jobs.ts";
+import { aJob, type End } from "../job-builders.ts";
 import { aBackup, holds, snapshot, statefulSet } from "./builders.ts";
 
 export const ASKED = { annotations: { "mysql.oracle.com/restore": "back" } };

@@ -15,7 +15,7 @@ import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/re
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { liveObjects } from "../cluster/builders.ts";
-import { aTry } from "../jobs.ts";
+import { aTry } from "../job-builders.ts";
 import { aBackup, aRestore, holds, MADE, statefulSet } from "./builders.ts";
 import {
   aClusterWith,

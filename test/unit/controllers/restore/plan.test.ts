@@ -6,7 +6,7 @@ import { isFinishedOrDeleting } from "../../../../src/controllers/jobs/job-contr
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
-import { aJob, aTry } from "../jobs.ts";
+import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, aRestore, holds, MADE, snapshot } from "./builders.ts";
 
 t.test("planRestore()", async (t) => {

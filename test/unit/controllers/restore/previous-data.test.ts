@@ -8,7 +8,7 @@ import { planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aPod, aSnapshot, liveObjects, OPTIONS } from "../cluster/builders.ts";
-import { aTry } from "../jobs.ts";
+import { aTry } from "../job-builders.ts";
 import { aRestore, holds, MADE } from "./builders.ts";
 import { aClusterWith, aCopy, begun, given, member, stopped, waits } from "./in-place-builders.ts";
 

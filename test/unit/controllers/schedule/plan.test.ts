@@ -4,7 +4,7 @@ import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
-import { aJob, aTry, type End } from "../jobs.ts";
+import { aJob, aTry, type End } from "../job-builders.ts";
 import {
   aBackup,
   archiving,

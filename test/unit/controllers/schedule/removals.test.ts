@@ -8,7 +8,7 @@ import { formatTime } from "../../../../src/base/clock.ts";
 import { DATA_HISTORY_START_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 import { aCluster, bootstrapped, DATA_VOLUME } from "../cluster/builders.ts";
-import { aJob, aTry, type End } from "../jobs.ts";
+import { aJob, aTry, type End } from "../job-builders.ts";
 import {
   aBackup,
   archiving,

@@ -1,0 +1,43 @@
+// Which events run in a copy, by what the primary had before and after it.
+
+import t from "tap";
+import {
+  type ScheduledEventVersion,
+  selectScheduledEventsToEnable,
+} from "../../../../src/backup/create/copied-events.ts";
+
+const state = (status: string) => (alteredAt: number): ScheduledEventVersion[] => [
+  { id: "shop.e", status, alteredAt },
+];
+const on = state("ENABLED");
+const off = state("DISABLED");
+const replicated = state("REPLICA_SIDE_DISABLED");
+
+t.test("an event runs in the copy if it ran at the copy's point in time", async (t) => {
+  type Row = [
+    name: string,
+    before: ScheduledEventVersion[],
+    copiedAt: number,
+    after: ScheduledEventVersion[],
+    boolean,
+  ];
+  const rows: Row[] = [
+    ["enabled all along", on(1), 1, on(1), true],
+    ["disabled all along", off(1), 1, off(1), false],
+    ["created during the copy", [], 2, on(2), true],
+    ["created disabled during the copy", [], 2, off(2), false],
+    ["enabled during the copy", off(1), 2, on(2), true],
+    ["disabled during the copy", on(1), 2, off(2), false],
+    ["enabled just after the copy", off(1), 1, on(2), false],
+    ["disabled just after the copy", on(1), 1, off(2), true],
+    ["dropped just after the copy", on(1), 1, [], true],
+    ["enabled within the second of the first reading", off(1), 1, on(1), true],
+    ["changed during the copy and again after it", off(1), 2, on(3), true],
+    ["a new primary has not enabled it yet", on(1), 1, replicated(1), true],
+    ["it came by replication and was never enabled", replicated(1), 1, replicated(1), false],
+  ];
+  for (const [name, before, copiedAt, after, runs] of rows) {
+    const running = selectScheduledEventsToEnable({ before, after, copy: replicated(copiedAt) });
+    t.strictSame(running, runs ? ["shop.e"] : [], name);
+  }
+});

@@ -1,0 +1,42 @@
+// Whose data is copied, as a table of situations.
+
+import t from "tap";
+import { chooseDonor, type GroupMemberRow } from "../../../../src/backup/create/donor.ts";
+
+const row = (host: string, changes: Partial<GroupMemberRow> = {}): GroupMemberRow => (
+  { host, port: 3306, state: "ONLINE", role: "SECONDARY", version: "9.7.4", ...changes }
+);
+const primary = row("main-0", { role: "PRIMARY" });
+
+t.test("chooseDonor()", async (t) => {
+  const rows: [string, GroupMemberRow[], string | RegExp][] = [
+    ["a secondary before the primary", [primary, row("main-1")], "main-1"],
+    ["the primary when it is alone", [primary], "main-0"],
+    [
+      "nobody who is still coming",
+      [primary, row("main-1", { state: "RECOVERING" }), row("main-2")],
+      "main-2",
+    ],
+    ["a secondary of the same version", [
+      primary,
+      row("main-1"),
+      row("main-2", { version: "8.4.2" }),
+    ], "main-1"],
+    [
+      "the primary, if only it has the version",
+      [primary, row("main-1", { version: "8.4.2" })],
+      "main-0",
+    ],
+    ["a server outside of a group", [row("", { state: "OFFLINE" })], /in no group/],
+    ["a minority", [primary, row("main-1", { state: "UNREACHABLE" })], /no majority/],
+    [
+      "another version",
+      [row("main-0", { version: "8.4.2" })],
+      /run 8.4.2, but the backup Job's server/,
+    ],
+  ];
+  for (const [name, group, expected] of rows) {
+    const choice = chooseDonor(group, "9.7.4-2");
+    t.match(typeof choice === "string" ? choice : choice.host, expected, name);
+  }
+});

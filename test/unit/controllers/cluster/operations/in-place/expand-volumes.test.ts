@@ -1,0 +1,86 @@
+// Which volume claims become larger, and when.
+
+import t from "tap";
+import type { PersistentVolumeClaim } from "../../../../../../src/api/kinds.ts";
+import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
+import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS } from "../../builders.ts";
+
+const volume = (storage: string) => ({
+  volumeClaimTemplate: {
+    metadata: { name: "data" },
+    spec: { resources: { requests: { storage } } },
+  },
+});
+
+const claim = (ordinal: number, storage: string): PersistentVolumeClaim => ({
+  apiVersion: "v1",
+  kind: "PersistentVolumeClaim",
+  metadata: { name: `data-main-${ordinal}`, namespace: "db" },
+  spec: { resources: { requests: { storage } } },
+});
+
+/** Made with 1Gi for each of three members; `sizes` are those of the claims by now. */
+function patchesOf(wanted: string, sizes: string[], phase = "Bound") {
+  const plan = planCluster(
+    aSnapshot({
+      cluster: aCluster(volume(wanted), bootstrapped()),
+      live: liveObjects(aCluster(volume("1Gi"), bootstrapped())),
+      claims: sizes.map((size, ordinal) => ({ ...claim(ordinal, size), status: { phase } })),
+    }),
+    OPTIONS,
+  );
+  t.strictSame(plan.effective?.refusals, []);
+  return plan.actions.map(({ object, reason }) => `${object.metadata.name}: ${reason}`);
+}
+
+t.test("claims grow to the size of the spec, each once", async (t) => {
+  t.strictSame(patchesOf("1Gi", []), []);
+  t.strictSame(patchesOf("1024Mi", ["1Gi", "1Gi", "1Gi"]), []);
+  t.strictSame(patchesOf("2Gi", ["2Gi", "1Gi", "2048Mi"]), ["data-main-1: storage 1Gi → 2Gi"]);
+  t.strictSame(patchesOf("1Gi", ["2Gi", "2Gi", "2Gi"]), [], "back to what it was made with");
+  t.strictSame(patchesOf("2Gi", ["1Gi"], "Pending"), [], "not before it has a volume");
+});
+
+t.test("a label that was taken from the template is refused, and the rest goes on", async (t) => {
+  const labelled = (labels: Record<string, string>) => {
+    const { volumeClaimTemplate: { spec } } = volume("1Gi");
+    return { volumeClaimTemplate: { metadata: { name: "data", labels }, spec } };
+  };
+  const { actions, effective } = planCluster(
+    aSnapshot({
+      cluster: aCluster({ ...labelled({}), members: 5 }, bootstrapped()),
+      live: liveObjects(aCluster(labelled({ team: "a" }), bootstrapped())),
+    }),
+    OPTIONS,
+  );
+  t.match(effective?.refusals, [/volumeClaimTemplate.*team/]);
+  const { object } = actions.at(-1) ?? {};
+  t.match(object, { spec: { volumeClaimTemplates: [{ metadata: { labels: { team: "a" } } }] } });
+});
+
+t.test("a volume that has not grown is reported with what the claim says", async (t) => {
+  const planFor = (storage: string, types: readonly string[]) => {
+    const conditions = types.map((type) => ({ type, status: "True", message: "quota exceeded" }));
+    const status = { phase: "Bound", capacity: { storage }, conditions };
+    return planCluster(
+      aSnapshot({
+        cluster: aCluster(volume("2Gi"), bootstrapped()),
+        live: liveObjects(aCluster(volume("1Gi"), bootstrapped())),
+        claims: [{ ...claim(0, "2Gi"), status }],
+      }),
+      OPTIONS,
+    );
+  };
+  const rows = [
+    {
+      types: [],
+      message: /^Volume claim data-main-0 has 1Gi of the requested 2Gi: the storage driver/,
+    },
+    { types: ["Resizing", "ControllerResizeError"], message: /ControllerResizeError: quota/ },
+    { types: ["FileSystemResizePending"], message: /rollout restart statefulset main$/ },
+  ];
+  for (const { message, types } of rows) {
+    t.match(planFor("1Gi", types).waits, [{ reason: "VolumeExpansionPending", message }]);
+  }
+  t.equal(planFor("3Gi", []).waits, undefined);
+});

@@ -1,0 +1,224 @@
+// Other amounts of processor time and memory: which member gets them next, and when it has to be restarted for that.
+
+import t from "tap";
+import type { Cluster } from "../../../../../../src/api/cluster/cluster.ts";
+import type { Pod, StatefulSet } from "../../../../../../src/api/kinds.ts";
+import {
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../../../../src/api/labels.ts";
+import { formatTime } from "../../../../../../src/base/clock.ts";
+import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "../../builders.ts";
+
+type Spec = Cluster["spec"] & object;
+
+const ofServer = (requests: object, more = {}): Spec => ({
+  ...{ ...DATA_VOLUME, resources: { server: { requests, ...more } } } as Spec,
+});
+const BEFORE = ofServer({ cpu: "200m", memory: "700Mi" });
+const AFTER = ofServer({ cpu: "0.3", memory: "1Gi" });
+
+const setOf = (spec: Spec): StatefulSet => {
+  const live = liveObjects(aCluster(spec, bootstrapped()));
+  return live.find(({ kind }) => kind === "StatefulSet") as StatefulSet;
+};
+
+/** As its StatefulSet made it for this spec; `asked`: the spec whose amounts it has been given since. */
+function made(ordinal: number, spec: Spec, given: Spec = spec, condition = ""): Pod {
+  const pod = anOnlinePod(ordinal);
+  const { metadata } = setOf(spec).spec.template;
+  const annotations = { ...metadata?.annotations, ...pod.metadata.annotations };
+  const [type = "", reason = "", minutes = "0"] = condition.split(" ");
+  const lastTransitionTime = formatTime(NOW - Number(minutes) * 60_000);
+  const conditions = [
+    ...pod.status?.conditions ?? [],
+    ...condition === ""
+      ? []
+      : [{ type, reason, status: "True", lastTransitionTime, message: "not enough memory" }],
+  ];
+  return {
+    ...pod,
+    metadata: { ...pod.metadata, annotations },
+    spec: setOf(given).spec.template.spec,
+    status: { ...pod.status, conditions },
+  };
+}
+
+const without = (pod: Pod, name: string): Pod => {
+  const { [name]: _, ...annotations } = pod.metadata.annotations ?? {};
+  return { ...pod, metadata: { ...pod.metadata, annotations } };
+};
+
+type Row = {
+  readonly name: string;
+  readonly spec?: Spec;
+  readonly pods: readonly Pod[];
+  /** What is done: `TYPE POD SUBRESOURCE`. */
+  readonly next?: string;
+};
+
+const rows: Row[] = [
+  {
+    name: "the last secondary is first",
+    pods: [0, 1, 2].map((n) => made(n, BEFORE)),
+    next: "patch main-2 resize",
+  },
+  {
+    name: "its node has no room yet",
+    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Deferred")],
+  },
+  {
+    name: "its kubelet is at it",
+    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizeInProgress")],
+  },
+  {
+    name: "it has them: that is noted",
+    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER)],
+    next: "patch main-2 ",
+  },
+  {
+    name: "the primary is last",
+    pods: [made(0, BEFORE), made(1, AFTER), made(2, AFTER)],
+    next: "patch main-0 resize",
+  },
+  { name: "all have them", pods: [0, 1, 2].map((n) => made(n, AFTER)) },
+  {
+    name: "its node can never hold that: restarted, after a trial",
+    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Infeasible")],
+    next: "create main-trial ",
+  },
+  {
+    name: "that is taken back, and the Pod gets what it has",
+    spec: BEFORE,
+    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Infeasible")],
+    next: "patch main-2 resize",
+  },
+  {
+    name: "Kubernetes has refused it: restarted",
+    pods: [0, 1, 2].map((n) => without(made(n, BEFORE), HASH_WITHOUT_RESOURCES_ANNOTATION)),
+    next: "create main-trial ",
+  },
+  {
+    name: "a limit without a request, which Kubernetes adds to the Pod",
+    spec: ofServer({}, { limits: { memory: "2Gi" } }),
+    pods: [0, 1, 2].map((n) =>
+      made(
+        n,
+        ofServer({}, { limits: { memory: "1Gi" } }),
+        ofServer({ memory: "1Gi" }, { limits: { memory: "1Gi" } }),
+      )
+    ),
+    next: "patch main-2 resize",
+  },
+  {
+    name: "a limit is new: restarted",
+    spec: ofServer({ cpu: "0.3", memory: "1Gi" }, { limits: { memory: "2Gi" } }),
+    pods: [0, 1, 2].map((n) => made(n, BEFORE)),
+    next: "create main-trial ",
+  },
+  {
+    name: "something else was changed too: restarted",
+    spec: { ...AFTER, priorityClassName: "database" },
+    pods: [0, 1, 2].map((n) => made(n, BEFORE)),
+    next: "create main-trial ",
+  },
+];
+
+for (const { name, spec = AFTER, pods, next } of rows) {
+  t.test(`resources: ${name}`, async (t) => {
+    const cluster = aCluster(spec, bootstrapped());
+    const live = liveObjects(cluster).map((object) =>
+      object.kind === "StatefulSet" ? { ...object, status: { replicas: 3 } } as StatefulSet : object
+    );
+    const { actions } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
+    const done = actions.map(({ object, subresource = "", type }) =>
+      `${type} ${object.metadata.name} ${subresource}`
+    );
+    t.strictSame(done, next === undefined ? [] : [next]);
+    const [action] = actions;
+    if (action?.subresource === "resize") {
+      const { containers } = action.body?.spec as Pod["spec"];
+      t.match(containers[0], { name: "mysql", resources: spec.resources?.server });
+      t.match(action.refused, {
+        metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
+      });
+    } else if (action?.type === "patch") {
+      const asked = setOf(AFTER).spec.template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION];
+      t.match(action.body, { metadata: { annotations: { [POD_SPEC_HASH_ANNOTATION]: asked } } });
+    }
+  });
+}
+
+function planFor(spec: Spec, pods: readonly Pod[]) {
+  const cluster = aCluster(spec, bootstrapped());
+  return planCluster(aSnapshot({ cluster, live: liveObjects(cluster), pods }), OPTIONS);
+}
+
+t.test("a deferred resize is reported, and becomes a restart after five minutes", async (t) => {
+  const after = (minutes: number) =>
+    planFor(AFTER, [
+      made(0, BEFORE),
+      made(1, BEFORE),
+      made(2, BEFORE, AFTER, `PodResizePending Deferred ${minutes}`),
+    ]);
+  t.match(after(4), {
+    waits: [{ reason: "ResizePending", message: /^main-2 .*not enough memory.*After 5 minutes/ }],
+    recheckAfterMs: 5_000,
+  });
+  t.strictSame(after(4).actions, []);
+  t.strictSame(after(5).actions.map(({ body }) => body), [
+    { metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } } },
+  ]);
+  const alone = made(0, BEFORE, AFTER, "PodResizePending Deferred 60");
+  const { actions, waits } = planFor({ ...AFTER, members: 1 }, [alone]);
+  t.strictSame(actions, [], "the only member might find no node");
+  t.match(waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
+});
+
+t.test("a restart is suggested only for a resize error that lasts", async (t) => {
+  const after = (minutes: number) =>
+    planFor({ ...AFTER, members: 1 }, [
+      made(0, BEFORE, AFTER, `PodResizeInProgress Error ${minutes}`),
+    ]);
+  t.match(after(1), { waits: [{ message: /The kubelet will retry$/ }], recheckAfterMs: 5_000 });
+  t.match(after(2).waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
+});
+
+t.test("a shrink below mysqld's memory use becomes a restart after five minutes", async (t) => {
+  const after = (minutes: number) => {
+    const pod = made(2, BEFORE, AFTER, `PodResizeInProgress Error ${minutes}`);
+    Object.assign(pod.status?.conditions?.at(-1) ?? {}, { message: "below current usage (1234)" });
+    return planFor(AFTER, [made(0, BEFORE), made(1, BEFORE), pod]);
+  };
+  t.match(after(4).waits, [{ message: /below current usage\. .*After 5 minutes/ }]);
+  t.strictSame(after(4).actions, []);
+  t.match(after(5).actions, [{ reason: /cannot resize main-2: the Pod will be restarted/ }]);
+});
+
+t.test("a resize is not done before the kubelet has seen it", async (t) => {
+  const pod = made(2, BEFORE, AFTER);
+  const status = { ...pod.status, observedGeneration: 1 };
+  const unseen = { ...pod, metadata: { ...pod.metadata, generation: 2 }, status };
+  t.strictSame(planFor(AFTER, [made(0, BEFORE), made(1, BEFORE), unseen]).actions, []);
+});
+
+t.test("the finished init container is resized only where it would hold resources", async (t) => {
+  const memoryAfter = (from: Spec, to: Spec) => {
+    const [action] = planFor(to, [0, 1, 2].map((n) => made(n, from))).actions;
+    const { initContainers = [] } = action?.body?.spec as Pod["spec"];
+    return initContainers.find(({ name }) => name === "initialize")?.resources?.requests
+      ?.["memory"];
+  };
+  t.equal(memoryAfter(AFTER, BEFORE), "700Mi");
+  t.equal(memoryAfter(BEFORE, AFTER), "700Mi", "Kubernetes before 1.36 would refuse more");
+});

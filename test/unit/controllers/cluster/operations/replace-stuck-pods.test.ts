@@ -1,0 +1,253 @@
+// When a Pod that does not start is made anew because what it was made from has changed, and each reason why not.
+
+import t from "tap";
+import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
+import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
+import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
+import { eventsForStatusChange } from "../../../../../src/controllers/cluster/status/events.ts";
+import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
+import type { ConfigMapTimestamps } from "../../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
+import {
+  aCluster,
+  aMember,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NO_PENDING_CHANGES,
+  NOW,
+  OPTIONS,
+} from "../builders.ts";
+
+const MADE = "2026-01-01T10:00:00Z";
+const [EARLIER, LATER] = ["2026-01-01T09:59:59Z", "2026-01-01T10:05:00Z"];
+const [OLD, NEW] = ["main-old", "main-new"];
+const CRASHES = { waiting: { reason: "CrashLoopBackOff" } };
+
+const made = (pod: Pod, revision = NEW): Pod => ({
+  ...pod,
+  metadata: {
+    ...pod.metadata,
+    creationTimestamp: MADE,
+    labels: { ...pod.metadata.labels, "controller-revision-hash": revision },
+  },
+});
+
+type Failing = {
+  readonly revision?: string;
+  readonly report?: Partial<InstanceReport>;
+  readonly started?: boolean;
+  readonly agentRestarts?: number;
+  readonly leaving?: boolean;
+};
+
+/** Its mysqld crashes, and nothing says that one ever ran. */
+function failing(ordinal: number, options: Failing = {}): Pod {
+  const { revision, report, started = false, agentRestarts = 0, leaving = false } = options;
+  const pod = aPod(ordinal, {
+    ...(report && { report }),
+    containers: { state: CRASHES, started },
+    agent: { state: { running: {} }, restartCount: agentRestarts },
+    leaving,
+  });
+  return made(pod, revision);
+}
+
+const down = { state: "Down", quorum: false, hasData: true } as const;
+const STARTING = { reason: "ServerStarting", message: "mysqld is starting", since: "" } as const;
+const neverUp: Partial<InstanceReport> = { ...down, serverVersion: undefined };
+const seeing = (ordinal: number, state: string): Pod =>
+  made(anOnlinePod(0, 3, { members: [aMember(0), aMember(ordinal, state)] }));
+
+const plain = aCluster({ config: { name: "mine" } }, bootstrapped());
+const config = (
+  changed: string,
+  { name = "mine", created = EARLIER } = {},
+): ConfigMapTimestamps => ({
+  name,
+  created,
+  changed,
+});
+const corrected = [config(EARLIER, { name: "main-config" }), config(LATER)];
+
+type Row = {
+  readonly name: string;
+  readonly pods: readonly Pod[];
+  readonly cluster?: Cluster;
+  readonly changes?: readonly ConfigMapTimestamps[];
+  /** Of the StatefulSet's status; what its controller has not seen yet is behind. */
+  readonly isBehind?: boolean;
+  /** The Pod that is evicted. */
+  readonly evicts?: string;
+  readonly ready: string;
+  readonly message?: RegExp;
+};
+
+const rows: Row[] = [
+  {
+    name: "the ConfigMap that it was made from was corrected",
+    pods: [failing(2)],
+    evicts: "main-2",
+    ready: "PodOutdated",
+    message: /main-2 does not start .* before ConfigMap mine was changed: it is being recreated/,
+  },
+  {
+    name: "the same, in the second in which it was made",
+    pods: [failing(2)],
+    changes: [config(MADE)],
+    evicts: "main-2",
+    ready: "PodOutdated",
+  },
+  {
+    name: "an init container has failed, and the kubelet is about to start it again",
+    pods: [made(aPod(2, { agent: { state: { terminated: { exitCode: 1, reason: "Error" } } } }))],
+    evicts: "main-2",
+    ready: "PodOutdated",
+    message: /container agent exited with code 1/,
+  },
+  {
+    name: "another ConfigMap was put in its place",
+    pods: [failing(2)],
+    changes: [config(LATER, { created: LATER })],
+    evicts: "main-2",
+    ready: "PodOutdated",
+  },
+  {
+    name: "not if the ConfigMap was made together with it",
+    pods: [failing(2)],
+    changes: [config(MADE, { created: MADE })],
+    ready: "PodPending",
+  },
+  {
+    name: "spec.mysqld was corrected, which reaches the agents' ConfigMap",
+    pods: [failing(2, { report: { ...neverUp, waiting: STARTING } })],
+    changes: [config(LATER, { name: "main-config" })],
+    evicts: "main-2",
+    ready: "PodOutdated",
+    message: /mysqld is starting; its Pod's container mysql is waiting: CrashLoopBackOff/,
+  },
+  {
+    name: "the template was corrected: an image, a request for memory",
+    pods: [failing(2, { revision: OLD })],
+    changes: [],
+    evicts: "main-2",
+    ready: "PodOutdated",
+    message: /before the StatefulSet's template was changed/,
+  },
+  {
+    name: "not while the StatefulSet's controller has not seen the correction",
+    pods: [failing(2, { revision: OLD })],
+    changes: [],
+    isBehind: true,
+    ready: "PodPending",
+  },
+  {
+    name: "not if nothing has changed since it was made",
+    pods: [failing(2)],
+    changes: [config(EARLIER)],
+    ready: "PodPending",
+  },
+  {
+    name: "not if it is only starting",
+    pods: [made(aPod(2), OLD)],
+    ready: "Joining",
+  },
+  {
+    name: "not if it runs, however old it is",
+    pods: [0, 1, 2].map((ordinal) => made(anOnlinePod(ordinal), OLD)),
+    ready: "AllMembersOnline",
+  },
+  {
+    name: "not if its mysqld has run since it was made, says its agent",
+    pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
+    ready: "PodOutdated",
+    message:
+      /not replaced automatically, because mysqld has already run in the Pod\. .*pod main-2\. The Pod's data will be lost/,
+  },
+  {
+    name: "nor then if its data is on a volume: a person may do it",
+    pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
+    cluster: aCluster({ ...DATA_VOLUME, config: { name: "mine" } }, bootstrapped()),
+    ready: "PodOutdated",
+    message: /kubectl -n db delete pod main-2\. The Pod's volume is kept/,
+  },
+  {
+    name: "not if its mysqld runs and another container fails",
+    pods: [failing(2, { started: true })],
+    ready: "PodPending",
+  },
+  {
+    name: "not if its agent may have forgotten that mysqld ran",
+    pods: [failing(2, { report: neverUp, agentRestarts: 1 })],
+    ready: "PodOutdated",
+    message: /unknown whether mysqld has run/,
+  },
+  {
+    name: "not if another member sees it in the group",
+    pods: [seeing(2, "ONLINE"), failing(2)],
+    ready: "PodOutdated",
+    message: /main-0 sees this Pod's member in the group/,
+  },
+  {
+    name: "but if another member only waits for its return",
+    pods: [seeing(2, "UNREACHABLE"), failing(2)],
+    evicts: "main-2",
+    ready: "PodOutdated",
+  },
+  {
+    name: "one after the other",
+    pods: [failing(2), failing(1)],
+    evicts: "main-1",
+    ready: "PodOutdated",
+    message: /main-2 does not start .*: it will be recreated after main-1/,
+  },
+  {
+    name: "not while another one is being replaced",
+    pods: [failing(1, { leaving: true }), failing(2)],
+    ready: "PodOutdated",
+    message: /recreated after main-1/,
+  },
+  {
+    name: "not while the Cluster is paused",
+    pods: [failing(2)],
+    cluster: aCluster({ config: { name: "mine" }, paused: true }, bootstrapped()),
+    ready: "Paused",
+  },
+  {
+    name: "not when the Cluster is being deleted",
+    pods: [failing(2)],
+    cluster: { ...plain, metadata: { ...plain.metadata, deletionTimestamp: LATER } },
+    ready: "Deleting",
+  },
+];
+
+for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows) {
+  t.test(`an outdated Pod is replaced: ${name}`, async (t) => {
+    const status = { updateRevision: NEW, observedGeneration: row.isBehind ? 1 : 2, replicas: 3 };
+    const live = liveObjects(cluster).map((object) =>
+      object.kind === "StatefulSet"
+        ? { ...object, metadata: { ...object.metadata, generation: 2 }, status } as StatefulSet
+        : object
+    );
+    const snapshot = aSnapshot({ cluster, live, pods, configChanges: changes });
+    const plan = planCluster(snapshot, OPTIONS);
+    const evictions = plan.actions.filter(({ type }) => type === "evict");
+    t.strictSame(evictions.map(({ object }) => object.metadata.name), [row.evicts ?? []].flat());
+
+    const after = deriveClusterStatus({ snapshot, plan, now: NOW });
+    const ready = after.conditions.find(({ type }) => type === "Ready");
+    t.equal(ready?.reason, row.ready);
+    if (row.message) t.match(ready?.message, row.message);
+    const told = eventsForStatusChange({
+      before: after,
+      after,
+      verdict: plan.verdict,
+      pending: NO_PENDING_CHANGES,
+      performed: { done: plan.actions },
+    });
+    t.equal(told.filter(({ reason }) => reason === "PodReplaced").length, evictions.length);
+  });
+}

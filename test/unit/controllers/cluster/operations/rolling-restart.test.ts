@@ -1,0 +1,350 @@
+// Who is restarted next because of a change, and why nobody is.
+
+import t from "tap";
+import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
+import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
+import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
+import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
+import {
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
+import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
+import { podSpecHash } from "../../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "../builders.ts";
+
+type Spec = Cluster["spec"] & object;
+
+const RESTARTED = "kubectl.kubernetes.io/restartedAt";
+const parsed = (spec: Spec) => {
+  const result = parseClusterSpec(spec);
+  if (!result.ok) throw new Error("not valid");
+  return result.spec;
+};
+
+/** As it was made for this spec. */
+function made(pod: Pod, spec: Spec = DATA_VOLUME, notes: Record<string, string> = {}): Pod {
+  const { annotations } = pod.metadata;
+  const asked = {
+    [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed(spec)),
+    [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed(spec), "resources"),
+    [HASH_WITHOUT_MYSQLD_ANNOTATION]: podSpecHash(parsed(spec), "mysqld"),
+  };
+  return {
+    ...pod,
+    metadata: { ...pod.metadata, annotations: { ...annotations, ...asked, ...notes } },
+  };
+}
+
+const online = (ordinal: number, report: Partial<InstanceReport> = {}) =>
+  anOnlinePod(ordinal, 3, report);
+const three = [0, 1, 2].map((ordinal) => made(online(ordinal)));
+const waiting = (reason: "ServerDown" | "Recovering"): Partial<InstanceReport> => ({
+  state: reason === "ServerDown" ? "Down" : "Recovering",
+  waiting: { reason, message: "text", since: "" },
+});
+const pending = (...names: string[]) =>
+  three.map((_, ordinal) => made(online(ordinal, { pending: names })));
+const saying = (...reports: Partial<InstanceReport>[]) =>
+  reports.map((report, ordinal) => made(online(ordinal, report)));
+const [CHANGED, UNAWARE] = [{ pending: ["back_log"], pendingBy: "new" }, { pendingBy: "old" }];
+
+type Row = {
+  readonly name: string;
+  readonly spec?: Spec;
+  readonly pods: readonly Pod[];
+  readonly restartedAt?: string;
+  readonly seen?: boolean;
+  readonly userText?: string;
+  /** Whose Pod is evicted, and why. */
+  readonly next?: RegExp;
+  readonly hold?: RegExp;
+  /** Whose agent is asked whether it can switch over. */
+  readonly asks?: string;
+};
+
+const measured = (exporterImage: string): Spec => ({ ...DATA_VOLUME, metrics: { exporterImage } });
+
+/** In its group, and its Pod is not ready for want of the exporter's image. */
+function withoutExporter(pod: Pod): Pod {
+  const state = { waiting: { reason: "ImagePullBackOff" } };
+  const exporter = {
+    name: "exporter",
+    ready: false,
+    restartCount: 0,
+    image: "",
+    imageID: "",
+    state,
+  };
+  const { containerStatuses = [], conditions = [] } = pod.status ?? {};
+  const unready = conditions.map((condition) => ({ ...condition, status: "False" }));
+  const others = containerStatuses.map((status) => ({ ...status, started: true }));
+  const status = { containerStatuses: [...others, exporter], conditions: unready };
+  return { ...pod, status: { ...pod.status, ...status } };
+}
+
+const LARGER: Spec = { ...DATA_VOLUME, resources: { server: { requests: { memory: "2Gi" } } } };
+
+const found = (reason: string) => ({ findings: [{ reason, message: "text" }] });
+const SWITCHOVERS: [string, Partial<InstanceReport>, Partial<Row>][] = [
+  ["its agent is too old to check", {}, { next: /^main-0 / }],
+  ["it has not checked yet", { switchover: "unchecked" }, {
+    hold: /to check that/,
+    asks: "main-0",
+  }],
+  ["a statement blocks it", { switchover: "unchecked", ...found("SwitchoverBlocked") }, {
+    hold: /switchover from main-0 is no longer blocked/,
+    asks: "main-0",
+  }],
+  ["nothing blocks it", { switchover: "clear" }, { next: /^main-0 /, asks: "main-0" }],
+  ["the schemas differ", found("SchemasDiffer"), { hold: /schemas are equal/ }],
+  ["the metadata is damaged", found("MetadataDamaged"), { hold: /metadata is repaired/ }],
+];
+
+const rows: Row[] = [
+  { name: "nothing has changed", pods: three },
+  {
+    name: "resources were changed: the last secondary is first",
+    spec: LARGER,
+    pods: three,
+    next: /^main-2 is restarted: its Pod spec was changed$/,
+  },
+  {
+    name: "a metrics exporter that does not run keeps the others from being restarted",
+    spec: measured("wrong"),
+    pods: [...three.slice(0, 2), withoutExporter(made(online(2), measured("wrong")))],
+    hold: /^Waiting for main-2 to be ONLINE$/,
+  },
+  {
+    name: "the image of a metrics exporter that does not run was put right",
+    spec: measured("right"),
+    pods: [...three.slice(0, 2), withoutExporter(made(online(2), measured("wrong")))],
+    next: /^main-2 is restarted: its Pod spec was changed$/,
+  },
+  {
+    name: "the primary is last, whatever its ordinal",
+    spec: LARGER,
+    pods: [
+      made(online(0, { role: "secondary" }), LARGER),
+      made(online(1, { role: "secondary" })),
+      made(online(2, { role: "primary" })),
+    ],
+    next: /^main-1 /,
+  },
+  {
+    name: "only the primary is left",
+    spec: LARGER,
+    pods: [made(online(0)), made(online(1), LARGER), made(online(2), LARGER)],
+    next: /^main-0 /,
+  },
+  {
+    name: "somebody has asked for a restart",
+    pods: three,
+    restartedAt: "now",
+    next: /^main-2 is restarted: a restart was requested$/,
+  },
+  {
+    name: "settings of the server were changed",
+    pods: pending("back_log", "max_connections"),
+    next: /^main-2 is restarted: settings were changed: back_log, max_connections$/,
+  },
+  {
+    name: "a changed my.cnf has reached the primary first",
+    pods: saying(CHANGED, UNAWARE, UNAWARE),
+    hold: /^Waiting for the changed ConfigMap to reach main-1$/,
+  },
+  {
+    name: "a changed my.cnf has reached the member whose turn is first",
+    pods: saying(UNAWARE, UNAWARE, CHANGED),
+    next: /^main-2 /,
+  },
+  {
+    name: "one member runs with a changed my.cnf, and the agent of another does not say",
+    pods: saying(CHANGED, {}, { pendingBy: "new" }),
+    next: /^main-0 /,
+  },
+  {
+    name: "one that was restarted is not ONLINE yet",
+    spec: LARGER,
+    pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }), LARGER)],
+    hold: /^Waiting for main-2 to be ONLINE$/,
+  },
+  {
+    name: "a Pod is stopping",
+    spec: LARGER,
+    pods: [...three.slice(0, 2), made(aPod(2, { leaving: true }))],
+    hold: /^Waiting for Pod main-2 to be replaced$/,
+  },
+  {
+    name: "a member that does not come back waits for just this change",
+    spec: LARGER,
+    pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("ServerDown") }))],
+    next: /^main-2 /,
+  },
+  {
+    name: "a member that gets its data from others is left alone",
+    spec: LARGER,
+    pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }))],
+    hold: /^Waiting for main-2 to be ONLINE$/,
+  },
+  {
+    name: "Kubernetes has not seen the new template",
+    spec: LARGER,
+    pods: three,
+    seen: false,
+    hold: /^Waiting for Kubernetes to process the StatefulSet update$/,
+  },
+  {
+    name: "a setting with which no server with data starts",
+    pods: pending("back_log", "lower_case_table_names"),
+    hold: /^Rolling restart blocked: .* with the new lower_case_table_names\. Revert the change$/,
+  },
+  {
+    name: "a setting that the group takes from nobody",
+    pods: pending("back_log", "default_table_encryption"),
+    hold: /the new default_table_encryption\. Revert/,
+  },
+  {
+    name: "a my.cnf with which mysqld does not start",
+    spec: { ...LARGER, config: { name: "shop" } },
+    pods: three,
+    userText: "back_log = 9\n",
+    hold: /would not start with this configuration\. my\.cnf of ConfigMap db\/shop, line 1: /,
+  },
+  {
+    name: "the only member, on a volume",
+    spec: { ...LARGER, members: 1 },
+    pods: [made(anOnlinePod(0, 1))],
+    next: /^main-0 /,
+  },
+  {
+    name: "the only member, and its data is in its Pod",
+    spec: { resources: LARGER.resources, members: 1 },
+    pods: [made(anOnlinePod(0, 1))],
+    hold: /^Rolling restart blocked: without spec\.volumeClaimTemplate/,
+  },
+  {
+    name: "data in Pods, and two others have it",
+    spec: { resources: LARGER.resources },
+    pods: three,
+    next: /^main-2 /,
+  },
+  ...SWITCHOVERS.map(([name, report, outcome]) => ({
+    name: `the primary is next: ${name}`,
+    pods: saying({ pending: ["back_log"], ...report }, {}, {}),
+    ...outcome,
+  })),
+  { name: "a pause", spec: { ...LARGER, paused: true }, pods: three },
+  {
+    name: "what the operator itself decides, such as the agents' image, restarts nobody",
+    pods: three.map((pod) => ({
+      ...pod,
+      metadata: {
+        ...pod.metadata,
+        labels: { ...pod.metadata.labels, "controller-revision-hash": "old" },
+      },
+    })),
+  },
+];
+
+for (const { name, asks, next, hold, ...row } of rows) {
+  const { spec = DATA_VOLUME, pods, restartedAt, seen = true, userText } = row;
+  t.test(`rollout: ${name}`, async (t) => {
+    const cluster = aCluster(spec, bootstrapped());
+    const live = liveObjects(cluster).map((object) => {
+      if (object.kind !== "StatefulSet") return object;
+      const set = object as StatefulSet;
+      const { template } = set.spec;
+      const annotations = {
+        ...template.metadata?.annotations,
+        ...(restartedAt && { [RESTARTED]: restartedAt }),
+      };
+      return {
+        ...set,
+        metadata: { ...set.metadata, generation: 2 },
+        spec: {
+          ...set.spec,
+          template: { ...template, metadata: { ...template.metadata, annotations } },
+        },
+        status: { observedGeneration: seen ? 2 : 1, updateRevision: "new", replicas: 3 },
+      };
+    });
+    const snapshot = aSnapshot({ cluster, live, pods, userText });
+    const first = planCluster(snapshot, OPTIONS);
+    // It is tried first (preflight.test.ts), and passes.
+    const trial = first.trial && { ...first.trial, state: "Passed" as const };
+    const status = { ...cluster.status, ...(trial && { trial }) };
+    const plan = planCluster({ ...snapshot, cluster: { ...cluster, status } }, OPTIONS);
+    const evicted = plan.actions.filter(({ type }) => type === "evict");
+    t.equal(evicted.length, next === undefined ? 0 : 1, "one at a time");
+    if (next !== undefined) t.match(evicted[0]?.reason, next);
+    if (hold !== undefined) t.match(plan.rollout?.blocker?.message, hold);
+    else t.equal(plan.rollout?.blocker?.message, undefined);
+    t.equal(JSON.stringify(plan.actions).match(/restart-next":"([^"]+)/)?.[1], asks);
+  });
+}
+
+t.test("Pods of earlier versions get what is asked for now, and are not restarted", async (t) => {
+  const cluster = aCluster(DATA_VOLUME, bootstrapped());
+  const pods = [online(0), online(1), made(online(2))];
+  const plan = planCluster(aSnapshot({ cluster, live: liveObjects(cluster), pods }), OPTIONS);
+  t.match(plan.actions, [
+    {
+      type: "patch",
+      object: { metadata: { name: "main-0" } },
+      reason: "the Pod was created by an older operator version and lacks the spec hash annotation",
+    },
+    { type: "patch", object: { metadata: { name: "main-1" } } },
+  ]);
+  t.equal(plan.actions.length, 2);
+});
+
+t.test("a request that the member's node could never hold is refused", async (t) => {
+  const spec = { ...DATA_VOLUME, resources: { server: { requests: { memory: "9Ti" } } } };
+  const cluster = aCluster(spec, bootstrapped());
+  const placed = three.map((pod) => ({ ...pod, spec: { ...pod.spec, nodeName: "n1" } }));
+  const node = {
+    ...{ apiVersion: "v1", kind: "Node", metadata: { name: "n1" } },
+    status: { allocatable: { cpu: "2", memory: "8Gi" } },
+  };
+  const live = liveObjects(cluster);
+  const snapshot = aSnapshot({ cluster, live, pods: placed, nodes: new Map([["n1", node]]) });
+  const plan = planCluster(snapshot, OPTIONS);
+  t.same(plan.actions.filter(({ type }) => type === "evict"), []);
+  const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+  t.match(conditions.find(({ type }) => type === "Ready"), {
+    reason: "ChangeRefused",
+    message: /more memory than node n1 can allocate \(8Gi\)/,
+  });
+});
+
+t.test("a version that is put back when one member has the next already", async (t) => {
+  const next: Spec = { ...DATA_VOLUME, version: "9.7.4" };
+  const spec: Spec = { ...DATA_VOLUME, version: "8.4.7" };
+  const pods = [0, 1, 2].map((ordinal) =>
+    ordinal === 2
+      ? made(online(ordinal, { serverVersion: "9.7.4" }), next)
+      : made(online(ordinal, { serverVersion: "8.4.7" }), spec)
+  );
+  const live = liveObjects(aCluster(next, bootstrapped()));
+  const cluster = aCluster(spec, bootstrapped());
+  const plan = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
+  t.same(plan.actions, []);
+  t.match(plan.effective?.refusals, [/8\.4\.7 and 9\.7\.4: MySQL 8\.4 cannot open data of 9\.7/]);
+  t.match(plan.rollout, {
+    members: { length: 2 },
+    blocker: { message: /until spec\.version is corrected/ },
+  });
+});

@@ -1,0 +1,179 @@
+// How many Pods there are while the spec asks for fewer members, and what the Cluster says meanwhile; a wish for another
+// primary.
+
+import t from "tap";
+import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
+import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
+import {
+  SET_PRIMARY_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
+import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
+import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
+import {
+  aCluster,
+  aMember,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "../builders.ts";
+
+const names = (...ordinals: number[]) => ordinals.map((ordinal) => `main-${ordinal}`);
+/** Members of a group of so many; the first says who is in the metadata. */
+const group = (registered: number[] | undefined, size: number, ...rest: Pod[]): Pod[] => [
+  ...Array.from(
+    { length: size },
+    (_, ordinal) =>
+      anOnlinePod(
+        ordinal,
+        size,
+        ordinal === 0 && registered ? { registered: names(...registered) } : {},
+      ),
+  ),
+  ...rest,
+];
+const STALE = { observedAt: "2026-01-01T11:00:00Z", members: [aMember(2)] };
+const out = (ordinal: number, more: Partial<InstanceReport> = {}) =>
+  aPod(ordinal, { report: { state: "Offline", ...more } });
+
+const rows: {
+  name: string;
+  wanted: number;
+  pods: Pod[];
+  replicas: number;
+  ready: string;
+  says?: RegExp;
+}[] = [
+  {
+    name: "nobody has left yet",
+    wanted: 1,
+    pods: group([0, 1, 2], 3),
+    replicas: 3,
+    ready: "False Leaving",
+    says:
+      /spec\.members is 1: removing main-2, main-1 from the group\. .*one at a time.*The volumes are kept$/,
+  },
+  {
+    name: "the last one has left",
+    wanted: 1,
+    pods: group([0, 1], 2, out(2)),
+    replicas: 2,
+    ready: "False Leaving",
+    says: /removing main-1 from the group/,
+  },
+  {
+    name: "all have left",
+    wanted: 1,
+    pods: group([0], 1, out(1), out(2)),
+    replicas: 1,
+    ready: "True AllMembersOnline",
+  },
+  {
+    name: "it is out of the group, and the metadata still has it",
+    wanted: 2,
+    pods: group([0, 1, 2], 2, out(2)),
+    replicas: 3,
+    ready: "False MembersNotOnline",
+  },
+  {
+    name: "the metadata lacks it, and another member still sees it",
+    wanted: 2,
+    pods: group([0, 1], 3),
+    replicas: 3,
+    ready: "False Leaving",
+  },
+  {
+    name: "the last two are gone by force, out of order",
+    wanted: 1,
+    pods: group([0, 2], 1, out(1), out(2, { members: [aMember(2)] })),
+    replicas: 3,
+    ready: "False MembersNotOnline",
+  },
+  {
+    name: "who left was lost with its node, and its last report is still there",
+    wanted: 2,
+    pods: group([0, 1], 2, aPod(2, { leaving: true, report: { state: "Online" } })),
+    replicas: 2,
+    ready: "True AllMembersOnline",
+  },
+  {
+    name: "the primary before this one is dead, and its last report knows nothing of that",
+    wanted: 2,
+    pods: group([0, 1], 2, aPod(2, { report: { ...STALE, registered: names(0, 1, 2) } })),
+    replicas: 2,
+    ready: "True AllMembersOnline",
+  },
+  {
+    name: "the agents are of an earlier version",
+    wanted: 2,
+    pods: group(undefined, 3),
+    replicas: 3,
+    ready: "False Leaving",
+    says: /Waiting for a primary with an up-to-date agent to report the group's members/,
+  },
+];
+
+for (const { name, wanted, pods, replicas, ready, says } of rows) {
+  t.test(`fewer members: ${name}`, async (t) => {
+    const cluster = aCluster({ ...DATA_VOLUME, members: wanted }, bootstrapped());
+    const live = liveObjects(aCluster({ ...DATA_VOLUME, members: 3 }, bootstrapped()));
+    const snapshot = aSnapshot({ cluster, live, pods });
+    const plan = planCluster(snapshot, OPTIONS);
+    t.equal(plan.effective?.statefulSet.spec.replicas, replicas);
+    const applied = plan.actions.find(({ object }) => object.kind === "StatefulSet")?.object;
+    t.equal(
+      (applied as StatefulSet | undefined)?.spec.replicas,
+      replicas === 3 ? undefined : replicas,
+    );
+    const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+    const found = conditions.find(({ type }) => type === "Ready");
+    t.equal(`${found?.status} ${found?.reason}`, ready);
+    if (says) t.match(found?.message, says);
+    const degraded = conditions.find(({ type }) => type === "Degraded");
+    if (ready.startsWith("True")) t.equal(degraded?.status, "False", "nobody is missing");
+  });
+}
+
+t.test("a wish for another primary ends when it is fulfilled", async (t) => {
+  const cluster = aCluster(DATA_VOLUME, bootstrapped());
+  const asking = (pod: string) => ({
+    ...cluster,
+    metadata: { ...cluster.metadata, annotations: { [SET_PRIMARY_ANNOTATION]: pod } },
+  });
+  const look = (pod: string, pods = group([0, 1, 2], 3)) => {
+    const snapshot = aSnapshot({ cluster: asking(pod), live: liveObjects(cluster), pods });
+    const plan = planCluster(snapshot, OPTIONS);
+    const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+    const writes = plan.actions.filter(({ object }) => object.kind === "Cluster");
+    return { writes, message: conditions.find(({ type }) => type === "Applied")?.message };
+  };
+  const body = { metadata: { annotations: { [SET_PRIMARY_ANNOTATION]: null } } };
+  // Our own (upgrade-agents.test.ts) also ends when it cannot be fulfilled: a later failover would be taken back.
+  const ours = (pod: string, pods = group([0, 1, 2], 3)) => {
+    const metadata = { ...cluster.metadata, annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: pod } };
+    const snapshot = aSnapshot({
+      cluster: { ...cluster, metadata },
+      live: liveObjects(cluster),
+      pods,
+    });
+    return planCluster(snapshot, OPTIONS).actions.filter(({ object }) => object.kind === "Cluster");
+  };
+  const ended = [{
+    body: { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: null } } },
+  }];
+  t.match(ours("main-0"), ended);
+  t.match(ours("main-2", group([0, 1], 2, out(2))), ended);
+  t.same(ours("main-1"), []);
+  t.match(look("main-0").writes, [{ type: "patch", body }]);
+  t.same(look("main-1").writes, [], "its agent sees to it");
+  t.match(look("main-7").message, /switchover to main-7, which is not a member/);
+  t.match(
+    look("main-2", group([0, 1], 2, out(2))).message,
+    /switchover to main-2, which is not ONLINE/,
+  );
+});

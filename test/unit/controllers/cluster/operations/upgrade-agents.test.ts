@@ -1,0 +1,181 @@
+// Whose agent is replaced next after an upgrade of the operator, and when none is.
+
+import t from "tap";
+import type { Pod } from "../../../../../src/api/kinds.ts";
+import {
+  AGENT_BEFORE_UPGRADE_ANNOTATION,
+  AGENT_IMAGE_ANNOTATION,
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+  REPLACED_AGENT_ID_ANNOTATION,
+  SET_PRIMARY_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
+import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
+import { podSpecHash } from "../../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  OPTIONS,
+  SETTINGS,
+} from "../builders.ts";
+
+const OLD = "registry.example/mysql-operator:0";
+const NEW = SETTINGS.agentImage;
+
+/** With an agent of this image, which runs in this container. */
+function withAgent(
+  pod: Pod,
+  image: string,
+  { runs = "c1", exchanged = "", named = "", from = "" } = {},
+): Pod {
+  const parsed = aSnapshot({ cluster: aCluster(DATA_VOLUME) }).parsed;
+  if (!parsed.ok) throw new Error("not valid");
+  const annotations = {
+    ...pod.metadata.annotations,
+    [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed.spec),
+    [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed.spec, "resources"),
+    [HASH_WITHOUT_MYSQLD_ANNOTATION]: podSpecHash(parsed.spec, "mysqld"),
+    ...(exchanged && { [REPLACED_AGENT_ID_ANNOTATION]: exchanged }),
+    ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
+    ...(from && { [AGENT_BEFORE_UPGRADE_ANNOTATION]: from }),
+  };
+  const initContainers = [
+    { name: "config", image },
+    { name: "agent", image, restartPolicy: "Always", args: ["agent", "run"] },
+  ];
+  const [status] = pod.status?.initContainerStatuses ?? [];
+  return {
+    ...pod,
+    metadata: { ...pod.metadata, annotations },
+    spec: { ...pod.spec, initContainers },
+    status: { ...pod.status, initContainerStatuses: [{ ...status!, containerID: runs }] },
+  };
+}
+
+const online = (ordinal: number, image: string, how = {}) =>
+  withAgent(anOnlinePod(ordinal), image, how);
+
+const BROKEN = aPod(2, { agent: { state: { waiting: { reason: "ErrImagePull" } } } });
+
+type Row = {
+  readonly name: string;
+  readonly pods: readonly Pod[];
+  readonly members?: number;
+  readonly wish?: string;
+  readonly multiPrimary?: boolean;
+  /** Whose agent is replaced, or who becomes the primary. */
+  readonly next?: RegExp;
+};
+
+const rows: Row[] = [
+  { name: "all agents are of this version", pods: [0, 1, 2].map((n) => online(n, NEW)) },
+  {
+    name: "the last secondary is first",
+    pods: [0, 1, 2].map((n) => online(n, OLD)),
+    next: /^main-2's agent is upgraded to .*:1 without restarting mysqld$/,
+  },
+  {
+    name: "its kubelet has not ended the old one",
+    pods: [online(0, OLD), online(1, OLD), online(2, NEW, { exchanged: "c1" })],
+  },
+  {
+    name: "the next one, when it runs",
+    pods: [online(0, OLD), online(1, OLD), online(2, NEW, { runs: "c2", exchanged: "c1" })],
+    next: /^main-1's agent /,
+  },
+  {
+    name: "one got an agent that does not start, and the operator was corrected",
+    pods: [online(0, NEW), online(1, NEW), withAgent(BROKEN, OLD)],
+    next: /^main-2's agent /,
+  },
+  {
+    name: "admission has rewritten the image in the Pods",
+    pods: [0, 1, 2].map((n) => online(n, `mirror/${NEW}`, { named: NEW })),
+  },
+  {
+    name: "admission has turned the new image into the old one, so nothing restarts",
+    pods: [
+      online(0, OLD),
+      online(1, OLD),
+      online(2, "pinned", { named: NEW, exchanged: "c1", from: "c1 pinned" }),
+    ],
+    next: /^main-1's agent /,
+  },
+  {
+    name: "an earlier operator has put its agent back and left the annotation",
+    pods: [
+      online(0, NEW),
+      online(1, NEW),
+      online(2, OLD, { named: NEW, runs: "c3", exchanged: "c2", from: `c1 ${OLD}` }),
+    ],
+    next: /^main-2's agent /,
+  },
+  {
+    name: "a member is not ONLINE",
+    pods: [online(0, OLD), withAgent(aPod(1), OLD), online(2, OLD)],
+  },
+  { name: "a member has no Pod", pods: [online(0, OLD), online(2, OLD)] },
+  {
+    name: "before the primary's turn another one takes over",
+    pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
+    next: /^the primary's agent is upgraded next: switching over to main-1$/,
+  },
+  {
+    name: "somebody has asked for another primary",
+    pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
+    wish: "main-2",
+  },
+  {
+    name: "of several primaries none has to hand over",
+    multiPrimary: true,
+    pods: [0, 1, 2].map((n) =>
+      withAgent(anOnlinePod(n, 3, { role: "primary" }), n === 0 ? OLD : NEW)
+    ),
+    next: /^main-0's agent /,
+  },
+  {
+    name: "the old primary has not said that it is none any more",
+    pods: [0, 1, 2].map((n) =>
+      withAgent(anOnlinePod(n, 3, { role: n < 2 ? "primary" : "secondary" }), n === 0 ? OLD : NEW)
+    ),
+  },
+  {
+    name: "a single member keeps its agent",
+    members: 1,
+    pods: [withAgent(anOnlinePod(0, 1), OLD)],
+  },
+];
+
+for (const { name, pods, members = 3, multiPrimary = false, wish, next } of rows) {
+  t.test(`agents: ${name}`, async (t) => {
+    const cluster = aCluster({ ...DATA_VOLUME, members, multiPrimary }, bootstrapped());
+    if (wish) cluster.metadata.annotations = { [SET_PRIMARY_ANNOTATION]: wish };
+    const live = liveObjects(aCluster({ ...DATA_VOLUME, members, multiPrimary }, bootstrapped()));
+    const { actions } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
+    t.same(actions.filter(({ type }) => type !== "patch"), []);
+    t.equal(actions.length, next === undefined ? 0 : 1, "one at a time");
+    if (next === undefined) return;
+    t.match(actions[0]?.reason, next);
+    if (actions[0]?.object.kind !== "Pod") return;
+    const { initContainers } = actions[0].body?.spec as Pod["spec"];
+    t.match(initContainers, [
+      { name: "config", image: OLD },
+      { name: "agent", image: NEW, args: ["agent", "run"] },
+    ], "and nothing else of it");
+  });
+}
+
+t.test("Pods of an earlier version that have the admitted image are only annotated", async (t) => {
+  const cluster = aCluster(DATA_VOLUME, bootstrapped());
+  const admittedAgentImage = `mirror/${NEW}`;
+  const pods = [0, 1, 2].map((n) => online(n, admittedAgentImage));
+  const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods, admittedAgentImage });
+  const parts = planCluster(snapshot, OPTIONS).actions.map(({ body }) => Object.keys(body ?? {}));
+  t.strictSame(parts, [["metadata"], ["metadata"], ["metadata"]]);
+});

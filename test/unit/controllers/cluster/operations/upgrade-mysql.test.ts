@@ -1,0 +1,78 @@
+// MySQL's rules for changing a server's version, as far as a running group is concerned.
+
+import t from "tap";
+import {
+  describeAllowedVersions,
+  reportedServerVersions,
+  whyVersionChangeRefused,
+} from "../../../../../src/controllers/cluster/operations/upgrade-mysql.ts";
+import { aReport } from "../builders.ts";
+
+type Row = readonly [running: string, wanted: string, why?: RegExp];
+
+const rows: Row[] = [
+  ["9.7.4", "9.7.5"],
+  ["9.7.4", "9.7.4-2"],
+  ["9.7.4", "9.7"],
+  ["9.7.5", "9.7.4"],
+  ["8.4.7", "8.4.3"],
+  ["8.0.34", "8.0.45"],
+  ["8.0.45", "8.0"],
+  ["8.0.45", "8.0.34", /an 8\.0 group does not accept a member with an older MySQL version/],
+  ["8.0.45", "8.4.7"],
+  ["8.0.45", "8.4"],
+  ["8.4.7", "9.7.4"],
+  ["8.0.45", "9.7.4", /upgrade to 8\.4 first/],
+  ["9.7.4", "8.4.7", /MySQL 8\.4 cannot open data of 9\.7/],
+  ["8.4.7", "8.0.45", /MySQL 8\.0 cannot open data of 8\.4/],
+  ["8.4.7 9.7.4", "9.7.5"],
+  [
+    "8.4.7 9.7.4",
+    "8.4.7",
+    /^the members run 8\.4\.7 and 9\.7\.4: MySQL 8\.4 cannot open data of 9\.7/,
+  ],
+  ["8.0.45 8.4.7", "9.7.4", /upgrade to 8\.4 first/],
+  ["of a vendor", "9.7.4"],
+];
+
+for (const [running, wanted, why] of rows) {
+  t.test(`${running} to ${wanted}`, (t) => {
+    const versions = running.startsWith("of") ? [running] : running.split(" ");
+    const said = whyVersionChangeRefused(wanted, versions);
+    if (why === undefined) t.equal(said, undefined);
+    else t.match(said, why);
+    t.end();
+  });
+}
+
+t.test("accounts that could not log in keep a group from 9.7", (t) => {
+  const obstacles = ["accounts that log in with mysql_native_password"];
+  t.match(
+    whyVersionChangeRefused("9.7.4", ["8.4.7"], obstacles),
+    /^the members run 8\.4\.7: accounts that/,
+  );
+  t.equal(
+    whyVersionChangeRefused("8.4.7", ["8.0.45"], obstacles),
+    undefined,
+    "8.4 can let them in",
+  );
+  t.equal(
+    whyVersionChangeRefused("8.4.7", ["8.0.45"], [...obstacles, "FLOAT columns"]),
+    "the members run 8.0.45: FLOAT columns",
+    "any other obstacle keeps it from 8.4 too",
+  );
+  t.equal(whyVersionChangeRefused("9.7.5", ["9.7.4"], obstacles), undefined);
+  t.end();
+});
+
+t.test("what the members run, the oldest first, and where that can go", (t) => {
+  const reports = ["9.7.10", "9.7.9", "9.7.10", undefined].map((serverVersion) => ({
+    ...aReport(),
+    serverVersion,
+  }));
+  t.strictSame(reportedServerVersions(reports), ["9.7.9", "9.7.10"]);
+  t.equal(describeAllowedVersions("8.0.45"), "a newer 8.0 or 8.4");
+  t.equal(describeAllowedVersions("8.4.7"), "another 8.4 or 9.7");
+  t.equal(describeAllowedVersions("9.7.4"), "another 9.7");
+  t.end();
+});

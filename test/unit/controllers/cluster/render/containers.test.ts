@@ -1,0 +1,51 @@
+// spec.sidecars, spec.volumes and spec.server: each container gets exactly what is written.
+
+import t from "tap";
+import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
+import type { StatefulSet } from "../../../../../src/api/kinds.ts";
+import { backupStorageVolumes } from "../../../../../src/controllers/jobs/storage-volumes.ts";
+import { fullSpec } from "../../../api/cluster/full-spec.ts";
+import { aCluster, bootstrapped, liveObjects } from "../builders.ts";
+
+const objects = liveObjects(
+  aCluster({ ...fullSpec, paused: false, stopped: false }, bootstrapped()),
+);
+const pod = (objects.find(({ kind }) => kind === "StatefulSet") as StatefulSet).spec.template.spec;
+const containers = [...pod.initContainers ?? [], ...pod.containers];
+
+t.test("only the containers that run mysqld get the server's environment and mounts", async (t) => {
+  const having = (field: "env" | "volumeMounts", name: string) =>
+    containers.filter((one) => one[field]?.some((item) => item.name === name)).map((one) =>
+      one.name
+    );
+  t.strictSame(having("env", "TZ"), ["initialize", "mysql"]);
+  t.strictSame(having("volumeMounts", "plugins"), ["initialize", "mysql"]);
+  t.notOk(pod.containers.at(-1)?.volumeMounts, "a sidecar gets no mount that it did not ask for");
+  t.match(objects.find(({ kind }) => kind === "ServiceAccount")?.metadata.annotations, {
+    "example.com/role": "backups",
+  });
+});
+
+t.test("every name and path that the operator uses is refused", async (t) => {
+  const key = { name: "key" };
+  const jobs = backupStorageVolumes({
+    storageProvider: fullSpec.initFrom.location.storageProvider,
+    ...{ archiveKeySecret: key, encryptionKeySecret: key },
+  });
+  const accepted = <T>(items: T[], specOf: (item: T) => object) =>
+    items.filter((item) => parseClusterSpec(specOf(item)).ok);
+  const names = (items: { name: string }[]) => items.map(({ name }) => name);
+  t.strictSame(accepted(names(containers), (name) => ({ sidecars: [{ name, image: "i" }] })), [
+    "shipper",
+  ]);
+  const volumes = names([...pod.volumes ?? [], ...jobs.volumes]);
+  t.strictSame(accepted(volumes, (name) => ({ volumes: [{ name }] })), ["plugins"]);
+  const paths = pod.containers[0]?.volumeMounts?.map(({ mountPath }) => mountPath) ?? [];
+  t.strictSame(
+    accepted(
+      [...paths, "/var/lib/mysql-files", "/tmp/a"],
+      (mountPath) => ({ server: { volumeMounts: [{ name: "v", mountPath }] } }),
+    ),
+    ["/opt/plugins", "/var/lib/mysql-files", "/tmp/a"],
+  );
+});

@@ -1,0 +1,108 @@
+// Why a Pod does not come up, as the Cluster quotes it.
+
+import t from "tap";
+import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../src/api/kinds.ts";
+import { deriveInstances } from "../../../src/controllers/cluster/model/instances.ts";
+import { describePodProblem, failureCauseFromLog } from "../../../src/controllers/pod-problem.ts";
+import {
+  fetchPodWarningEvents,
+  latestWarningEventByObject,
+} from "../../../src/controllers/cluster/observe/pod-warnings.ts";
+import { ApiError } from "../../../src/kube/api-error.ts";
+import type { KubeClient } from "../../../src/kube/client.ts";
+import { aCluster, aPod, aSnapshot, liveObjects, NOW } from "./cluster/builders.ts";
+
+const UNKNOWN =
+  `2026-12-22T09:30:14.1Z 0 [System] [MY-013169] [Server] initializing of server in progress
+2026-12-22T09:30:14.2Z 0 [ERROR] [MY-000067] [Server] unknown variable 'default_authentication_plugin=x'.
+2026-12-22T09:30:14.3Z 0 [ERROR] [MY-013236] [Server] The designated data directory is unusable.
+2026-12-22T09:30:14.4Z 0 [ERROR] [MY-010119] [Server] Aborting
+initialize: mysqld --initialize-insecure failed with exit code 1; its messages are above`;
+
+t.test("failureCauseFromLog() finds what mysqld died of", async (t) => {
+  t.equal(
+    failureCauseFromLog(UNKNOWN),
+    "MY-000067 unknown variable 'default_authentication_plugin=x'.",
+  );
+  t.equal(
+    failureCauseFromLog("initialize: /data belongs to another Cluster\n"),
+    "initialize: /data belongs to another Cluster",
+  );
+  t.equal(failureCauseFromLog("x 0 [ERROR] [MY-010119] [Server] Aborting"), "MY-010119 Aborting");
+  t.equal(failureCauseFromLog(""), "");
+  t.equal(failureCauseFromLog("x".repeat(2000)).length, 500);
+});
+
+const ended = (exitCode: number, reason: string, message = "") => ({
+  terminated: { exitCode, reason, message },
+});
+const server = (status: Partial<ContainerStatus>): Pod =>
+  aPod(0, { containers: status, agent: { started: true, state: { running: {} }, lastState: {} } });
+
+t.test("describePodProblem() says the same between two tries", async (t) => {
+  const why = /^its Pod's container mysql exited with code 1: MY-000067 unknown variable/;
+  const last = ended(1, "Error", UNKNOWN);
+  const tries: Partial<ContainerStatus>[] = [
+    { state: last },
+    {
+      state: { waiting: { reason: "CrashLoopBackOff", message: "back-off 40s" } },
+      lastState: last,
+    },
+    { state: { running: {} }, started: false, lastState: last },
+  ];
+  for (const status of tries) t.match(describePodProblem(server(status)), why);
+  t.equal(
+    describePodProblem(server({ state: { running: {} }, started: true, lastState: last })),
+    undefined,
+  );
+  const killed = server({ state: { waiting: {} }, lastState: ended(137, "OOMKilled") });
+  t.match(describePodProblem(killed), /mysql was killed because it exceeded its memory limit/);
+});
+
+const event = (
+  object: [kind: string, name: string],
+  reason: string,
+  message: string,
+  at: number,
+): Event => ({
+  apiVersion: "v1",
+  kind: "Event",
+  metadata: { name: `${reason}.${at}`, namespace: "db" },
+  involvedObject: { kind: object[0], name: object[1] },
+  ...{ type: "Warning", reason, message, lastTimestamp: `2026-01-01T00:00:0${at}Z` },
+});
+
+t.test("the last warning about each object is quoted", async (t) => {
+  const warnings = latestWarningEventByObject([
+    event(["StatefulSet", "main"], "FailedCreate", "exceeded quota: small", 5),
+    event(["StatefulSet", "main"], "FailedCreate", "an older one", 2),
+    event(["Pod", "main-0"], "FailedMount", 'secret "tls" not found', 3),
+    event(["Pod", "main-0"], "Unhealthy", "probe failed", 4),
+    event(["PersistentVolumeClaim", "data-main-0"], "ProvisioningFailed", 'class "x" not found', 1),
+    event(["Pod", "other-0"], "FailedMount", "of somebody else", 6),
+  ]);
+  const waiting = aPod(0, { containers: { state: { waiting: { reason: "ContainerCreating" } } } });
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data-main-0" } }];
+  const pod = { ...waiting, spec: { ...waiting.spec, volumes } };
+  const told = deriveInstances("main", 2, aSnapshot({ pods: [pod], warnings })).map(({ message }) =>
+    message
+  );
+  t.strictSame(told, [
+    'FailedMount: secret "tls" not found; ProvisioningFailed: class "x" not found',
+    "its Pod does not exist: FailedCreate: exceeded quota: small",
+  ]);
+});
+
+t.test("without the right to list Events nothing is quoted, and the work goes on", async (t) => {
+  const [statefulSet] = liveObjects(aCluster()).filter(({ kind }) => kind === "StatefulSet");
+  const list = () => Promise.reject(new ApiError("list events", 403, { status: {} }));
+  const client = { of: () => ({ list }) } as unknown as KubeClient;
+  const made = { ...statefulSet?.metadata, creationTimestamp: "2026-01-01T00:00:00Z" };
+  const seen = {
+    pods: [],
+    statefulSet: { ...statefulSet, metadata: made } as StatefulSet,
+    now: NOW,
+  };
+  const signal = new AbortController().signal;
+  t.equal((await fetchPodWarningEvents(client, seen, signal)).size, 0);
+});

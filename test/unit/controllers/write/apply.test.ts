@@ -1,0 +1,156 @@
+// How a plan's writes are carried out, against a server that keeps objects and their versions, and that may have an
+// admission webhook. test/integration/operator-outdated.test.ts does the same with the real one.
+
+import t from "tap";
+import { type Pod, pods, type Service, services } from "../../../../src/api/kinds.ts";
+import { silentLogger as log } from "../../../../src/base/log.ts";
+import {
+  type KubeWrite,
+  performWrites,
+  type WriteContext,
+} from "../../../../src/controllers/write/apply.ts";
+import { withAppliedHashAnnotation } from "../../../../src/controllers/write/fingerprint.ts";
+import { WebhookMutationCache } from "../../../../src/controllers/write/overruled.ts";
+import { WriteResponseCache } from "../../../../src/controllers/write/recent-writes.ts";
+import { ApiError } from "../../../../src/kube/api-error.ts";
+import type { KubeClient } from "../../../../src/kube/client.ts";
+import type { PatchOptions } from "../../../../src/kube/objects.ts";
+import type { KubeObject } from "../../../../src/kube/object.ts";
+import { FakeClock } from "../../base/fake-clock.ts";
+
+const MINUTE = 60_000;
+const never = new AbortController().signal;
+
+const service = (type: string, more: object = {}): Service =>
+  withAppliedHashAnnotation({
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name: "main", namespace: "db", uid: "u" },
+    spec: { type, ...more },
+  });
+
+/** Keeps one Service, whose type an admission webhook sets as it likes. */
+function start(decreed?: string) {
+  const clock = new FakeClock();
+  const server = { version: 1, stored: service("ClusterIP"), applied: 0, decreed };
+  const live = (): Service => ({
+    ...server.stored,
+    metadata: { ...server.stored.metadata, resourceVersion: String(server.version) },
+  });
+  const apply = async (object: Service): Promise<KubeObject> => {
+    server.applied++;
+    const { type = object.spec.type } = { type: server.decreed };
+    const next = { ...object, spec: { ...object.spec, ...(type !== undefined && { type }) } };
+    if (JSON.stringify(next) !== JSON.stringify(server.stored)) server.version++;
+    server.stored = next;
+    return live();
+  };
+  const performer: WriteContext = {
+    client: { of: () => ({ apply }) } as unknown as KubeClient,
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+    log,
+  };
+  const pass = async (object: Service) => {
+    const action: KubeWrite = {
+      ...{ type: "apply", resource: services, object, reason: "differs" },
+      live: live(),
+    };
+    return (await performWrites([action], performer, never)).done.length;
+  };
+  return { clock, server, pass };
+}
+
+t.test("a write that an admission webhook changes back is not repeated in every pass", async (t) => {
+  const { clock, server, pass } = start("ClusterIP");
+  await pass(service("NodePort"));
+  for (let i = 0; i < 100; i++) t.equal(await pass(service("NodePort")), 0);
+  t.equal(server.applied, 1);
+
+  await pass(service("NodePort", { clusterIP: "None" }));
+  t.equal(server.applied, 2, "but once more when something else is wanted");
+  server.stored = { ...server.stored, status: { loadBalancer: {} } };
+  server.version++;
+  await pass(service("NodePort", { clusterIP: "None" }));
+  t.equal(server.applied, 2, "not when only its status has changed");
+  server.stored = { ...server.stored, spec: { type: "ClusterIP" } };
+  server.version++;
+  await pass(service("NodePort", { clusterIP: "None" }));
+  t.equal(server.applied, 3, "when somebody has changed the object");
+  server.decreed = undefined;
+  await clock.advance(10 * MINUTE);
+  t.equal(await pass(service("NodePort", { clusterIP: "None" })), 1, "and after a while");
+  t.equal(server.stored.spec.type, "NodePort");
+});
+
+t.test("a write that lasts is repeated as often as somebody undoes it", async (t) => {
+  const { server, pass } = start();
+  for (let i = 1; i <= 3; i++) {
+    t.equal(await pass(service("NodePort")), 1);
+    server.stored = service("LoadBalancer");
+    server.version++;
+  }
+  t.equal(server.applied, 3);
+});
+
+t.test("nothing is removed that was not read from the API server", async (t) => {
+  const { clock } = start();
+  const asked: unknown[] = [];
+  const performer: WriteContext = {
+    client: {
+      of: () => ({ delete: async (...request: unknown[]) => asked.push(request) > 0 }),
+      raw: async (request: unknown) => asked.push(request),
+    } as unknown as KubeClient,
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+    log,
+  };
+  const made: Pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name: "main-0", namespace: "db" },
+    spec: { containers: [] },
+  };
+  for (const type of ["delete", "evict"] as const) {
+    for (const lacking of [{}, { uid: "u" }, { resourceVersion: "7" }]) {
+      const object = { ...made, metadata: { ...made.metadata, ...lacking } };
+      const action = { type, resource: pods, object, reason: "test" };
+      const { done, failure } = await performWrites([action], performer, never);
+      t.strictSame(done, []);
+      t.match(failure?.error, /has no UID or resourceVersion/);
+    }
+  }
+  t.strictSame(asked, []);
+});
+
+t.test("what Kubernetes cannot change in place is noted, other failures are not", async (t) => {
+  const { clock } = start();
+  const metadata = { name: "main-0", namespace: "db", uid: "u", resourceVersion: "1" };
+  const object = { apiVersion: "v1", kind: "Pod", metadata, spec: { containers: [] } } as Pod;
+  const tryIt = async (httpStatus: number) => {
+    const asked: string[] = [];
+    const patch = async (_: unknown, { body, subresource = "itself" }: PatchOptions) => {
+      asked.push(`${subresource} ${Object.keys(body as object)[0]}`);
+      if (subresource === "itself") return object;
+      throw new ApiError("cannot patch", httpStatus, { status: {}, retryAfterMs: undefined });
+    };
+    const performer: WriteContext = {
+      client: { of: () => ({ patch }) } as unknown as KubeClient,
+      ...{ recent: new WriteResponseCache(clock), overruled: new WebhookMutationCache(clock), log },
+    };
+    const action: KubeWrite = {
+      ...{ type: "patch", resource: pods, object, subresource: "resize", reason: "differs" },
+      ...{ body: { spec: {} }, refused: { metadata: {} } },
+    };
+    return {
+      asked,
+      failed: (await performWrites([action], performer, never)).failure !== undefined,
+    };
+  };
+  for (const status of [403, 404, 422]) {
+    t.strictSame(await tryIt(status), { asked: ["resize spec", "itself metadata"], failed: false });
+  }
+  for (const status of [409, 500]) {
+    t.strictSame(await tryIt(status), { asked: ["resize spec"], failed: true });
+  }
+});
