@@ -1,7 +1,7 @@
 # One image for the operator and the agent. It contains the runtime, src, the production packages
 # and the MySQL client programs. It is built from scratch and has no shell and no package manager.
 #
-#   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:0.1.0 .
+#   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:0.4.0 .
 #   --build-arg MYSQL_IMAGE=...   source of the MySQL clients: the newest server series in use, 9.0 or newer
 #   --platform linux/amd64        builds for another architecture; linux/arm64 works too
 #   --build-arg RUNTIME=deno      uses Deno instead of Node.js

@@ -1,16 +1,21 @@
-// Generates deploy/crds/*.yaml and the tables of the API reference from the sources. With --check
-// it writes nothing, and fails if a file is out of date.
+// Generates deploy/crds/*.yaml and the tables of the API reference from the sources, and the version
+// strings from package.json. With --check it writes nothing, and fails if a file is out of date.
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { fillTables, renderTables } from "./api-tables.ts";
 import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
+import { versionedFiles, withVersion } from "./version-strings.ts";
+import packageJson from "../package.json" with { type: "json" };
 import { CRD_CATEGORY, type CrdDefinition, crdDefinitions } from "../src/api/definition.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const HEADER =
   "# Generated from src/api by scripts/generate-crds.ts (npm run generate). Do not edit.\n";
+
+/** Oracle's operator has a CRD of the same name, so uninstalling selects ours by this label. */
+const BACKUP_CRD_LABELS = { "app.kubernetes.io/part-of": "mysql-cluster-operator" };
 
 /** The CustomResourceDefinition of one kind, ready to be applied. */
 export function renderDefinition(definition: CrdDefinition): Schema {
@@ -18,7 +23,10 @@ export function renderDefinition(definition: CrdDefinition): Schema {
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
-    metadata: { name: `${type.plural}.${type.group}` },
+    metadata: {
+      name: `${type.plural}.${type.group}`,
+      ...(type.kind === "Backup" && { labels: BACKUP_CRD_LABELS }),
+    },
     spec: {
       group: type.group,
       scope: type.namespaced ? "Namespaced" : "Cluster",
@@ -88,6 +96,10 @@ async function main(isCheck: boolean): Promise<void> {
   const files = renderFiles();
   for (const [page, tables] of renderTables()) {
     files.set(page, fillTables(await readFile(ROOT + page, "utf8"), tables));
+  }
+  for (const path of versionedFiles(ROOT)) {
+    const text = files.get(path) ?? await readFile(ROOT + path, "utf8");
+    files.set(path, withVersion(path, text, packageJson.version));
   }
   await mkdir(`${ROOT}deploy/crds`, { recursive: true });
   for (const [path, text] of files) {

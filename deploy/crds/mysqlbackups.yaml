@@ -3,6 +3,8 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: mysqlbackups.mysql.oracle.com
+  labels:
+    app.kubernetes.io/part-of: mysql-cluster-operator
 spec:
   group: mysql.oracle.com
   scope: Namespaced

@@ -11,8 +11,8 @@ resources:
   - agents.yaml
   - guard.yaml
   - deployment.yaml
-# Sets the image of both the operator and the agents.
+# Sets the image of both the operator and the agents, unless an overlay uses ../minimal.
 images:
   - name: mysql-operator
     newName: mysql-operator
-    newTag: 0.1.0
+    newTag: 0.4.0
