@@ -1,4 +1,5 @@
-# Installs the operator with permissions in all namespaces: kubectl apply -k deploy
+# Upgrades an installation in the namespace mysql-operator: kubectl apply -k deploy
+# New installations use install/, which shares no name with Oracle's operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,6 +1,13 @@
-# The image of the operator and the agents.
-image: mysql-operator:0.1.0
-# Pull Secrets of the operator's Pods. Members pull the same image, so also set
+# Where both images of this release are. The operator runs REGISTRY/mysql-operator-minimal, and the
+# agents and Jobs run REGISTRY/mysql-operator. The tag is the chart's appVersion.
+registry: ""
+# The image of the agents and Jobs. If it is set, `registry` is ignored. If neither is set, the image
+# is mysql-operator:0.4.0.
+image: ""
+# The operator's image. By default, the operator runs the minimal image from `registry`, or else the
+# agents' image.
+operatorImage: ""
+# Pull Secrets of the operator's Pods. Members pull the agents' image, so also set
 # spec.imagePullSecrets in each Cluster.
 imagePullSecrets: []
 # One replica is the leader; the others are standbys.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# release.sh REGISTRY [FOLDER]: writes the release files for the image
-# REGISTRY/mysql-operator:VERSION, and prints their folder (default: a new temporary one). It
-# neither builds nor pushes the image. It needs kubectl, helm and npm.
+# release.sh REGISTRY [FOLDER]: writes the release files for the images
+# REGISTRY/mysql-operator:VERSION and REGISTRY/mysql-operator-minimal:VERSION, and prints their folder
+# (default: a new temporary one). It neither builds nor pushes the images. It needs kubectl, helm and npm.
 # RELEASE_URL: where the files will be published, for the krew manifest.
 set -euo pipefail
 die() { echo "error: $*" >&2; exit 1; }
@@ -29,11 +29,23 @@ mkdir "$files"
 
 checksums() { if command -v sha256sum >/dev/null; then sha256sum "$@"; else shasum -a 256 "$@"; fi; }
 
+# use_base LIST FOLDER: sets the `resources` of the folder's kustomization.
+use_base() { sed -i.bak "s|^resources: .*|resources: [$1]|" "$2/kustomization.yaml"; }
+
 manifests() {
   cp -RL deploy "$work/deploy"
-  sed "s|newName: .*|newName: $image|; s|newTag: .*|newTag: $version|" deploy/operator/kustomization.yaml \
-    >"$work/deploy/operator/kustomization.yaml"
-  sed "s|^image: .*|image: $image:$version|" deploy/values.yaml >"$work/deploy/values.yaml"
+  local folder install=$work/deploy/install
+  for folder in operator install; do
+    sed "s|newName: .*mysql-operator|newName: $image|; s|newTag: .*|newTag: $version|" \
+      deploy/$folder/kustomization.yaml >"$work/deploy/$folder/kustomization.yaml"
+  done
+  sed "s|^registry: .*|registry: $registry|" deploy/values.yaml >"$work/deploy/values.yaml"
+  cp deploy/crds/mysqlbackups.yaml "$files/backup-crd.yaml"
+  use_base "../operator, ../everywhere" "$install"
+  kubectl kustomize "$install" >"$files/operator.yaml"
+  use_base ../without-backups "$install"
+  kubectl kustomize "$install" >"$files/operator-without-backups.yaml"
+  # These two upgrade the installations that were made with files of the same names.
   kubectl kustomize "$work/deploy" >"$files/install.yaml"
   kubectl kustomize "$work/deploy/without-backups" >"$files/install-without-backups.yaml"
   helm package "$work/deploy" --version "$version" --app-version "$version" --destination "$work" >/dev/null
@@ -79,5 +91,5 @@ npm pack --silent --pack-destination "$files" >/dev/null
 plugin
 (cd "$files" && checksums -- * >"$work/SHA256SUMS")
 mv "$files"/* "$work/SHA256SUMS" "$out"
-echo "The files name the image $image:$version: build and push it before you publish them." >&2
+echo "The files name the images $image:$version and $image-minimal:$version: build and push both before you publish the files." >&2
 echo "$out"

@@ -4,7 +4,7 @@ kind: PodMonitor
 metadata:
   name: mysql-operator
 spec:
-  namespaceSelector: { matchNames: [mysql-operator] }
+  namespaceSelector: { matchNames: [mysql-cluster-operator, mysql-operator] }
   selector:
     matchLabels: { app.kubernetes.io/name: mysql-operator }
   podMetricsEndpoints:

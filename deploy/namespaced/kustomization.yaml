@@ -1,5 +1,5 @@
-# Installs the operator with Roles in selected namespaces instead of a ClusterRole:
-# kubectl apply -k deploy/namespaced
+# The operator with Roles in selected namespaces instead of a ClusterRole. New installations use this
+# folder through ../install. `kubectl apply -k deploy/namespaced` upgrades one made that way.
 #
 # To add a namespace, copy the folder databases/, set the namespace in the copy, list the copy under
 # `resources`, and add the namespace to --watch-namespaces. The namespace must exist.

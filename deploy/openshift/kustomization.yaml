@@ -1,4 +1,5 @@
-# Installs the operator on OpenShift: kubectl apply -k deploy/openshift
+# The operator on OpenShift. New installations use this folder through ../install.
+# `kubectl apply -k deploy/openshift` upgrades one made that way.
 # Clusters need further settings there; see ../docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,6 +1,7 @@
-# Oracle's current operator uses four of our names: a CRD, the namespace, a ClusterRole and the
-# Deployment. `kubectl delete` matches by name alone, so cleaning up after a failed installation
-# would delete Oracle's objects. This policy rejects those deletions while the CRD is Oracle's.
+# Oracle's current operator uses three names of this folder: a CRD, the namespace and the Deployment.
+# Releases up to 0.3.0 also share a ClusterRole's name. `kubectl delete` matches by name alone, so
+# cleaning up after a failed installation would delete Oracle's objects. This policy rejects those
+# deletions while the CRD is Oracle's. ../install shares no name and omits the policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

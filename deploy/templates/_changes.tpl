@@ -1,4 +1,4 @@
-{{- /* Both templates modify their argument in place and print nothing. */}}
+{{- /* These templates modify their argument in place and print nothing. */}}
 
 {{- define "mysql-operator.setValues" }}
 {{- $values := .values }}
@@ -19,12 +19,33 @@
 {{- $args = append $args (print "--watch-namespaces=" (join "," .)) }}
 {{- end }}
 {{- $_ := set $container "args" (concat $args ($values.args | default list)) }}
-{{- $_ := set $container "image" $values.image }}
 {{- $_ := set $container "resources" $values.resources }}
 {{- end }}
 
-{{- /* Like without-backups/kustomization.yaml: removes the permissions on mysqlbackups, and renames
-       the ClusterRole so that it does not collide with Oracle's. */}}
+{{- /* With a separate image for the operator, this has the effect of minimal/kustomization.yaml. */}}
+{{- define "mysql-operator.setImages" }}
+{{- $agentImage := .values.image | default (print "mysql-operator:" .version) }}
+{{- $operatorImage := .values.operatorImage }}
+{{- if and .values.registry (not .values.image) }}
+{{- $registry := trimSuffix "/" .values.registry }}
+{{- $agentImage = print $registry "/mysql-operator:" .version }}
+{{- $operatorImage = $operatorImage | default (print $registry "/mysql-operator-minimal:" .version) }}
+{{- end }}
+{{- $template := .deployment.spec.template }}
+{{- $container := first $template.spec.containers }}
+{{- $_ := set $container "image" ($operatorImage | default $agentImage) }}
+{{- if $operatorImage }}
+{{- $_ := set $template.metadata.annotations "mysql.oracle.com/agent-image" $agentImage }}
+{{- range $container.env }}
+{{- if eq .name "OPERATOR_IMAGE" }}
+{{- $field := dict "fieldPath" "metadata.annotations['mysql.oracle.com/agent-image']" }}
+{{- $_ := set (unset . "value") "valueFrom" (dict "fieldRef" $field) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Like without-backups/kustomization.yaml: removes the permissions on mysqlbackups. */}}
 {{- define "mysql-operator.withoutBackups" }}
 {{- if .rules }}
 {{- $rules := list }}
@@ -35,10 +56,14 @@
 {{- end }}
 {{- $_ := set . "rules" $rules }}
 {{- end }}
-{{- if and (hasPrefix "ClusterRole" .kind) (eq .metadata.name "mysql-operator") }}
-{{- $_ := set .metadata "name" "mysql-cluster-operator" }}
-{{- with .roleRef }}
-{{- $_ := set . "name" "mysql-cluster-operator" }}
+{{- end }}
+
+{{- /* Like the kustomizations: renames the ClusterRole whose name Oracle's operator also uses. */}}
+{{- define "mysql-operator.renameClusterRole" }}
+{{- if and (hasPrefix "ClusterRole" .object.kind) (eq .object.metadata.name "mysql-operator") }}
+{{- $_ := set .object.metadata "name" .name }}
+{{- if .object.roleRef }}
+{{- $_ := set .object.roleRef "name" .name }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -39,7 +39,10 @@
 {{- if not $hasBackups }}
 {{- include "mysql-operator.withoutBackups" $object }}
 {{- end }}
+{{- $clusterRole := ternary "mysql-operator-everywhere" "mysql-cluster-operator" $hasBackups }}
+{{- include "mysql-operator.renameClusterRole" (dict "object" $object "name" $clusterRole) }}
 {{- if eq $object.kind "Deployment" }}
+{{- include "mysql-operator.setImages" (dict "deployment" $object "values" $.Values "version" $.Chart.AppVersion) }}
 {{- include "mysql-operator.setValues" (dict "deployment" $object "values" $.Values) }}
 {{- end }}
 ---

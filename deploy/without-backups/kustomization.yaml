@@ -1,6 +1,6 @@
-# Installs the operator beside Oracle's current one: kubectl apply -k deploy/without-backups
-# It omits the Backup CRD, whose name Oracle's operator also uses, and renames the namespace and the
-# ClusterRole. See ../docs/install.md.
+# The operator beside Oracle's current one: without the Backup CRD, whose name Oracle's operator also
+# uses, and without any permission on it. New installations use this folder through ../install.
+# `kubectl apply -k deploy/without-backups` upgrades one made that way.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: mysql-cluster-operator

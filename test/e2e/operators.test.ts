@@ -16,7 +16,7 @@ import { kubeconfig } from "./kubeconfig.ts";
 const NAMESPACE = "mysql-operator";
 const ACCOUNT = "system:serviceaccount:mysql-operator:mysql-operator";
 /** Names of the ClusterRoles and of their bindings in deploy/everywhere. */
-const EVERYWHERE = ["mysql-operator", "mysql-operator-secrets"];
+const EVERYWHERE = ["mysql-operator-everywhere", "mysql-operator-secrets"];
 const NODE_IMAGE = "localhost/mysql-operator:dev";
 const DENO_IMAGE = "localhost/mysql-operator:dev-deno";
 const RIGHT_MS = 240_000;
