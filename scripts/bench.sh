@@ -20,17 +20,20 @@
 #   failover [--runs 20]   write outage after SIGKILL of the primary's mysqld, and the delay of the
 #                          role labels and the Service
 #   handover [--runs 20]   write outage when the primary's Pod is deleted or its node is drained;
-#                          --made-by 696730c deletes that release's Pods after an agent upgrade
+#                          --made-by 0.2.0 (a version or a commit) deletes that release's Pods
+#                          after an agent upgrade
 #   outage [--runs 10]     recovery time after SIGKILL of every mysqld, compared with manual recovery
 #   cluster [--runs 3]     time from kubectl apply to Ready, compared with manual setup
 #   rolling [--runs 10]    write outage during each kind of rolling restart
-#   pools [--runs 20] [--restarts 3] [--before COMMIT] [--only REGEXP]
+#   pools [--runs 20] [--restarts 3] [--before VERSION|COMMIT] [--only REGEXP]
 #                          errors that connection pools see in switchovers and rolling restarts,
-#                          compared with the operator of that commit; 15 minutes for each operator
+#                          compared with that operator; 15 minutes for each operator. The target
+#                          is a tenth of the errors of e22bd807
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent                  CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
-#                          sysbench with our sizing, 696730c's, MOCO's and Percona's; 30 minutes
+#                          sysbench with our sizing, MySQL's defaults, MOCO's and Percona's;
+#                          30 minutes
 #   sql-overhead [--runs 2] [--seconds 30]
 #                          the throughput that agents and archive cost, and after a rolling restart
 #   replica [--runs 3] [--seconds 30] [--members 3] [--percent 50,...] [--method Clone]

@@ -1,6 +1,7 @@
 // bench.sh pools: counts the errors that real connection pools see during switchovers and rolling
-// restarts. Each application of fixtures/pools gets a new Cluster. With --before COMMIT, the same is
-// first measured with that commit's operator. An error is a request whose first attempt fails.
+// restarts. Each application of fixtures/pools gets a new Cluster. With --before, the same is
+// first measured with the operator of that version or commit. An error is a request whose first
+// attempt fails.
 
 import process from "node:process";
 import { type Database, manifest, waitUntilRight } from "../../test/e2e/database.ts";

@@ -23,7 +23,7 @@ export const MYSQL_DEFAULTS: Variables = {
 export function otherConfigurations(memory: number): Record<string, Variables> {
   const share = (part: number): number => Math.ceil(memory * part / CHUNK) * CHUNK;
   return {
-    "696730c": MYSQL_DEFAULTS,
+    "defaults": MYSQL_DEFAULTS,
     "MOCO": {
       ...MYSQL_DEFAULTS,
       innodb_buffer_pool_size: share(0.7),
@@ -83,16 +83,16 @@ export function judgeRates(samples: readonly Sample[]): { isMet: boolean; text: 
       const rateOf = (name: string): number =>
         median(group.filter(({ configuration }) => configuration === name).map(({ rate }) => rate));
       const toPeers = rateOf("ours") / Math.max(rateOf("MOCO"), rateOf("Percona"));
-      const toRelease = rateOf("ours") / rateOf("696730c");
+      const toDefaults = rateOf("ours") / rateOf("defaults");
       const isMet = workload.startsWith("oltp_read_write")
-        ? toPeers >= 1.1 && toRelease >= 1.5
+        ? toPeers >= 1.1 && toDefaults >= 1.5
         : toPeers >= 1;
-      return { isMet, row: [workload, toPeers.toFixed(2), toRelease.toFixed(2)] };
+      return { isMet, row: [workload, toPeers.toFixed(2), toDefaults.toFixed(2)] };
     },
   );
   const rows = verdicts.map(({ isMet, row }) => [...row, isMet ? "met" : "MISSED"]);
   return {
     isMet: verdicts.every(({ isMet }) => isMet),
-    text: table([["workload", "× the better peer", "× 696730c", "target"], ...rows]),
+    text: table([["workload", "× the better peer", "× the defaults", "target"], ...rows]),
   };
 }
