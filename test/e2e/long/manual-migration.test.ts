@@ -1,42 +1,44 @@
 // The commands of deploy/docs/migrate.md, which here move a plain MySQL 8.4 to the default series.
 
-import { copyFileSync, symlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
-import process from "node:process";
 import t from "tap";
 import { primaryOf, sql } from "../database.ts";
-import { kubectlArgv, ROOT } from "../kubectl.ts";
-import { scriptOf, shell } from "../manual.ts";
+import { scriptOf } from "../manual.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { SOURCE_POD, SOURCE_USER, startPlainSource } from "../replica/plain-source.ts";
+import { openTerminal } from "./manual-terminal.ts";
 
 const TIMEOUT_MS = 1_800_000;
-const VARIABLES = `SOURCE_HOST=source-primary
-SOURCE_PASSWORD=$(kubectl get secret ${SOURCE_USER} -o jsonpath={.data.password} | base64 -d)`;
+/** The reader's mysql client asks for a password, so the one in the source's Pod replaces it. */
+const PRELUDE = `SOURCE_HOST=source-primary
+mysql() { kubectl exec -i ${SOURCE_POD} -- mysql --no-defaults --socket=/tmp/socket -u root; }`;
 
 t.setTimeout(TIMEOUT_MS);
 t.test("migrate without downtime", { timeout: TIMEOUT_MS }, async (t) => {
-  const tools = t.testdir();
-  const [program = "", , kubeconfig = ""] = kubectlArgv();
-  const PATH = [tools, dirname(process.execPath), process.env["PATH"]].join(":");
-  const env = { PATH, KUBECONFIG: join(tools, "config") };
-  symlinkSync(program, join(tools, "kubectl"));
-  symlinkSync(join(ROOT, "src/package-main.js"), join(tools, "kubectl-mysql"));
-  copyFileSync(kubeconfig, env.KUBECONFIG);
   const namespace = await restrictedNamespace(t, "manual-migration");
-  await shell(`kubectl config set-context --current --namespace=${namespace}`, { env });
-  const follow = (section: string): Promise<string> =>
-    shell(`${VARIABLES}\n${scriptOf(section)}`, { env });
+  const type = await openTerminal(t, namespace);
+  const follow = (section: string): Promise<string> => type(`${PRELUDE}\n${scriptOf(section)}`);
 
   const source = await startPlainSource(namespace, "Dump");
+  await sql(source, SOURCE_POD, `DROP USER ${SOURCE_USER}`); // the manual creates it
   await sql(source, SOURCE_POD, "CREATE DATABASE shop");
   await sql(source, SOURCE_POD, "CREATE TABLE shop.t (id INT PRIMARY KEY) SELECT 1 id");
-  t.match(await follow("deploy/docs/migrate.md#copy-and-follow"), /source-primary:3306/);
+  await follow("deploy/docs/migrate.md#prepare-the-source");
+  t.match(
+    await follow("deploy/docs/migrate.md#copy-and-follow"),
+    /Role: +Standby\nSource: +source-primary:3306\nState: +Following/,
+  );
 
   await sql(source, SOURCE_POD, "INSERT INTO shop.t VALUES (2)");
-  await sql(source, SOURCE_POD, "SET PERSIST super_read_only = ON");
-  await follow("deploy/docs/migrate.md#cut-over");
+  t.match(await follow("deploy/docs/migrate.md#cut-over"), /Role: +Active/);
   const moved = { namespace, name: "moved" };
-  const rows = await sql(moved, await primaryOf(moved), "SELECT id, @@read_only FROM shop.t");
+  const query = async (statement: string) => sql(moved, await primaryOf(moved), statement);
+  const rows = await query("SELECT id, @@read_only FROM shop.t");
   t.strictSame(rows, ["1\t0", "2\t0"], "the Cluster has both rows, and is writable");
+
+  await follow("deploy/docs/migrate.md#finish-the-migration");
+  const left = await query("SELECT COUNT(*), @@read_only FROM mysql.user WHERE user = 'mover'");
+  t.strictSame(left, ["0\t0"], "the copied account is dropped, and the Cluster stays writable");
+
+  t.match(await follow("deploy/docs/migrate.md#return-to-the-source"), /^@@read_only\n0$/m);
+  t.notMatch(await type("kubectl get pvc"), /data-moved/);
 });
