@@ -40,6 +40,9 @@
 #                          a standby's lag behind a plain MySQL 8.4 under half its maximum write load;
 #                          the standby runs the default version, or 8.4 if it is a clone
 #
+# test/e2e/long/migration.test.ts and sites.test.ts print the write pause of a cut-over and of a site
+# switchover. The target for both is 5 s.
+#
 # The compared programs are built or installed into the cache once. All benchmarks need root on
 # Debian and an otherwise idle machine: a shared CPU distorts CPU times too.
 set -euo pipefail
