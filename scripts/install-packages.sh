@@ -8,8 +8,11 @@ source fixtures/kubernetes/say.sh
 
 command -v npm >/dev/null || die "npm is missing: install Node.js 20 or newer with npm (Debian 12: apt-get install nodejs npm)"
 # Take a lock, because a second `npm ci` in this checkout would delete what the first one unpacks.
+# macOS has no flock, but there no two scripts start the installation at once.
 exec 9<package-lock.json
-flock -w 600 9 || die "another process has been installing npm packages for ten minutes: stop it and try again"
+if command -v flock >/dev/null; then
+  flock -w 600 9 || die "another process has been installing npm packages for ten minutes: stop it and try again"
+fi
 stamp=node_modules/.installed-$(key_of package-lock.json scripts/node-runtime/package.json)
 [ -f "$stamp" ] && exit 0
 say "installing npm packages, including Node.js and Deno"

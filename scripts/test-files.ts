@@ -1,7 +1,6 @@
 // Runs test files, a few at a time and each in its own process, and counts their results.
 
 import { spawn } from "node:child_process";
-import { globSync } from "node:fs";
 import { join, resolve as resolvePath } from "node:path";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
@@ -13,14 +12,11 @@ export type Count = { passed: number; failed: number };
 export type Runtime = { readonly name: string; readonly argv: readonly string[] };
 export type Environment = Readonly<Record<string, string>>;
 export type Files = {
-  /** A file that matches several patterns runs once, at the position of the first. */
-  readonly patterns: readonly string[];
+  readonly files: readonly string[];
   readonly runtime: Runtime;
   /** How many files run at a time. */
   readonly jobs: number;
   readonly limitSeconds: number;
-  /** Called when the last file has started. */
-  readonly whenLast?: () => void;
   readonly env?: Environment;
 };
 
@@ -82,12 +78,10 @@ export async function command(
 }
 
 export async function runFiles(files: Files): Promise<Count> {
-  const left = [...new Set(files.patterns.flatMap((pattern) => globSync(pattern).sort()))];
-  if (left.length === 0) return failed([], `no test matches ${files.patterns.join(" ")}`);
+  const left = [...files.files];
   const total: Count = { passed: 0, failed: 0 };
   const work = async () => {
     for (let file = left.shift(); file !== undefined; file = left.shift()) {
-      if (left.length === 0) files.whenLast?.();
       add(total, await runFile(file, files));
     }
   };
@@ -97,9 +91,8 @@ export async function runFiles(files: Files): Promise<Count> {
 
 /** Runs the files in one process, which takes a tenth of the time. There is no second try. */
 export async function runTogether(files: Omit<Files, "jobs">): Promise<Count> {
-  const { patterns } = files;
-  const argv = [join(import.meta.dirname, "test-together.ts"), ...patterns];
-  const together = await attempt(argv, patterns.join(" "), files);
+  const argv = [join(import.meta.dirname, "test-together.ts"), ...files.files];
+  const together = await attempt(argv, `${files.files.length} files`, files);
   // The output has tens of thousands of lines, and the closing lines repeat each failed assertion.
   if (!together.isGood) process.stdout.write(`${together.output.slice(-LAST_CHARACTERS)}\n`);
   return countOf(together);

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# test.sh [LEVEL...]: sets up what the named levels need, and runs them. The default is every level
-# except `long`; an unknown name prints the list. The output ends with the slowest files and "N
-# passed, N failed, N flaky". The script fails if a test failed.
+# test.sh [SUITE|LEVEL...] [--shard N/M]: installs what the tests need, and runs them.
+#   no argument          the default suite: `npm test`, real servers and one Cluster's life
+#   full [--shard N/M]   the other tests that gate a change, or the Nth of M parts of them
+#   long                 more seeds, longer faults and the manual's commands
+# test/README.md lists the levels. The output ends with the slowest files and "N passed, N failed,
+# N flaky". The script fails if a test failed.
 #
-# The levels contract, runtimes, integration, operator, e2e and long need root on Debian, because
-# they run real servers and a real cluster.
+# Real servers need root on Debian. Elsewhere the default suite runs only its portable part.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source fixtures/kubernetes/paths.sh
@@ -12,5 +14,27 @@ source fixtures/kubernetes/say.sh
 
 scripts/install-packages.sh
 export PATH=$PWD/node_modules/.bin:$PATH
-if [ $# -eq 0 ] || printf '%s\n' "$@" | grep -qxE 'contract|runtimes|integration|operator|e2e|long'; then need_root; fi
+
+obstacle=$(local_cluster_obstacle)
+if [ $# -eq 0 ] && [ -n "$obstacle" ]; then
+  status=0
+  node scripts/test.ts portable deno || status=$?
+  cat <<END
+
+LEFT OUT, because $obstacle:
+  - the tests with a real API server and real mysqld
+  - one Cluster's life on Kubernetes
+Run this script as root on Debian for both. With Docker, ./scripts/kind.sh test runs the Cluster's life.
+END
+  exit $status
+fi
+
+is_named() { printf '%s\n' "${NAMES[@]}" | grep -qxE "$1"; }
+NAMES=("${@:-default}")
+with_servers='default|full|long|contract|runtimes|integration|operator'
+[ -n "${E2E_KUBECONFIG:-}" ] || with_servers+='|e2e'
+if is_named "$with_servers" && [ -n "$obstacle" ]; then die "these tests run real servers, but $obstacle"; fi
+if is_named 'full|long' && ! command -v micromamba >/dev/null; then
+  die "the suites full and long need micromamba on the PATH, to install Helm, rclone and older MySQL releases from conda-forge"
+fi
 exec node scripts/test.ts "$@"

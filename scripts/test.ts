@@ -1,20 +1,19 @@
-// Runs the test levels named as arguments (by default all except `long`), and adds up their
-// results. A level whose prerequisites are missing fails and names them; nothing is skipped
-// silently.
+// Runs the suites or levels that the arguments name (see test.sh), one batch after another, and
+// adds up their results. A batch whose prerequisites are missing fails and names them.
 
 import { performance } from "node:perf_hooks";
 import process from "node:process";
+import { runBatch, withOverrides } from "./test-batches.ts";
 import { add, type Count, failures, flaky, times } from "./test-files.ts";
-import { buildPrograms, type Level, LEVELS, LONG } from "./test-levels.ts";
+import { BATCHES, WITH_REAL_SHELL } from "./test-plan.ts";
+import { selectBatches } from "./test-selection.ts";
 import { closingLines } from "./test-summary.ts";
 import { type Time, timesText } from "./test-times.ts";
 
-const named = process.argv.slice(2);
-const known = [...new Set([...LEVELS, ...LONG].map(({ name }) => name))];
-const unknown = named.filter((name) => !known.includes(name));
-if (unknown.length > 0) {
-  const all = known.join(", ");
-  process.stderr.write(`no such level: ${unknown.join(", ")}; the levels are ${all}\n`);
+const all = process.env["REAL_MYSQLSH"] ? [...BATCHES, WITH_REAL_SHELL] : BATCHES;
+const selection = selectBatches(all, process.argv.slice(2));
+if ("error" in selection) {
+  process.stderr.write(`${selection.error}\n`);
   process.exit(2);
 }
 
@@ -24,12 +23,11 @@ process.env["GOGC"] ??= "400";
 
 const total: Count = { passed: 0, failed: 0 };
 const levels: Time[] = [];
-
-async function runLevel(level: Level, whenLast: () => unknown): Promise<void> {
-  const name = level.part === undefined ? level.name : `${level.name} (${level.part})`;
+for (const batch of withOverrides(selection.batches)) {
+  const name = batch.part === undefined ? batch.level : `${batch.level} (${batch.part})`;
   const start = performance.now();
   process.stdout.write(`\n== ${name}\n`);
-  const count = await level.run(whenLast);
+  const count = await runBatch(batch);
   const seconds = (performance.now() - start) / 1000;
   const took = `${seconds.toFixed(0)} s`;
   process.stdout.write(`== ${name}: ${count.passed} ok, ${count.failed} not ok, in ${took}\n`);
@@ -37,23 +35,9 @@ async function runLevel(level: Level, whenLast: () => unknown): Promise<void> {
   add(total, count);
 }
 
-/** Starts the levels in order, each as soon as the previous one leaves enough CPU. */
-async function runLevels(all: readonly Level[]): Promise<void> {
-  const running: Promise<void>[] = [];
-  for (const level of all.filter(({ name }) => named.length === 0 || named.includes(name))) {
-    await new Promise<void>((resolve) => {
-      running.push(runLevel(level, resolve).finally(resolve));
-    });
-  }
-  await Promise.all(running);
-}
-
-const start = performance.now();
-if (named.length === 0) void buildPrograms();
-await runLevels(LEVELS);
-if (named.length > 0) await runLevels(LONG);
-const overall = { name: "all", seconds: (performance.now() - start) / 1000 };
+const overall = { name: "all", seconds: performance.now() / 1000 };
 process.stdout.write(`\n${timesText([...levels, overall], times)}`);
-const { isPassed, text } = closingLines({ total, failures, flaky, isLong: named.includes("long") });
+const isLong = selection.batches.some(({ suite }) => suite === "long");
+const { isPassed, text } = closingLines({ total, failures, flaky, isLong });
 process.stdout.write(text);
 process.exitCode = isPassed ? 0 : 1;

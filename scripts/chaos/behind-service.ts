@@ -2,9 +2,8 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import type { Database } from "../../test/e2e/database.ts";
-import { ROOT } from "../../test/e2e/kubectl.ts";
+import { kubectlArgv } from "../../test/e2e/kubectl.ts";
 
 /** Watches until the teardown. The returned function reports how often that has happened. */
 export function watchPrimaryService(
@@ -14,12 +13,12 @@ export function watchPrimaryService(
   const ready = "{.endpoints[?(@.conditions.ready==true)].addresses[*]}";
   const selector = ["-l", `kubernetes.io/service-name=${name}-primary`];
   const watch = ["get", "endpointslices", ...selector, "-w", "-o", `jsonpath=${ready}{"\\n"}`];
+  const [program = "", ...argv] = [...kubectlArgv(), "-n", namespace, ...watch];
   let twoBehind = 0;
   let ended = false;
   let child: ChildProcess;
   const start = () => {
-    const argv = ["kubectl", "-n", namespace, ...watch];
-    child = spawn(join(ROOT, "scripts/cluster.sh"), argv, { stdio: ["ignore", "pipe", "ignore"] });
+    child = spawn(program, argv, { stdio: ["ignore", "pipe", "ignore"] });
     let rest = "";
     child.stdout?.on("data", (chunk) => {
       const lines = `${rest}${chunk}`.split("\n");

@@ -6,7 +6,14 @@ import { type Database, getPods, manifest, waitUntilRight } from "../../test/e2e
 import { type Healed, wholeAt } from "../../test/e2e/healing.ts";
 import { apply } from "../../test/e2e/kubectl.ts";
 import { startWriterOutside } from "../../test/e2e/outside-writer.ts";
-import { countOf, type Report, type Writer, wrongRows } from "../../test/e2e/writer.ts";
+import { isExternal } from "../../test/e2e/testbed.ts";
+import {
+  countOf,
+  type Report,
+  startWriter,
+  type Writer,
+  wrongRows,
+} from "../../test/e2e/writer.ts";
 import { watchPrimaryService } from "./behind-service.ts";
 import { inject } from "./inject.ts";
 import type { Outcome, Verdict } from "./report.ts";
@@ -40,7 +47,7 @@ export async function makeCluster(namespace: string): Promise<Database> {
   return database;
 }
 
-type Test = { teardown(end: () => Promise<void>): void };
+type Test = { teardown(end: () => Promise<unknown>): void };
 export type Watched = Omit<Verdict, "faults" | "unhealed">;
 /** The clients of a three-member Cluster, and their observations. */
 export type Checker = { readonly writer: Writer; verdict(): Promise<Watched> };
@@ -53,7 +60,11 @@ export async function startChecker(
 ): Promise<Checker> {
   const members = (await getPods(database)).map(({ metadata }) => metadata.name);
   const behind = watchPrimaryService(t, database);
-  const writer = await startWriterOutside(t, database, { ...LOAD, pauseMs, members });
+  const load = { ...LOAD, pauseMs, members };
+  // A writer outside the nodes survives node faults, which only the local cluster has.
+  const writer = isExternal
+    ? await startWriter(t, database, { ...load, hosts: [`${database.name}-primary`] })
+    : await startWriterOutside(t, database, load);
   const verdict = async () => ({
     ...await judge(database, await writer.stop(), say),
     ...behind(),
@@ -66,9 +77,9 @@ export async function runChaos(
   options: ChaosOptions,
 ): Promise<{ outcomes: Outcome[]; verdict: Verdict }> {
   const { database, seed } = options;
-  const ends: (() => Promise<void>)[] = [];
+  const ends: (() => Promise<unknown>)[] = [];
   try {
-    const t = { teardown: (end: () => Promise<void>) => void ends.push(end) };
+    const t = { teardown: (end: () => Promise<unknown>) => void ends.push(end) };
     const { verdict, writer } = await startChecker(t, database, { say: options.say });
     const outcomes: Outcome[] = [];
     let faults = 0;

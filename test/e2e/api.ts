@@ -1,10 +1,12 @@
-// Reads from the API server of the local cluster over a connection that is kept: a look costs a millisecond, a
-// kubectl a tenth of a second of a processor. What users do is done with kubectl (kubectl.ts).
+// Reads from the API server. The local cluster is polled over an open connection, which costs a
+// hundredth of a kubectl call. An external cluster is read with kubectl, which knows every login.
 
 import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
+import { kubectl } from "./kubectl.ts";
 import { currentPaths, currentPrefix } from "./local-cluster.ts";
+import { isExternal } from "./testbed.ts";
 
 const LIMIT_MS = 20_000;
 
@@ -22,6 +24,7 @@ function open(): Door {
 
 /** What is at a path of the API. @throws when the answer is anything but success, or none comes */
 export async function read<T>(path: string): Promise<T> {
+  if (isExternal) return JSON.parse(await kubectl(["get", "--raw", path])) as T;
   const { status, text } = await get(path);
   if (status !== 200) throw new Error(`GET ${path}: ${status}: ${text.slice(0, 500)}`);
   return JSON.parse(text) as T;
@@ -39,7 +42,7 @@ function get(path: string): Promise<{ status: number | undefined; text: string }
     });
     sent.on("timeout", () => sent.destroy(new Error(`GET ${path}: silent for ${LIMIT_MS} ms`)));
     sent.on("error", (error: NodeJS.ErrnoException) => {
-      // The server ended while nobody asked; a kept connection shows it only now.
+      // The server closed the idle connection, which shows only now.
       if (sent.reusedSocket && error.code === "ECONNRESET") resolve(get(path));
       else reject(error);
     });

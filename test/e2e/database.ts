@@ -5,6 +5,7 @@ import { CLUSTER_LABEL, ROLE_LABEL } from "../../src/api/labels.ts";
 import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { read } from "./api.ts";
 import { ask } from "./mysql.ts";
+import { mysqlVersion } from "./testbed.ts";
 import { type Seen, waitFor } from "./wait.ts";
 
 export type Spec = Record<string, unknown>;
@@ -41,16 +42,13 @@ const VOLUME = {
   spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
 };
 
-/** What fixtures/kubernetes/prepare.sh had an image made of, beside the default. */
-const VERSION = process.env.MYSQL_VERSION;
-
-/** A Cluster manifest for the images of the local cluster, on volumes of its default class. */
+/** A Cluster manifest for the MySQL version under test, on volumes of the default class. */
 export function manifest({ namespace, name }: Database, spec: Spec = {}): object {
   return {
     apiVersion: "mysql.oracle.com/v1alpha1",
     kind: "Cluster",
     metadata: { name, namespace },
-    spec: { ...(VERSION && { version: VERSION }), volumeClaimTemplate: VOLUME, ...spec },
+    spec: { version: mysqlVersion(), volumeClaimTemplate: VOLUME, ...spec },
   };
 }
 

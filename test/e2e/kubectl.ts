@@ -1,9 +1,10 @@
-// Speaks to the local cluster the way its users do: with kubectl, and with scripts/cluster.sh.
+// Runs kubectl against the cluster under test, and scripts/cluster.sh against the local one.
 
 import { spawn } from "node:child_process";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { currentEnvironment, currentPaths } from "./local-cluster.ts";
+import { externalKubectl, isExternal, requireLocalCluster } from "./testbed.ts";
 
 export const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 
@@ -35,13 +36,15 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
 
 /** Runs a subcommand of scripts/cluster.sh. @throws Error with its output when it fails */
 export async function cluster(args: readonly string[], options: RunOptions = {}): Promise<string> {
+  requireLocalCluster(`cluster.sh ${args[0]}`);
   const result = await run([join(ROOT, "scripts/cluster.sh"), ...args], options);
   if (result.status === 0) return result.stdout;
   throw new Error(`cluster.sh ${args.join(" ")}: status ${result.status}: ${result.stderr.trim()}`);
 }
 
-/** kubectl with the local cluster's kubeconfig, as `cluster.sh kubectl` runs it, without asking anew where they are. */
+/** The path of kubectl, and the flag that selects the cluster under test. */
 export function kubectlArgv(): readonly string[] {
+  if (isExternal) return externalKubectl();
   const { root, run: folder } = currentPaths();
   return [join(root, "usr/bin/kubectl"), "--kubeconfig", join(folder, "kubeconfig")];
 }

@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import process from "node:process";
 import { type Paths, readPaths } from "../../fixtures/kubernetes/paths.ts";
 import { DEFAULT_PREFIX } from "../../fixtures/kubernetes/plan.ts";
+import { requireLocalCluster } from "./testbed.ts";
 
 const selected = new AsyncLocalStorage<string>();
 const knownPaths = new Map<string, Paths>();
@@ -26,6 +27,7 @@ export function currentEnvironment(): NodeJS.ProcessEnv {
 }
 
 export function currentPaths(): Paths {
+  requireLocalCluster("reading the cluster's files");
   const paths = knownPaths.get(currentPrefix()) ?? readPaths(currentEnvironment());
   knownPaths.set(currentPrefix(), paths);
   return paths;

@@ -1,11 +1,11 @@
-// SQL on the servers of Pods over connections that are kept, from the control plane's network: a `kubectl exec` for
-// each look costs the machine more than the servers do.
+// Runs SQL on the members over open connections, because a `kubectl exec` for each poll would cost
+// more CPU than the servers use.
 
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
 import mysql, { type Connection } from "mysql2/promise";
-import { inNamespace } from "../../fixtures/kubernetes/network.ts";
 import { currentPrefix } from "./local-cluster.ts";
+import { relayCommand } from "./relay.ts";
 
 export type Server = {
   readonly address: string;
@@ -58,8 +58,7 @@ export async function connect(
   { address, password, user = "root" }: Server,
   ended: () => void,
 ): Promise<Connection> {
-  const network = inNamespace(`${currentPrefix()}-cp`);
-  const [file = "", ...args] = [...network, "socat", "-", `TCP:${address}:3306,connect-timeout=5`];
+  const [file = "", ...args] = await relayCommand(address, 3306);
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "ignore"] });
   child.on("error", () => child.stdout.destroy());
   child.unref();

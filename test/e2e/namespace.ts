@@ -6,6 +6,7 @@ import { CLUSTER_LABEL } from "../../src/api/labels.ts";
 import { read } from "./api.ts";
 import { findLeakedSecrets } from "./secrets.ts";
 import { kubectl, kubectlArgv, run } from "./kubectl.ts";
+import { operatorLogs } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 
 const RESTRICTED = "pod-security.kubernetes.io/enforce=restricted";
@@ -57,15 +58,6 @@ export async function describeNamespace(name: string): Promise<string> {
     const result = await run([...kubectlArgv(), "-n", name, ...look]);
     parts.push(`$ kubectl ${look.join(" ")}\n${result.stdout}${result.stderr}`);
   }
-  const operator = [
-    "-n",
-    "mysql-operator",
-    "logs",
-    "-l",
-    "app.kubernetes.io/name=mysql-operator",
-    "--tail=60",
-    "--prefix",
-  ];
-  parts.push((await run([...kubectlArgv(), ...operator])).stdout);
+  parts.push(await operatorLogs(60));
   return parts.join("\n");
 }

@@ -1,7 +1,7 @@
 // The operator's own Deployment: there or not, and which of its replicas leads.
 
 import { killContainer } from "./faults.ts";
-import { kubectl, kubectlJson } from "./kubectl.ts";
+import { kubectl, kubectlArgv, kubectlJson, run } from "./kubectl.ts";
 import { waitFor } from "./wait.ts";
 
 const NAMESPACE = "mysql-operator";
@@ -30,6 +30,22 @@ export function waitForOperatorRollout(): Promise<void> {
     if (status.includes("successfully rolled out")) return true;
     return status + await kubectl(["-n", NAMESPACE, "get", "pods", "-o", "wide"]);
   }, 2000);
+}
+
+/** The last lines of each replica's log (-1 for all), in whichever namespace the operator runs. */
+export async function operatorLogs(lines: number): Promise<string> {
+  const find = [
+    "get",
+    "deployments",
+    "-A",
+    "-l",
+    SELECTOR,
+    "-o",
+    "jsonpath={..metadata.namespace}",
+  ];
+  const namespace = (await run([...kubectlArgv(), ...find])).stdout;
+  const logs = ["-n", namespace, "logs", "-l", SELECTOR, `--tail=${lines}`, "--prefix"];
+  return namespace === "" ? "" : (await run([...kubectlArgv(), ...logs])).stdout;
 }
 
 export async function operatorPods(): Promise<Pod[]> {

@@ -3,9 +3,12 @@
 
 import { randomBytes } from "node:crypto";
 import t from "tap";
+import { DEFAULT_IMAGE_REPOSITORY } from "../../src/api/cluster/repositories.ts";
+import { DEFAULT_MYSQL_VERSION } from "../../src/api/cluster/version.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { waitForServiceAccount } from "./namespace.ts";
 import { findLeakedSecrets } from "./secrets.ts";
+import { builtMysqlVersion, isExternal } from "./testbed.ts";
 import { waitFor } from "./wait.ts";
 
 t.test("planted secrets are found", async (t) => {
@@ -31,8 +34,7 @@ t.test("planted secrets are found", async (t) => {
     "Service annotated",
     "Pod loud",
     "the logs of loud",
-    "environ of",
-    "cmdline of",
+    ...isExternal ? [] : ["environ of", "cmdline of"],
   ];
   await waitFor("every planted secret found", 60_000, async () => {
     const found = await findLeakedSecrets(namespace);
@@ -52,7 +54,9 @@ function podThatTells(value: string): object {
     terminationGracePeriodSeconds: 0,
     containers: [{
       name: "loud",
-      image: "localhost/mysql-server:9.7.4",
+      image: isExternal
+        ? `${DEFAULT_IMAGE_REPOSITORY}:${DEFAULT_MYSQL_VERSION}`
+        : `localhost/mysql-server:${builtMysqlVersion()}`,
       command: ["/bin/sh", "-c", script],
       env: [{ name: "TOLD", value }],
     }],

@@ -1,8 +1,10 @@
 // Looks for every secret of a namespace wherever one must never be: arguments and environments of
-// all processes of the machine (which sees into every Pod), logs, Events, annotations, ConfigMaps.
+// all processes (only on the local cluster), logs, Events, annotations, ConfigMaps.
 
 import { readdirSync, readFileSync } from "node:fs";
-import { kubectl, kubectlArgv, kubectlJson, run } from "./kubectl.ts";
+import { kubectlArgv, kubectlJson, run } from "./kubectl.ts";
+import { operatorLogs } from "./operator.ts";
+import { isExternal } from "./testbed.ts";
 
 type Item = {
   kind: string;
@@ -27,7 +29,11 @@ export async function findLeakedSecrets(
       encoded: value,
     }))
   ).filter(({ plain }) => plain.length >= 8);
-  const places = [...processes(), ...await objects(namespace), ...await logs(namespace)];
+  const places = [
+    ...isExternal ? [] : processes(),
+    ...await objects(namespace),
+    ...await logs(namespace),
+  ];
   const shown: string[] = [];
   for (const all of [places, more]) {
     for (const { where, text } of all) {
@@ -86,8 +92,5 @@ async function logs(namespace: string): Promise<Place[]> {
       places.push({ where: `the logs of ${metadata.name}`, text: result.stdout });
     }
   }
-  const selector = "app.kubernetes.io/name=mysql-operator";
-  const operator = await kubectl(["-n", "mysql-operator", "logs", "-l", selector, "--tail=-1"])
-    .catch(() => "");
-  return [...places, { where: "the operator's logs", text: operator }];
+  return [...places, { where: "the operator's logs", text: await operatorLogs(-1) }];
 }

@@ -8,6 +8,7 @@ import { nodeOf } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { describeNamespace, makeNamespace } from "./namespace.ts";
 import { findLeakedSecrets } from "./secrets.ts";
+import { isExternal } from "./testbed.ts";
 
 const DATABASE: Database = { namespace: "standing", name: "main" };
 const MEMBERS = 3;
@@ -44,6 +45,11 @@ async function makeAnew(t: Test): Promise<void> {
   const { namespace } = DATABASE;
   await kubectl(["delete", "namespace", namespace, "--ignore-not-found"], { limitMs: 180_000 });
   await makeNamespace(namespace);
+  if (isExternal) {
+    // Only the tests with node faults depend on the placement.
+    await apply(manifest(DATABASE, { members: MEMBERS }));
+    return await waitUntilRight(DATABASE, MEMBERS, 300_000);
+  }
   t.teardown(() => kubectl(["uncordon", ...PLACES]));
   await kubectl(["cordon", ...PLACES]);
   for (const [ordinal, node] of PLACES.entries()) {

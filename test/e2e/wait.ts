@@ -4,7 +4,7 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 
-/** scripts/test-clusters.ts lengthens the timeouts of files that share the CPU with other tests. */
+/** scripts/test-plan.ts lengthens the timeouts of files that share the CPU with other tests. */
 const TIMEOUT_FACTOR = Number(process.env["E2E_TIMEOUT_FACTOR"] ?? 1);
 const POLL_INTERVAL_MS = 300;
 /** If set, the default poll interval grows to a tenth of the time waited, up to this limit. */

@@ -40,27 +40,38 @@ export type WriterOptions = {
   readonly awayFrom?: string;
   /** After each row of a client; slow enough for a member that comes back late to catch up. */
   readonly pauseMs?: number;
+  /** Pods that are also checked for stale reads and two primaries (fixtures/writer/witness.ts). */
+  readonly members?: readonly string[];
 };
 
 /** Unless a test says otherwise. */
 export const PAUSE_MS = 100;
-const OPERATOR_IMAGE = "localhost/mysql-operator:dev";
 /** A secondary that could not write what it received, because its disk was full, tries that again once a minute. */
 const LATE_MS = 90_000;
 
 /** Starts writing to the hosts (Services or Pods) and waits for the first acknowledged row. */
 export async function startWriter(
-  t: Test,
+  t: { teardown(end: () => Promise<unknown>): void },
   database: Database,
   options: WriterOptions,
 ): Promise<Writer> {
   const { namespace, name } = database;
-  const script = readFileSync(join(ROOT, "fixtures/writer/main.ts"), "utf8");
+  const data = Object.fromEntries(
+    ["main.ts", "witness.ts"].map((
+      file,
+    ) => [file, readFileSync(join(ROOT, "fixtures/writer", file), "utf8")]),
+  );
+  const image = await agentImage(database);
   const labels = { [ALLOWED_CLIENT_LABEL]: name };
   const metadata = { name: `${name}-writer-${options.number ?? 0}`, namespace, labels };
   await apply(
-    { apiVersion: "v1", kind: "ConfigMap", metadata, data: { "main.ts": script } },
-    { apiVersion: "v1", kind: "Pod", metadata, spec: podSpec(database, metadata.name, options) },
+    { apiVersion: "v1", kind: "ConfigMap", metadata, data },
+    {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata,
+      spec: podSpec(database, { writer: metadata.name, image }, options),
+    },
   );
   const proxy = `/api/v1/namespaces/${namespace}/pods/${metadata.name}:8080/proxy`;
   const get = (path: string): Promise<Report> => read(`${proxy}/${path}`);
@@ -90,9 +101,23 @@ export async function oncePerClient(
   return { report: () => get("report"), lap: () => get("lap"), stop: () => get("stop") };
 }
 
-function podSpec({ name }: Database, writer: string, options: WriterOptions): object {
+/** The agents' image has Node.js and mysql2, and every node can get it. */
+function agentImage({ name, namespace }: Database): Promise<string> {
+  const image = "jsonpath={.spec.template.spec..[?(@.name=='agent')].image}";
+  return kubectl(["-n", namespace, "get", "statefulset", name, "-o", image]);
+}
+
+function podSpec(
+  { name, namespace }: Database,
+  { image, writer }: { image: string; writer: string },
+  options: WriterOptions,
+): object {
   const { hosts, clients, number = 0, awayFrom = "nowhere", pauseMs = PAUSE_MS } = options;
-  const args = [hosts.join(","), clients, number, "/secret/password", pauseMs].map(String);
+  const names = options.members?.map((pod) => `${pod}.${name}.${namespace}.svc.cluster.local`);
+  const watched = names ? ["resolv.conf", names.join()] : [];
+  const args = [hosts.join(","), clients, number, "/secret/password", pauseMs, ...watched].map(
+    String,
+  );
   const elsewhere = { key: "kubernetes.io/hostname", operator: "NotIn", values: [awayFrom] };
   const nodeSelectorTerms = [{ matchExpressions: [elsewhere] }];
   return {
@@ -108,7 +133,7 @@ function podSpec({ name }: Database, writer: string, options: WriterOptions): ob
     },
     containers: [{
       name: "writer",
-      image: OPERATOR_IMAGE,
+      image,
       imagePullPolicy: "IfNotPresent",
       command: ["node", "/script/main.ts", ...args],
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },

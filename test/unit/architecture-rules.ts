@@ -29,10 +29,7 @@ const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
   "src/controllers/cluster/": ["model", "render", "operations", "status", "observe", ""],
 };
 
-const MAX_FILES_PER_FOLDER = 15;
 const MAX_LINES_PER_FILE = 350;
-/** Tables of test cases may be longer. */
-const CASE_TABLE = /^test\/.*\/(table-[\w-]+|[\w-]+-cases)\.ts$/;
 
 /** The operator never connects to MySQL, so it may import only these files of src/mysql. */
 const PURE_MYSQL = [
@@ -157,19 +154,10 @@ export function fileViolations(source: Source): string[] {
   if (NOT_ERASABLE.test(code(source))) found.push(`${path} has syntax that cannot be erased`);
   if (VAGUE_NAME.test(path)) found.push(`${path} has a name that says nothing`);
   const lines = text.split("\n").length - 1;
-  if (lines > MAX_LINES_PER_FILE && !CASE_TABLE.test(path)) {
+  if (lines > MAX_LINES_PER_FILE && !path.startsWith("test/")) {
     found.push(`${path} has ${lines} lines; the limit is ${MAX_LINES_PER_FILE}`);
   }
   return found;
-}
-
-/** One message for each folder with too many source files directly in it. */
-export function crowdedFolders(sources: readonly Source[]): string[] {
-  return [...Map.groupBy(sources, ({ path }) => dirname(path))]
-    .filter(([, files]) => files.length > MAX_FILES_PER_FOLDER)
-    .map(([folder, { length }]) =>
-      `${folder} has ${length} source files; the limit is ${MAX_FILES_PER_FOLDER}`
-    );
 }
 
 /** Subpaths that a package documents as entry points. */

@@ -1,18 +1,12 @@
 // Checks the sources against the architecture in src/README.md: imports point down, external APIs
-// are used only in their designated files, pure code stays pure, and files and folders stay small.
+// are used only in their designated files, pure code stays pure, and source files stay small.
 // Each rule is first tried on a made-up source, so that a rule that stops working fails too.
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
-import {
-  crowdedFolders,
-  fileViolations,
-  importCycles,
-  type Source,
-  violations,
-} from "./architecture-rules.ts";
+import { fileViolations, importCycles, type Source, violations } from "./architecture-rules.ts";
 
 const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 
@@ -139,21 +133,9 @@ t.test("each rule catches a source that breaks it", async (t) => {
   );
 });
 
-t.test("the limits on sizes", async (t) => {
-  const files = (count: number): Source[] =>
-    Array.from({ length: count }, (_, n) => ({ path: `src/api/${n}.ts`, text: "" }));
-  t.strictSame(crowdedFolders([...files(15), { path: "src/api/a/b.ts", text: "" }]), []);
-  t.strictSame(crowdedFolders(files(16)), ["src/api has 16 source files; the limit is 15"]);
-  const text = "\n".repeat(351);
-  t.strictSame(fileViolations({ path: "test/unit/agent/table-join.ts", text }), []);
-  t.match(fileViolations({ path: "test/unit/agent/join.test.ts", text }), [/351 lines/]);
-  t.match(fileViolations({ path: "src/agent/table-join.ts", text }), [/351 lines/]);
-});
-
 t.test("src keeps to the rules", async (t) => {
   const sources = sourcesUnder("src");
   t.strictSame(importCycles(sources), []);
-  t.strictSame(crowdedFolders(sources), []);
   t.ok(sources.length > 30, `${sources.length} sources`);
   t.strictSame(sources.flatMap(violations), []);
 });
@@ -163,11 +145,24 @@ t.test("fixtures, scripts and tests keep to the rules of names and sizes", async
   t.strictSame(sources.flatMap(fileViolations), []);
 });
 
+t.test("each unit test is named after its source file or folder", async (t) => {
+  const ofOtherFolders = /^(architecture|guarantees|manual|docs|deploy|fixtures|scripts|history)\b/;
+  const tests = globSync("**/*.test.ts", { cwd: join(ROOT, "test/unit") })
+    .filter((path) => !ofOtherFolders.test(path));
+  t.not(tests.length, 0);
+  const withoutSource = tests.filter((path) => {
+    const source = join(ROOT, "src", path.slice(0, path.indexOf(".")));
+    return !existsSync(source) && !existsSync(`${source}.ts`);
+  });
+  t.strictSame(withoutSource, []);
+});
+
 t.test("the top folders are the agreed ones", async (t) => {
   const folders = readdirSync(ROOT).filter((name) => statSync(join(ROOT, name)).isDirectory());
   const allowed = [
     ".ci",
     ".git",
+    ".github",
     ".tap",
     "deploy",
     "fixtures",

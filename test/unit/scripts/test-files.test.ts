@@ -1,5 +1,5 @@
-// What counts when a file fails, and which files get a second try. The runner is started in a
-// process of its own, because it prints other tests' output.
+// How a failed file is counted, and which files get a second try. The runner is started in a
+// separate process, because it prints other tests' output.
 
 import { execFileSync } from "node:child_process";
 import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -28,7 +28,7 @@ function run(t: Test, how: string, file: string, source: string): unknown {
   mkdirSync(join(folder, dirname(file)), { recursive: true });
   writeFileSync(join(folder, file), source);
   const runtime = { name: "node", argv: [process.execPath] };
-  const files = { patterns: [file], runtime, jobs: 1, limitSeconds: 60 };
+  const files = { files: [file], runtime, jobs: 1, limitSeconds: 60 };
   const program = `import { readFileSync, writeFileSync } from "node:fs";
     import { failures, flaky, ${how} } from "${ROOT}/scripts/test-files.ts";
     const { failed } = await ${how}(${JSON.stringify(files)});
@@ -93,7 +93,7 @@ t.test("the closing lines count flaky files, and long fails on them", async (t) 
   t.notOk(closingLines({ ...result, total: { passed: 0, failed: 0 } }).isPassed, "nothing ran");
 });
 
-t.test("no unit test begins a limit when it is loaded: all of them are, before the first runs", (t) => {
+t.test("no unit test starts a timeout on import, because all files load before the first runs", (t) => {
   const folder = resolve(ROOT, "test/unit");
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"));

@@ -1,0 +1,312 @@
+// Pure: the table of everything that the test runner can run. Each batch belongs to one level (what
+// it tests) and one suite (when it runs).
+
+import type { Environment, Runtime } from "./test-files.ts";
+
+/** `portable` is part of the default suite. It needs no root, and runs on Linux and macOS. */
+export type Suite = "portable" | "default" | "full" | "long";
+
+export type FileStep = {
+  /** Globs under test/, without `.test.ts`. Files start in this order, so slow ones come first. */
+  readonly files: readonly string[];
+  readonly except?: readonly string[];
+  /** Default: the pinned Node.js. */
+  readonly runtime?: Runtime;
+  /** How many files run at a time (default 1), or all in one process. */
+  readonly jobs?: number | "one process";
+  readonly limitSeconds?: number;
+  /** Defaults, which the caller's environment overrides. */
+  readonly env?: Environment;
+};
+export type CommandStep = { readonly command: readonly string[] };
+export type Step = FileStep | CommandStep;
+
+export type Batch = {
+  readonly level: string;
+  /** Distinguishes the batches of one level. */
+  readonly part?: string;
+  readonly suite: Suite;
+  /** `servers`: mysqld, etcd and Kubernetes' programs. `cluster`: these, and three running nodes. */
+  readonly needs?: "servers" | "cluster";
+  /** Images of fixtures/images/build.sh that the cluster needs, besides those of the demo. */
+  readonly images?: readonly string[];
+  /** The approximate duration on two cores. It only balances the shards of `full`. */
+  readonly minutes?: number;
+  readonly steps: readonly Step[];
+};
+
+/** For the tests that open thousands of connections to mysqld. */
+const FAST_TLS: Runtime = {
+  name: "node",
+  argv: ["node", "--import=./scripts/fast-tls-preload.ts"],
+};
+const DENO: Runtime = {
+  name: "deno",
+  argv: ["deno", "run", "-A", "--quiet", "--preload", "scripts/deno-tap-preload.ts"],
+};
+/** The oldest supported Node.js, and the release with long-term support. */
+const NODE22: Runtime = { name: "node22", argv: ["node_modules/node22-linux-x64/bin/node"] };
+const NODE24: Runtime = { name: "node24", argv: ["node_modules/node24-linux-x64/bin/node"] };
+
+const UNIT = { files: ["unit/**/*"], jobs: "one process" } as const;
+/** With few cores, Go programs waste CPU on waking their other threads. */
+const SERVERS = { jobs: 4, env: { GOMAXPROCS: "1" } };
+/** These files mostly wait, for example for a START that fails after a minute. */
+const WAITING = { jobs: 7, runtime: FAST_TLS };
+
+/** Tests of the Kubernetes client and the controller runtime, which run on every runtime. */
+const CLIENT = "contract/{kube,runtime}-*";
+const LONGEST_CLIENT = "contract/kube-{history-real,soak}";
+/** This test allows 2 s to reconnect, so it must not run while other files start API servers. */
+const SILENCE = "contract/kube-silence-real";
+const WITHOUT_MYSQLD = [
+  CLIENT,
+  "contract/{crd,crd-name,chart,manual,alerts,argocd-health,exit,compile-cache}",
+];
+const SHELL = "contract/mysqlsh-*";
+const AGENTS = "integration/{agent,agent-*,cluster-script}";
+
+const DEFAULT_CONTRACTS = "contract/{replay,recovery-damage,crd,kube-real,kube-watch-real}";
+const DEFAULT_AGENTS = "integration/agent-{diverged,outage-backlog}";
+const DEFAULT_OPERATOR = "integration/operator-{interrupted,objects,rollout}";
+const DEFAULT_E2E = "e2e/{minimal-image,life}";
+
+/** Files that share the CPU get twice the timeouts. Bounds on measured durations stay. */
+const PARALLEL_E2E = { jobs: 3, limitSeconds: 1800, env: { E2E_TIMEOUT_FACTOR: "2" } };
+/** With two of these at once, members recover several times more slowly for lack of CPU. */
+const SERIAL_E2E = { ...PARALLEL_E2E, jobs: 1 };
+const LONG_E2E = {
+  limitSeconds: 5400,
+  env: {
+    CHANGES_SEEDS: "2",
+    CREATION_SEEDS: "10",
+    HISTORY_SEEDS: "3",
+    DISK_FROZEN_SECONDS: "300",
+    API_DOWN_SECONDS: "600",
+    MEMORY_LIMITS: "1 2 4",
+    MEMORY_SECONDS: "600",
+  },
+};
+/** These remove the operator, or start a cluster of their own. */
+const MANUAL = "e2e/long/manual";
+const OWN_KUBERNETES = "e2e/long/{kind,manual-tasks}";
+const ALL_IMAGES = ["operator-deno", "operator-minimal-deno", "exporter"];
+
+const e2e = (...names: string[]): string[] => names.map((name) => `e2e/${name}`);
+
+function seeded(level: "model" | "simulation", seeds: number, env: Environment = {}): FileStep {
+  const count = { [`${level.toUpperCase()}_SEEDS`]: String(seeds) };
+  return { files: [`${level}/*`], jobs: 2, limitSeconds: 3600, env: { ...count, ...env } };
+}
+
+const DEFAULT_SUITE: readonly Batch[] = [
+  { level: "check", suite: "portable", steps: [{ command: ["node", "scripts/check.ts"] }] },
+  { level: "unit", suite: "portable", steps: [UNIT] },
+  {
+    level: "sample",
+    suite: "portable",
+    steps: [seeded("model", 200), seeded("simulation", 50, { SITES_RUNS: "20" })],
+  },
+  {
+    level: "deno",
+    suite: "default",
+    steps: [{ command: ["deno", "check", "--quiet", "src"] }, { ...UNIT, runtime: DENO }],
+  },
+  {
+    level: "contract",
+    suite: "default",
+    needs: "servers",
+    steps: [{ ...WAITING, files: [DEFAULT_CONTRACTS] }],
+  },
+  {
+    level: "operator",
+    suite: "default",
+    needs: "servers",
+    steps: [{ ...SERVERS, files: [DEFAULT_OPERATOR] }],
+  },
+  {
+    level: "integration",
+    suite: "default",
+    needs: "servers",
+    steps: [{ ...SERVERS, runtime: FAST_TLS, files: [DEFAULT_AGENTS] }],
+  },
+  {
+    level: "e2e",
+    suite: "default",
+    needs: "cluster",
+    steps: [{ ...SERIAL_E2E, files: [DEFAULT_E2E] }],
+  },
+];
+
+const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
+  { level: "oldest", minutes: 1, steps: [{ ...UNIT, runtime: NODE22 }] },
+  { level: "model", minutes: 1, steps: [seeded("model", 2000)] },
+  { level: "simulation", minutes: 5, steps: [seeded("simulation", 1000)] },
+  {
+    level: "crds",
+    minutes: 4,
+    // contract/crd covers the newest Kubernetes.
+    steps: [{ command: ["sh", "-c", "fixtures/crd-versions/check.sh deploy/crds/mysql*.yaml"] }],
+  },
+  {
+    level: "contract",
+    part: "without mysqld",
+    needs: "servers",
+    minutes: 4,
+    steps: [
+      { jobs: 3, files: WITHOUT_MYSQLD, except: [SILENCE, DEFAULT_CONTRACTS] },
+      { files: [SILENCE] },
+    ],
+  },
+  {
+    level: "contract",
+    part: "mysqld",
+    needs: "servers",
+    minutes: 8,
+    steps: [{
+      ...WAITING,
+      files: ["contract/{copy,mysql-offline,backup-kills,mysql-fixed-settings}", "contract/*"],
+      except: [...WITHOUT_MYSQLD, SHELL, DEFAULT_CONTRACTS],
+    }],
+  },
+  {
+    level: "contract",
+    part: "MySQL Shell",
+    needs: "servers",
+    minutes: 5,
+    steps: [{ ...WAITING, files: [SHELL] }],
+  },
+  {
+    level: "runtimes",
+    needs: "servers",
+    minutes: 5,
+    steps: [NODE22, DENO].flatMap((runtime) => [
+      { runtime, jobs: 2, files: [CLIENT], except: [LONGEST_CLIENT, SILENCE] },
+      { runtime, files: [SILENCE] },
+    ]),
+  },
+  {
+    level: "integration",
+    needs: "servers",
+    minutes: 8,
+    steps: [{
+      ...SERVERS,
+      runtime: FAST_TLS,
+      files: ["integration/{agent,agent-outage,agent-faults,cluster-script}", AGENTS],
+      except: [DEFAULT_AGENTS],
+    }],
+  },
+  {
+    level: "operator",
+    needs: "servers",
+    minutes: 4,
+    steps: [{ ...SERVERS, jobs: 2, files: ["integration/*"], except: [AGENTS, DEFAULT_OPERATOR] }],
+  },
+  {
+    level: "e2e",
+    part: "features",
+    needs: "cluster",
+    images: ["exporter"],
+    minutes: 16,
+    steps: [
+      {
+        ...PARALLEL_E2E,
+        files: e2e(
+          "certificates",
+          "applications",
+          "topologies",
+          "corrected-config",
+          "volumes",
+          "startup-failures",
+          "name-collisions",
+          "secrets",
+        ),
+      },
+      // These come later, because `disk` cordons nodes and `backup` kills the operator.
+      { ...PARALLEL_E2E, files: e2e("backup", "history", "disk", "memory") },
+      // `rbac` reads the audit log, so the files before it must use every permission.
+      { ...SERIAL_E2E, files: e2e("changes", "rbac") },
+    ],
+  },
+  {
+    level: "e2e",
+    part: "faults",
+    needs: "cluster",
+    minutes: 10,
+    steps: [{
+      ...SERIAL_E2E,
+      files: e2e("expelled-primary", "api-down", "chaos", "recovery-plans", "plugin", "pools"),
+    }],
+  },
+  {
+    level: "e2e",
+    part: "installation",
+    needs: "cluster",
+    images: ALL_IMAGES,
+    minutes: 10,
+    steps: [
+      // `creation` kills the operator, which `import` does not need once its Cluster runs.
+      { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "upgrade*") },
+    ],
+  },
+];
+
+const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
+  {
+    part: "servers",
+    needs: "servers",
+    steps: [
+      { runtime: NODE24, files: [CLIENT] },
+      ...[NODE22, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
+      { ...SERVERS, files: ["{contract,integration}/long/*"] },
+    ],
+  },
+  {
+    part: "seeds",
+    steps: [seeded("model", 10_000), seeded("simulation", 10_000), {
+      command: ["node", "scripts/soak.ts"],
+    }],
+  },
+  {
+    part: "faults",
+    needs: "cluster",
+    images: ALL_IMAGES,
+    steps: [
+      { ...LONG_E2E, jobs: 3, files: e2e("history", "creation", "disk") },
+      {
+        ...LONG_E2E,
+        files: e2e("api-down", "changes", "long/*", "memory"),
+        except: [MANUAL, OWN_KUBERNETES],
+      },
+      { command: ["scripts/chaos.sh", "1", "20m"] },
+      { ...LONG_E2E, files: [MANUAL] },
+    ],
+  },
+  { part: "manual", needs: "servers", steps: [{ ...LONG_E2E, files: [OWN_KUBERNETES] }] },
+];
+
+export const BATCHES: readonly Batch[] = [
+  ...DEFAULT_SUITE,
+  ...FULL_SUITE.map((batch): Batch => ({ ...batch, suite: "full" })),
+  ...LONG_SUITE.map((batch): Batch => ({ ...batch, level: "long", suite: "long" })),
+];
+
+/** The level `contract` also replays these recordings if REAL_MYSQLSH is set. */
+export const WITH_REAL_SHELL: Batch = {
+  level: "contract",
+  part: "real MySQL Shell",
+  suite: "full",
+  needs: "servers",
+  steps: [{ ...WAITING, files: ["contract/long/*"] }],
+};
+
+/** The end-to-end files that cannot run on the cluster of E2E_KUBECONFIG, by what they need. */
+export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
+  "node, disk or network faults": e2e(
+    "{api-down,chaos,disk,expelled-primary,history,recovery-plans}",
+  ),
+  "the nodes' container runtime, to kill containers": e2e("{backup,changes,creation,operators}"),
+  "the local image builds": e2e("{image,minimal-image,upgrade*}"),
+  "the nodes' processes or network": e2e("{memory,pools}"),
+  "the API server's audit log": e2e("rbac"),
+};
