@@ -7,16 +7,25 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t from "tap";
+import packageJson from "../../../package.json" with { type: "json" };
 import { manifest } from "../database.ts";
 import { tagImage } from "../day-two.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
 import { scriptOf, shell, type ShellOptions } from "../manual.ts";
+import { haveAgentsOf, lives, releasedVersion } from "../versions.ts";
 
 const REGISTRY = "localhost/team";
+const IMAGE = `${REGISTRY}/mysql-operator:${packageJson.version}`;
+const MINIMAL_IMAGE = `${REGISTRY}/mysql-operator-minimal:${packageJson.version}`;
+const RELEASE_0_3_0 = "cfb2c0a";
+/** The tag under which the manual of release 0.3.0 pushes its image. */
+const OLD_TAG = "0.1.0";
+const MAIN = { namespace: "default", name: "main" };
 
 const home = mkdtempSync(join(tmpdir(), "manual-"));
 t.teardown(() => rmSync(home, { recursive: true }));
 const clone = join(home, "clone");
+const oldClone = join(home, "old-clone");
 const bin = join(home, "bin");
 const empty = join(home, "empty");
 const [program = "", , KUBECONFIG = ""] = kubectlArgv();
@@ -30,15 +39,23 @@ function type(script: string, options: ShellOptions = {}): Promise<string> {
 function follow(section: string, options: ShellOptions = {}): Promise<string> {
   const script = scriptOf(section)
     .replaceAll("REGISTRY", REGISTRY)
+    .replace("OLD_CHECKOUT", oldClone)
+    .replace("OLD_TAG", OLD_TAG)
     .replace("/usr/local/bin", bin)
     .replace("URL_OF_THIS_REPOSITORY", `file://${ROOT}`)
     .replace("~/.kube/config", KUBECONFIG);
   return type(script, options);
 }
 
-async function uninstall(): Promise<string> {
+async function uninstall(): Promise<void> {
   await follow("deploy/docs/install.md#uninstall");
-  return await follow("deploy/docs/install.md#remove-a-kustomize-installation");
+  await follow("deploy/docs/install.md#remove-a-kustomize-installation");
+  await type("git checkout deploy");
+}
+
+async function uninstallFromDeploy(): Promise<void> {
+  await follow("deploy/docs/install.md#uninstall");
+  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
 }
 
 t.before(async () => {
@@ -49,13 +66,14 @@ t.before(async () => {
   symlinkSync(join(helm.stdout.trim(), "bin/helm"), join(bin, "helm"));
   symlinkSync(program, join(bin, "kubectl"));
   await type(`git clone -q . ${clone}`, { cwd: ROOT });
-  await tagImage("localhost/mysql-operator:dev", `${REGISTRY}/mysql-operator:0.1.0`);
+  await tagImage("localhost/mysql-operator:dev", IMAGE);
+  await tagImage("localhost/mysql-operator-minimal:dev", MINIMAL_IMAGE);
   const server = /^ARG MYSQL_IMAGE=(.*)/m.exec(await type("cat deploy/Dockerfile"))?.[1] ?? "";
   await tagImage(`localhost/mysql-server:${server.split(":")[1]}`, server);
-  await uninstall();
+  await uninstallFromDeploy();
 });
 
-t.test("the README installs it", async (t) => {
+t.test("installation by the README", async (t) => {
   await follow("README.md#install");
   t.match(await type("kubectl get mysqlclusters"), /3\/3 +AllMembersOnline/);
   t.match(await follow("deploy/docs/install.md#install-the-kubectl-plugin"), /main-2/);
@@ -65,65 +83,97 @@ t.test("the README installs it", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/);
 });
 
-t.test("with kustomize", async (t) => {
-  await type("git checkout deploy/operator/kustomization.yaml");
-  await follow("deploy/docs/install.md#install-with-kustomize");
+t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", async (t) => {
+  const released = await releasedVersion(RELEASE_0_3_0);
+  const oldImage = `${REGISTRY}/mysql-operator:${OLD_TAG}`;
+  await tagImage(released.image, oldImage);
+  await type(`
+    git clone -q . ${oldClone} && cd ${oldClone} && git checkout -q ${RELEASE_0_3_0}
+    sed -i.bak 's|newName: .*|newName: ${REGISTRY}/mysql-operator|' deploy/operator/kustomization.yaml
+    kubectl apply -k deploy
+    kubectl -n mysql-operator rollout status deployment/mysql-operator`);
+  await follow("deploy/docs/install.md#create-a-cluster");
+  const servers = await lives(MAIN, "mysql");
+
+  t.match(await follow("deploy/docs/install.md#upgrade-from-030-or-earlier"), /successfully/);
+  const pods = await follow("deploy/docs/install.md#check-the-upgrade");
+  t.equal(pods.match(new RegExp(`^main-\\d +${IMAGE} +\\d+$`, "gm"))?.length, 3, pods);
+  await haveAgentsOf({ ...released, image: IMAGE }, MAIN);
+  t.match(await follow("deploy/docs/install.md#move-to-the-minimal-image"), MINIMAL_IMAGE);
+  t.strictSame(await lives(MAIN, "mysql"), servers, "after the upgrade");
+
+  t.match(await follow("deploy/docs/install.md#prepare-the-clusters-for-a-downgrade"), /patched/);
+  t.match(await follow("deploy/docs/install.md#apply-the-older-release"), /condition met/);
+  await haveAgentsOf({ ...released, image: oldImage }, MAIN);
+  t.strictSame(await lives(MAIN, "mysql"), servers, "after the downgrade");
+
+  await follow("deploy/docs/install.md#upgrade-from-030-or-earlier");
+  await uninstallFromDeploy();
+});
+
+t.test("installation with kustomize", async (t) => {
+  t.match(await follow("deploy/docs/install.md#install-with-kustomize"), /successfully/);
   t.match(await follow("deploy/docs/install.md#create-a-cluster"), /3\/3 +AllMembersOnline/);
-  t.match(await follow("deploy/docs/install.md#upgrade-the-operator"), /successfully/);
 });
 
 t.test("a Cluster with a finalizer is released without an operator", async (t) => {
   await type(`
     kubectl patch mysqlcluster main --type merge -p '{"spec":{"deletionPolicy":"Delete"}}'
     kubectl wait mysqlcluster/main --for=jsonpath='{.metadata.finalizers[0]}' --timeout=1m
-    kubectl -n mysql-operator delete deployment mysql-operator --cascade=foreground
+    kubectl -n mysql-cluster-operator delete deployment mysql-operator --cascade=foreground
     kubectl delete mysqlcluster main --wait=false`);
   await follow("deploy/docs/install.md#release-a-cluster-that-is-stuck-deleting");
   t.equal(await kubectl(["get", "mysqlclusters", "-o", "name"]), "");
   t.match(await kubectl(["get", "pvc"]), /data-main-0 +Bound/, "its volumes stay");
-  await type("kubectl apply -k deploy");
+  await type("kubectl apply -k deploy/install");
   await uninstall();
 });
 
 t.test("the demo on that cluster", async (t) => {
+  await type(`sed -i.bak 's|newName: .*mysql-operator|newName: ${REGISTRY}/mysql-operator|' \\
+    deploy/{operator,install}/kustomization.yaml`);
   const output = await follow("README.md#mysql-operator");
   t.equal(output.match(/\| ONLINE /g)?.length, 3);
   t.match(output, /^wrote\t\d+\tmain-0$[^]*^wrote\t\d+\tmain-2$/m);
   await type(/^Remove it all: (.*)/m.exec(output)?.[1] ?? "false");
 });
 
-t.test("with Helm", async (t) => {
+t.test("installation and upgrade with Helm", async (t) => {
   t.match(await follow("deploy/docs/install.md#install-with-helm"), /successfully/);
+  t.match(await follow("deploy/docs/install.md#upgrade-with-helm"), /REVISION: 2.*successfully/s);
   await follow("deploy/docs/install.md#remove-a-helm-installation");
-  await type("kubectl delete namespace mysql-operator");
+  t.notMatch(await kubectl(["get", "crds"]), /mysql/);
+  await type("kubectl delete namespace mysql-cluster-operator");
 });
 
-t.test("in chosen namespaces", async (t) => {
-  t.match(await follow("deploy/docs/install.md#watch-selected-namespaces"), /successfully/);
-  await type("kubectl delete -k deploy/namespaced && kubectl delete namespace databases");
+t.test("installation for selected namespaces", async (t) => {
+  await follow("deploy/docs/install.md#watch-selected-namespaces");
+  const output = await follow("deploy/docs/install.md#install-with-kustomize");
+  t.match(output, /mysql-operator-leader created.*successfully/s);
+  await uninstall();
+  await type("kubectl delete namespace databases");
 });
 
-t.test("without backups", async (t) => {
+t.test("installation without backups", async (t) => {
   t.match(await follow("deploy/docs/install.md#beside-oracles-operator"), /successfully/);
   t.notMatch(await kubectl(["get", "crds"]), /mysqlbackups\./);
-  await type("kubectl delete -k deploy/without-backups");
+  await uninstall();
 });
 
 t.test("the variant for OpenShift", async (t) => {
   // The section changes an existing Cluster. This one is paused, so it gets no Pods.
   await type("kubectl apply -k deploy/crds && kubectl wait crd --all --for=condition=Established");
-  await apply(manifest({ namespace: "default", name: "main" }, { paused: true }));
-  const output = await follow("deploy/docs/install.md#openshift");
-  t.match(output, /^mysql-operator +\d\/2.*main patched/ms);
-  await type("kubectl delete -k deploy/openshift");
+  await apply(manifest(MAIN, { paused: true }));
+  t.match(await follow("deploy/docs/install.md#openshift"), /main patched/);
+  t.match(await type("kubectl apply -k deploy/install"), /mysql-operator-owners created/);
+  await uninstall();
 });
 
 t.test("the files of a release", async (t) => {
-  await type("git checkout deploy/operator/kustomization.yaml");
-  t.match(await follow("deploy/docs/install.md#release-files"), /install\.yaml: OK/);
+  t.match(await follow("deploy/docs/install.md#release-files"), /^operator\.yaml: OK/m);
 });
 
-t.test("without a Pod", async (t) => {
+t.test("the operator as a process outside Kubernetes", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/, "nothing is installed before");
   const until = "controller started";
   const output = await follow("deploy/docs/install.md#run-outside-kubernetes", {
