@@ -1,0 +1,59 @@
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  portable:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: npm ci && npm test
+
+  suite:
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - default
+          - full --shard 1/5
+          - full --shard 2/5
+          - full --shard 3/5
+          - full --shard 4/5
+          - full --shard 5/5
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The local Kubernetes needs root on Debian, the host's cgroups, and a cache that is not on an
+    # overlay file system.
+    container:
+      image: node:22-bookworm
+      options: --privileged --cgroupns=host --init
+      volumes:
+        - /mnt/cache:/cache
+    env:
+      MYSQL_OPERATOR_CACHE: /cache
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests build the earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - if: matrix.suite != 'default'
+        uses: mamba-org/setup-micromamba@v2
+      - run: ./scripts/test.sh ${{ matrix.suite }}
