@@ -1,32 +1,63 @@
 #!/usr/bin/env bash
-# demo.sh [down]: starts a MySQL InnoDB Cluster on a real Kubernetes on this machine, and keeps it
-# running until Ctrl-C. `demo.sh down` removes what an earlier run left. It needs root on Debian,
-# Node.js 20 or newer and npm. Everything else is built or downloaded once, into the cache.
-# REAL_MYSQLSH=PATH: use this MySQL Shell (its directory or program) instead of the stand-in.
-# MYSQL_VERSION=VERSION: run this MySQL release, for example 8.4.2.
-# KUBECONFIG=FILE: deploy deploy/ and the example to that cluster instead, and build nothing.
+# demo.sh [kind|down]: starts a MySQL InnoDB Cluster on a real Kubernetes on this machine, and keeps
+# it running until Ctrl-C. It needs Node.js 20 or newer and npm.
+#   no argument   the local Kubernetes. It needs root on Debian, and builds everything else once.
+#   kind          the same demo on kind, with the official MySQL image. It needs Docker, kind and kubectl.
+#   down          removes the local Kubernetes that an earlier run left
+# MYSQL_VERSION=VERSION: run this MySQL release, for example 8.4.2. The local Kubernetes gets it with micromamba.
+# REAL_MYSQLSH=PATH: on the local Kubernetes, use this MySQL Shell (its directory or program) instead of the stand-in.
+# KUBECONFIG=FILE: without an argument, deploy deploy/ and the example to that cluster, and build nothing.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 cd "$PROJECT"
 
-case ${1:-} in
-  down) exec scripts/cluster.sh down ;;
-  "") ;;
-  *) sed -n '2,7p' "$0" && exit 2 ;;
-esac
-command -v npm >/dev/null || die "npm is missing: install Node.js 20 or newer with npm (Debian: apt-get install nodejs npm)"
+on_kind() {
+  local kubeconfig
+  source "$HERE/runtime.sh"
+  kubeconfig=$(scripts/kind.sh up)
+  trap 'scripts/kind.sh down' EXIT
+  trap 'exit 130' INT
+  trap 'exit 143' TERM
+  "$NODE_JS" scripts/demo.ts kubectl --kubeconfig "$kubeconfig"
+  say "running; Ctrl-C stops it and deletes the kind cluster"
+  while :; do sleep 2 & wait $!; done
+}
 
-if [ -n "${KUBECONFIG:-}" ]; then
+on_existing_cluster() {
+  local backups
   command -v kubectl >/dev/null || die "kubectl is missing: see https://kubernetes.io/docs/tasks/tools/"
   source "$HERE/runtime.sh"
-  say "deploying to the cluster of KUBECONFIG=$KUBECONFIG (kubectl apply -k deploy)"
-  kubectl apply -k deploy >/dev/null
-  kubectl -n mysql-operator rollout status deployment/mysql-operator --timeout=180s >&2
-  exec "$NODE_JS" scripts/demo.ts kubectl
-fi
+  say "using the cluster of KUBECONFIG=$KUBECONFIG"
+  backups=$(kubectl get crd mysqlbackups.mysql.oracle.com --ignore-not-found -o 'jsonpath={.spec.names.kind}')
+  if kubectl -n mysql-cluster-operator get deployment/mysql-operator >/dev/null 2>&1; then
+    say "the operator is installed already"
+  elif [ "$backups" = MySQLBackup ]; then
+    die "Oracle's operator is installed here: first install this one beside it, as deploy/docs/install.md describes"
+  else
+    say "kubectl apply -k deploy (to remove it afterwards: kubectl delete -k deploy)"
+    kubectl apply -k deploy >/dev/null
+    kubectl -n mysql-operator rollout status deployment/mysql-operator --timeout=180s >&2
+  fi
+  "$NODE_JS" scripts/demo.ts kubectl
+  echo "Remove the Cluster and its data: kubectl delete namespace demo"
+}
 
-need_root
+case ${1:-} in
+  down) exec scripts/cluster.sh down ;;
+  "" | kind) ;;
+  *) sed -n '2,9s/^# //p' "$0" >&2 && exit 2 ;;
+esac
+command -v npm >/dev/null || die "npm is missing: install Node.js 20 or newer with npm"
+if [ "${1:-}" = kind ]; then on_kind; fi
+if [ -n "${KUBECONFIG:-}" ]; then
+  on_existing_cluster
+  exit
+fi
+obstacle=$(local_cluster_obstacle)
+[ -z "$obstacle" ] || die "the local Kubernetes needs root on Debian, but $obstacle.
+With Docker, run the same demo on kind: ./scripts/demo.sh kind"
+
 # Each step runs in its own session, so that its whole process group can be killed. It runs in the
 # background, because a shell runs its traps only between foreground commands.
 STEP=
@@ -48,6 +79,7 @@ trap 'leave 143' TERM
 
 step fixtures/kubernetes/prepare.sh 3 || leave 1
 source "$HERE/runtime.sh"
+export MYSQL_VERSION=${MYSQL_VERSION:-$(cat "$CACHE/images/mysql-server.version")}
 step "$NODE_JS" scripts/demo.ts scripts/cluster.sh kubectl || leave 1
 say "running; Ctrl-C (or ./scripts/demo.sh down in another terminal) stops it and removes everything"
 while [ -d "$RUN" ]; do sleep 2 & wait $!; done

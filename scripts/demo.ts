@@ -14,12 +14,13 @@ const KUBECTL = process.argv.slice(2);
 const IS_LOCAL_CLUSTER = KUBECTL[0] !== "kubectl";
 // With a non-default PREFIX, every printed command must set it too.
 const PREFIX_ASSIGNMENT = process.env["PREFIX"] ? `PREFIX=${process.env["PREFIX"]} ` : "";
-const PRINTED_KUBECTL = IS_LOCAL_CLUSTER ? `${PREFIX_ASSIGNMENT}./${KUBECTL.join(" ")}` : "kubectl";
+const PRINTED_KUBECTL = `${IS_LOCAL_CLUSTER ? `${PREFIX_ASSIGNMENT}./` : ""}${KUBECTL.join(" ")}`;
 const NAMESPACE = "demo";
 const NAME = "main";
 const EXAMPLE = "deploy/examples/cluster.yaml";
 const APPLICATION = "deploy/examples/application/client.yaml";
-const READY_TIMEOUT_MS = 300_000;
+/** Other clusters first pull the server's image. */
+const READY_TIMEOUT_MS = IS_LOCAL_CLUSTER ? 300_000 : 900_000;
 
 const started = Number(process.env["STARTED"] || 0) * 1000 || Date.now();
 function say(text: string): void {
@@ -138,11 +139,7 @@ Connect to the primary. The first command prints the password that the second on
 See a failover: watch in one terminal, and stop a member in another
   ${PRINTED_KUBECTL} -n ${NAMESPACE} get mysqlclusters --watch
   ${stopMember}
-${
-    IS_LOCAL_CLUSTER
-      ? ""
-      : `\nRemove it all: kubectl delete namespace ${NAMESPACE} && kubectl delete -k deploy\n`
-  }`;
+`;
 }
 
 /** The example manifest, with the version from MYSQL_VERSION if that is set. */

@@ -61,7 +61,7 @@ const LONGEST_CLIENT = "contract/kube-{history-real,soak}";
 const SILENCE = "contract/kube-silence-real";
 const WITHOUT_MYSQLD = [
   CLIENT,
-  "contract/{crd,crd-name,chart,manual,alerts,argocd-health,exit,compile-cache}",
+  "contract/{crd,crd-name,chart,manual,alerts,argocd-health,exit,compile-cache,workflows}",
 ];
 const SHELL = "contract/mysqlsh-*";
 const AGENTS = "integration/{agent,agent-*,cluster-script}";
@@ -89,7 +89,7 @@ const LONG_E2E = {
 };
 /** These remove the operator, or start a cluster of their own. */
 const MANUAL = "e2e/long/manual";
-const OWN_KUBERNETES = "e2e/long/{kind,manual-tasks}";
+const OWN_KUBERNETES = "e2e/long/{kind,kind-scripts,manual-tasks}";
 const ALL_IMAGES = ["operator-deno", "operator-minimal-deno", "exporter"];
 
 const e2e = (...names: string[]): string[] => names.map((name) => `e2e/${name}`);

@@ -9,6 +9,7 @@ import t from "tap";
 import { runOnNode } from "../../fixtures/kubernetes/node-exec.ts";
 import { readPaths } from "../../fixtures/kubernetes/paths.ts";
 import { must, run, until } from "../../fixtures/kubernetes/processes.ts";
+import { builtMysqlVersion } from "../e2e/testbed.ts";
 
 const PREFIX = "ct";
 process.env["PREFIX"] = PREFIX;
@@ -78,7 +79,7 @@ const pod = (name: string, node: string, command: string[], volume: boolean) => 
     terminationGracePeriodSeconds: 1,
     containers: [{
       name: "main",
-      image: "localhost/mysql-server:9.7.4",
+      image: `localhost/mysql-server:${builtMysqlVersion()}`,
       imagePullPolicy: "Never",
       securityContext: { runAsUser: 27 },
       command,
