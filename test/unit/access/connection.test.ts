@@ -19,7 +19,7 @@ function config(more: { cluster?: object; user?: object } = {}): string {
   });
 }
 
-t.test("loadConnection() looks in the documented order", async (t) => {
+t.test("loadConnection() tries configuration sources in the documented order", async (t) => {
   const dir = t.testdir({
     flag: config({ cluster: { server: "https://flag" } }),
     env: config({ cluster: { server: "https://env/" } }),
@@ -57,7 +57,7 @@ t.test("loadConnection() looks in the documented order", async (t) => {
   await t.rejects(load({ env, master: "api:6443" }), /not an http\(s\) URL/);
 });
 
-t.test("credentials in files are read again", async (t) => {
+t.test("credential files are reloaded", async (t) => {
   const dir = t.testdir();
   mkdirSync(join(dir, "sa"));
   const write = (name: string, text: string) => writeFileSync(join(dir, "sa", name), text);
@@ -97,7 +97,7 @@ t.test("credentials in files are read again", async (t) => {
   }
 });
 
-t.test("a token counts until the file beside it can be read", async (t) => {
+t.test("the inline token is used until tokenFile is readable", async (t) => {
   const user = { token: "beside", tokenFile: "token" };
   const dir = t.testdir({ config: config({ user }) });
   const { clock, log } = deps();
@@ -110,7 +110,7 @@ t.test("a token counts until the file beside it can be read", async (t) => {
   writeFileSync(join(dir, "token"), "newer");
   t.equal(await seen(), "newer");
   rmSync(join(dir, "token"));
-  t.equal(await seen(), "newer", "what the file said last");
+  t.equal(await seen(), "newer", "the last token that was read");
 });
 
 t.test("credentials are never sent without TLS", async (t) => {
@@ -121,7 +121,7 @@ t.test("credentials are never sent without TLS", async (t) => {
   t.same(await connection.credentials(), { tls: { insecure: false } });
 });
 
-t.test("a server that is not verified is warned of", async (t) => {
+t.test("skipping TLS verification logs one warning", async (t) => {
   const dir = t.testdir({ config: config({ cluster: { "insecure-skip-tls-verify": true } }) });
   const lines: string[] = [];
   const clock = new FakeClock();
@@ -138,7 +138,7 @@ const plugin = { apiVersion: "client.authentication.k8s.io/v1", command: "get-to
 const answer = (status: object): string =>
   JSON.stringify({ apiVersion: plugin.apiVersion, kind: "ExecCredential", status });
 
-t.test("a credential plugin", async (t) => {
+t.test("an exec plugin's credential is cached until it nears expiry or is rejected", async (t) => {
   const dir = t.testdir({
     config: config({
       cluster: { "certificate-authority": "ca.crt" },
@@ -173,15 +173,15 @@ t.test("a credential plugin", async (t) => {
       interactive: false,
       cluster: { server: "https://api:6443", "certificate-authority-data": btoa("CA") },
     },
-  }, "and is told of the cluster, with the content of the authority's file");
+  }, "and receives the cluster info, with the content of the CA file");
 
   says = answer({ token: "two" });
   await clock.advance(3_600_000 - 61_000);
   t.equal(await token(), "one");
   await clock.advance(10_000);
-  t.equal(await token(), "two", "runs again before the end");
+  t.equal(await token(), "two", "runs again before the token expires");
   await clock.advance(30 * 86_400_000);
-  t.equal(await token(), "two", "what has no end is kept");
+  t.equal(await token(), "two", "a token without an expiry is kept");
   t.equal(requests.length, 2);
 
   says = answer({ token: "three" });

@@ -16,7 +16,7 @@ const plugin: ExecPlugin = { apiVersion, command: "aws", args: ["eks"], env: {} 
 
 for (
   const { name, stdout, says } of [
-    { name: "text that is no JSON", stdout: "tok-secret", says: /output is not JSON$/ },
+    { name: "output that is not JSON", stdout: "tok-secret", says: /output is not JSON$/ },
     { name: "no kind", stdout: "{}", says: /not a valid ExecCredential/ },
     {
       name: "no status",
@@ -24,7 +24,7 @@ for (
       says: /not a valid ExecCredential: status/,
     },
     {
-      name: "another version than was asked for",
+      name: "an apiVersion other than the requested one",
       stdout: credential({ token: "tok-secret" }, {
         apiVersion: "client.authentication.k8s.io/v1beta1",
       }),
@@ -37,7 +37,7 @@ for (
       says: /only one of clientCertificateData and clientKeyData/,
     },
     {
-      name: "an end that is no time",
+      name: "an invalid expirationTimestamp",
       stdout: credential({ token: "tok-secret", expirationTimestamp: "soon" }),
       says: /expirationTimestamp is not a valid time/,
     },
@@ -55,7 +55,7 @@ for (
   });
 }
 
-t.test("parseExecCredential() takes tokens and certificates", async (t) => {
+t.test("parseExecCredential() accepts tokens and certificates", async (t) => {
   const expirationTimestamp = "2023-11-14T22:14:20Z";
   const { token, ...rest } = parseExecCredential(
     credential({
@@ -73,7 +73,7 @@ t.test("parseExecCredential() takes tokens and certificates", async (t) => {
   t.match(parseExecCredential(pair, plugin, ""), { cert: "C", key: "K", token: undefined });
 });
 
-t.test("renderExecInfoEnvValue() tells of the cluster only who asked", async (t) => {
+t.test("renderExecInfoEnvValue() includes cluster info only on request", async (t) => {
   const told = { apiVersion, kind: "ExecCredential", spec: { interactive: false } };
   t.strictSame(JSON.parse(renderExecInfoEnvValue(plugin)), told);
   const asked = renderExecInfoEnvValue({ ...plugin, cluster: { server: "https://api" } });
@@ -90,18 +90,18 @@ const running = (result: Awaited<ReturnType<RunProgram>>, given: Partial<ExecPlu
 for (
   const { name, result, says } of [
     {
-      name: "a program that fails says so itself",
+      name: "a failed program with its redacted stderr",
       result: { ...ended, code: 1, stderr: "login first\ntoken=tok-secret\n" },
       says:
         /^credential plugin aws failed: the plugin exited with code 1: login first token=\[redacted\]; install it$/,
     },
     {
-      name: "a program that is not there",
+      name: "a missing program",
       result: { ...ended, code: null, error: new Error("spawn aws ENOENT") },
       says: /the plugin could not be started; install it: spawn aws ENOENT$/,
     },
     {
-      name: "a program that does not end",
+      name: "a program that times out",
       result: { ...ended, code: null, timedOut: true },
       says: /did not exit within 60000 ms/,
     },
@@ -115,13 +115,13 @@ for (
 
 for (
   const { name, endsInMs, validMs } of [
-    { name: "a minute before its end", endsInMs: 3_600_000, validMs: 3_540_000 },
-    { name: "at half of a short life", endsInMs: 30_000, validMs: 15_000 },
-    { name: "not all the time when it is over already", endsInMs: -5_000, validMs: 1_000 },
-    { name: "never when it has no end", endsInMs: undefined, validMs: Infinity },
+    { name: "a minute before it expires", endsInMs: 3_600_000, validMs: 3_540_000 },
+    { name: "halfway through a short lifetime", endsInMs: 30_000, validMs: 15_000 },
+    { name: "after one second if it has already expired", endsInMs: -5_000, validMs: 1_000 },
+    { name: "never if it has no expiry", endsInMs: undefined, validMs: Infinity },
   ]
 ) {
-  t.test(`runExecPlugin() is due again ${name}`, async (t) => {
+  t.test(`runExecPlugin() schedules a credential's renewal ${name}`, async (t) => {
     const at = endsInMs === undefined
       ? {}
       : { expirationTimestamp: new Date(new FakeClock().now() + endsInMs).toISOString() };

@@ -31,7 +31,7 @@ const exec = { apiVersion: EXEC_V1, command: "get-token", interactiveMode: "Neve
 const GOOD: { name: string; text: string; want: ApiServerAccessSettings }[] = [
   { name: "a token", text: config(), want: { ...access, ...token } },
   {
-    name: "a separator at the end, and a key twice: the last counts",
+    name: "a trailing document separator, and the last value of a duplicate key",
     text: `current-context: gone
 current-context: here
 clusters: [{ name: c, cluster: { server: "https://api:6443" } }]
@@ -73,24 +73,24 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
     },
   },
   {
-    name: "inline data before a file",
+    name: "inline data in preference to a file",
     text: config({
       cluster: { "certificate-authority": "x", "certificate-authority-data": base64("CA") },
     }),
     want: { ...access, ...token, ca: { inline: new Secret("CA") } },
   },
   {
-    name: "a token file before a token",
+    name: "a token file in preference to a token",
     text: config({ user: { token: "abc", tokenFile: "t" } }),
     want: { ...access, token: { file: "/etc/kube/t" }, fallbackToken: new Secret("abc") },
   },
   {
-    name: "no verification when asked for",
+    name: "insecure-skip-tls-verify",
     text: config({ cluster: { "insecure-skip-tls-verify": true } }),
     want: { ...access, ...token, insecure: true },
   },
   {
-    name: "another name in the certificate",
+    name: "tls-server-name",
     text: config({ cluster: { "tls-server-name": "kubernetes" } }),
     want: { ...access, ...token, serverName: "kubernetes" },
   },
@@ -105,7 +105,7 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
     want: { ...access, exec: { apiVersion: EXEC_V1, command: "get-token", args: [], env: {} } },
   },
   {
-    name: "a plugin beside the kubeconfig, with all it may have",
+    name: "a plugin with a relative path and every optional field",
     text: config({
       cluster: {
         "tls-server-name": "kubernetes",
@@ -144,12 +144,12 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
     },
   },
   {
-    name: "a token before a plugin, which is not asked then",
+    name: "a token in preference to a plugin",
     text: config({ user: { token: "abc", exec } }),
     want: { ...access, ...token },
   },
   {
-    name: "whom to act for",
+    name: "impersonation fields",
     text: config({
       user: {
         token: "abc",
@@ -188,7 +188,7 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
 ];
 
 for (const { name, text, want } of GOOD) {
-  t.test(`parseKubeconfig() takes ${name}`, async (t) => {
+  t.test(`parseKubeconfig() accepts ${name}`, async (t) => {
     const got = parseKubeconfig([file(text)]);
     const plain = (value: unknown) =>
       JSON.stringify(value, (_, v) => v instanceof Secret ? `secret ${v.reveal()}` : v);
@@ -197,7 +197,7 @@ for (const { name, text, want } of GOOD) {
 }
 
 const BAD: { name: string; text: string; says: RegExp }[] = [
-  { name: "text that is no YAML", text: "a: [", says: /\/etc\/kube\/config is not YAML/ },
+  { name: "invalid YAML", text: "a: [", says: /\/etc\/kube\/config is not YAML/ },
   { name: "a wrong type", text: "clusters: 5", says: /config: clusters/ },
   { name: "no current context", text: config({ current: null }), says: /no current-context/ },
   {
@@ -221,7 +221,7 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
     says: /cluster c of the kubeconfig has no server/,
   },
   {
-    name: "a CA together with no verification",
+    name: "a CA together with insecure-skip-tls-verify",
     text: config({ cluster: { "certificate-authority": "x", "insecure-skip-tls-verify": true } }),
     says: /remove one/,
   },
@@ -236,7 +236,7 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
     says: /user u of the kubeconfig uses username, which is not supported; use an exec plugin/,
   },
   {
-    name: "a built-in provider that is gone from kubectl too",
+    name: "an auth-provider that kubectl has also removed",
     text: config({ user: { "auth-provider": { name: "gcp" } } }),
     says: /uses auth-provider, which is not supported; use an exec plugin/,
   },
@@ -246,7 +246,7 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
     says: /the exec plugin of kubeconfig user u has no command/,
   },
   {
-    name: "a plugin of another protocol",
+    name: "a plugin with an unsupported apiVersion",
     text: config({
       user: { exec: { ...exec, apiVersion: "client.authentication.k8s.io/v1alpha1" } },
     }),
@@ -254,12 +254,12 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
       /has apiVersion client.authentication.k8s.io\/v1alpha1; the supported versions are .*v1 and v1beta1/,
   },
   {
-    name: "a plugin that must ask somebody",
+    name: "a plugin that requires interactive input",
     text: config({ user: { exec: { ...exec, interactiveMode: "Always" } } }),
     says: /interactiveMode Always, and there is no terminal/,
   },
   {
-    name: "groups to act for without a user",
+    name: "impersonated groups without a user",
     text: config({ user: { token: "abc", "as-groups": ["g"] } }),
     says: /"as-groups" or "as-user-extra", which also require the field "as"/,
   },

@@ -12,18 +12,22 @@ type Row = {
 };
 
 const ROWS: Row[] = [
-  { name: "none is set", env: {} },
-  { name: "it is set", env: { HTTPS_PROXY }, want: "http://proxy:3128/" },
-  { name: "it is set in lower case", env: { https_proxy: "proxy:1" }, want: "http://proxy:1/" },
-  { name: "only one for http is set", env: { HTTP_PROXY: HTTPS_PROXY } },
+  { name: "no proxy is set", env: {} },
+  { name: "HTTPS_PROXY is set", env: { HTTPS_PROXY }, want: "http://proxy:3128/" },
   {
-    name: "one for http is set and the server is one",
+    name: "https_proxy is set in lower case",
+    env: { https_proxy: "proxy:1" },
+    want: "http://proxy:1/",
+  },
+  { name: "only HTTP_PROXY is set", env: { HTTP_PROXY: HTTPS_PROXY } },
+  {
+    name: "http_proxy is set and the server uses HTTP",
     server: "http://api.example:8080",
     env: { http_proxy: HTTPS_PROXY },
     want: "http://proxy:3128/",
   },
   {
-    name: "the kubeconfig's wins, whatever NO_PROXY says",
+    name: "the kubeconfig's proxy-url overrides NO_PROXY",
     env: { HTTPS_PROXY, NO_PROXY: "*" },
     proxyUrl: "https://own:8443",
     want: "https://own:8443/",
@@ -33,12 +37,12 @@ const ROWS: Row[] = [
   { name: "NO_PROXY names its domain", env: { HTTPS_PROXY, no_proxy: "example" } },
   { name: "NO_PROXY names its domain with a dot", env: { HTTPS_PROXY, NO_PROXY: ".example" } },
   {
-    name: "NO_PROXY names another domain with the same end",
+    name: "NO_PROXY names another domain with the same suffix",
     env: { HTTPS_PROXY, NO_PROXY: "ample" },
     want: "http://proxy:3128/",
   },
   {
-    name: "an empty variable hides no other",
+    name: "an empty upper-case variable falls back to the lower-case one",
     env: { HTTPS_PROXY: "", https_proxy: HTTPS_PROXY, NO_PROXY: "", no_proxy: "other" },
     want: "http://proxy:3128/",
   },
@@ -69,7 +73,11 @@ const ROWS: Row[] = [
     server: "https://[fd00::1]:6443",
     env: { HTTPS_PROXY, NO_PROXY: "[fd00::1]:6443" },
   },
-  { name: "the server is this machine", server: "https://127.1.2.3:6443", env: { HTTPS_PROXY } },
+  {
+    name: "the server has a loopback address",
+    server: "https://127.1.2.3:6443",
+    env: { HTTPS_PROXY },
+  },
   { name: "the server is localhost", server: "https://localhost:6443", env: { HTTPS_PROXY } },
   { name: "the server is ::1", server: "https://[::1]:6443", env: { HTTPS_PROXY } },
 ];
@@ -82,7 +90,7 @@ for (const { name, server = "https://api.example:6443", want, ...from } of ROWS)
 for (
   const { name, value, says } of [
     { name: "SOCKS", value: "socks5://u:pw-secret@p:1080", says: /is a socks5 proxy/ },
-    { name: "what is no URL", value: "http://[pw-secret", says: /is not a URL/ },
+    { name: "an invalid URL", value: "http://[pw-secret", says: /is not a URL/ },
   ]
 ) {
   t.test(`chooseProxy() refuses ${name} without showing it`, async (t) => {

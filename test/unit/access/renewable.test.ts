@@ -31,7 +31,7 @@ function setUp(minIntervalMs?: number) {
   return { clock, lines, made, source, gives, fails };
 }
 
-t.test("RenewableCredential makes one value for all who ask, and again when it is old", async (t) => {
+t.test("RenewableCredential shares one value among callers and renews it on expiry", async (t) => {
   const { clock, made, source, gives } = setUp();
   const all = await Promise.all(Array.from({ length: 50 }, () => source.current()));
   t.equal(new Set(all).size, 1);
@@ -43,7 +43,7 @@ t.test("RenewableCredential makes one value for all who ask, and again when it i
   t.same(made, [false, false]);
 });
 
-t.test("RenewableCredential keeps the old value when a new one cannot be made, and says so once", async (t) => {
+t.test("RenewableCredential keeps the old value when renewal fails, and logs once", async (t) => {
   const { clock, lines, made, source, gives, fails } = setUp();
   const old = await source.current();
   fails("no file");
@@ -62,7 +62,7 @@ t.test("RenewableCredential keeps the old value when a new one cannot be made, a
   fails("no file");
   await clock.advance(10_000);
   await source.current();
-  t.equal(lines.length, 2, "after a success it is news again");
+  t.equal(lines.length, 2, "a failure after a success is logged again");
 });
 
 t.test("RenewableCredential fails while there has never been a value", async (t) => {
@@ -74,16 +74,16 @@ t.test("RenewableCredential fails while there has never been a value", async (t)
   t.equal((await source.current()).name, "one");
 });
 
-t.test("RenewableCredential makes a successor of a refused value, once", async (t) => {
+t.test("RenewableCredential renews a rejected value once", async (t) => {
   const { clock, made, source, gives } = setUp(500);
   const old = await source.current();
   gives("two");
   await clock.advance(499);
-  t.equal(await source.renew(old), old, "not of one that is brand-new");
+  t.equal(await source.renew(old), old, "a brand-new value is not renewed");
   await clock.advance(1);
   const all = await Promise.all(Array.from({ length: 50 }, () => source.renew(old)));
   t.same([...new Set(all)].map(({ name }) => name), ["two"]);
   await clock.advance(500);
-  t.equal((await source.renew(old)).name, "two", "who was refused long ago gets what there is");
+  t.equal((await source.renew(old)).name, "two", "a late caller gets the current value");
   t.same(made, [false, true]);
 });

@@ -1,5 +1,5 @@
-// Builders of facts for the decision tables: a healthy group of three by default, each row says only what
-// is different. They refuse nothing and decide nothing.
+// Builders of facts for the decision tables. The default is a healthy group of three, and each row
+// overrides only what differs.
 
 import type {
   ClusterFacts,
@@ -44,7 +44,7 @@ export function row(ordinal: number, changes: Partial<ViewMember> = {}): ViewMem
 
 export const THREE: readonly ViewMember[] = [row(0), row(1), row(2)];
 
-/** What the server of an ordinal says: in a group of three unless changed. */
+/** The member facts of an ordinal; in a group of three unless changed. */
 export function member(ordinal: number, changes: Partial<MemberFacts> = {}): MemberFacts {
   return {
     uuid: uuidOf(ordinal),
@@ -118,7 +118,7 @@ export function peer(
   };
 }
 
-/** `alive`: a server runs there and lets the agent not in. */
+/** `alive`: a server runs there but refuses the agent's login. */
 export function silent(ordinal: number, alive = false): PeerState {
   const address = addressOfOrdinal(ordinal);
   return { address, at: NOW, reachable: false, alive, detail: "refused" };

@@ -6,7 +6,7 @@ import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 
-/** A loop whose parts only note what they are told; `peers` are those that a look finds. */
+/** A loop whose parts only record their calls. `peers` is what each poll finds. */
 function looping(local: LocalServerState, peers: Facts["peers"]) {
   const clock = new FakeClock();
   const told = {
@@ -55,7 +55,7 @@ function looping(local: LocalServerState, peers: Facts["peers"]) {
   return { clock, ended, stop, told, world };
 }
 
-t.test("while a server comes back by itself, the primary of its group is written on", async (t) => {
+t.test("heartbeats are written to the primary during an auto-rejoin", async (t) => {
   const returning = a.up(a.outside(1, "ERROR"), a.data({ starting: "autoRejoin" }));
   const { clock, ended, stop, told, world } = looping(returning, []);
   await settle();
@@ -77,10 +77,10 @@ t.test("while a server comes back by itself, the primary of its group is written
   await clock.advance(1_000);
   stop.abort();
   await ended;
-  t.equal(told.heartbeat.at(-1), undefined, "nor after the agent's end");
+  t.equal(told.heartbeat.at(-1), undefined, "and none after the agent stops");
 });
 
-t.test("a mysqld that has stopped is no longer kept closed for its end", async (t) => {
+t.test("fencing for a shutdown ends once mysqld has stopped", async (t) => {
   const { clock, ended, stop, told, world } = looping(a.up(a.member(1)), []);
   await settle();
   const away = { at: 0, detail: "" };
@@ -102,7 +102,7 @@ t.test("a mysqld that has stopped is no longer kept closed for its end", async (
   await ended;
 });
 
-t.test("of several primaries only the first looks after the users' events", async (t) => {
+t.test("of several primaries, only the first acts for the group", async (t) => {
   const view = (...roles: string[]) => roles.map((role, ordinal) => ({ ...a.row(ordinal), role }));
   const cases: [string[], boolean][] = [
     [["PRIMARY", "PRIMARY", "PRIMARY"], false],

@@ -5,7 +5,7 @@ import { BlockList } from "node:net";
 import t from "tap";
 import { toCidrBlock } from "../../../src/api/address-block.ts";
 
-t.test("examples", async (t) => {
+t.test("toCidrBlock() normalises addresses and blocks, and leaves invalid input unchanged", async (t) => {
   const rows = {
     "10.1.2.3": "10.1.2.3/32",
     "10.1.2.3/16": "10.1.0.0/16",

@@ -32,7 +32,7 @@ t.test("setCondition() keeps the transition time until the status changes", asyn
   t.equal(first.length, 1, "the given list is untouched");
 });
 
-t.test("setCondition() keeps the others, in the order of CLUSTER_CONDITION_TYPES", async (t) => {
+t.test("setCondition() keeps other conditions, in the order of CLUSTER_CONDITION_TYPES", async (t) => {
   const degraded: NewCondition = {
     type: "Degraded",
     status: "False",
@@ -46,7 +46,7 @@ t.test("setCondition() keeps the others, in the order of CLUSTER_CONDITION_TYPES
   t.notOk(isConditionTrue(undefined, "Ready"));
 });
 
-t.test("setCondition() drops what the caller no longer says and cuts what is too long", async (t) => {
+t.test("setCondition() drops omitted fields and truncates a long message", async (t) => {
   const first = setCondition([], { ...notReady, observedGeneration: 3 }, T1);
   t.equal(setCondition(first, notReady, T1)[0]?.observedGeneration, undefined);
   const long = setCondition([], { ...notReady, message: "x".repeat(40_000) }, T1)[0]?.message;

@@ -42,7 +42,7 @@ function derived(name: string): { what: string; value: string; limit: number }[]
   ];
 }
 
-t.test("every derived name fits at MAX_CLUSTER_NAME_LENGTH, and one no longer above it", async (t) => {
+t.test("every derived name fits at MAX_CLUSTER_NAME_LENGTH, and one overflows above it", async (t) => {
   const overlong = (length: number): string[] =>
     derived("a".repeat(length)).filter(({ value, limit }) => value.length > limit)
       .map(({ what }) => what);
@@ -56,7 +56,7 @@ t.test("MySQL's limits do not depend on the name", async (t) => {
   t.ok(names.AGENT_USER.length <= 32);
 });
 
-t.test("every derived name of Cluster main", async (t) => {
+t.test("the names derived from a Cluster are stable", async (t) => {
   t.strictSame({
     statefulSet: names.statefulSetName("main"),
     headless: names.headlessServiceName("main"),

@@ -1,7 +1,7 @@
 import t from "tap";
 import { quantitySchema, quantityValue } from "../../../src/api/quantity.ts";
 
-t.test("quantityValue() understands what Kubernetes writes", async (t) => {
+t.test("quantityValue() parses Kubernetes quantities", async (t) => {
   const rows: [string | number, number | undefined][] = [
     [2, 2],
     ["2", 2],

@@ -10,7 +10,7 @@ for (
     { name: "stops at the maximum", attempt: 5, random: 0, want: 1000 },
     { name: "adds jitter on top of the maximum", attempt: 5, random: 1, want: 1500 },
     { name: "survives an overflowing exponent", attempt: 5000, random: 0, want: 1000 },
-    { name: "counts a negative attempt as the first", attempt: -3, random: 0.5, want: 125 },
+    { name: "treats a negative attempt as the first", attempt: -3, random: 0.5, want: 125 },
   ]
 ) {
   t.test(`backoffDelay() ${row.name}`, async (t) => {

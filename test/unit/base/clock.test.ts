@@ -27,7 +27,7 @@ t.test("sleep() rejects at once with the reason of an abort", async (t) => {
   await t.rejects(systemClock.sleep(1, AbortSignal.abort(new Error("no"))), { message: "no" });
 });
 
-t.test("setTimer() can be cancelled and takes times beyond 31 bits", async (t) => {
+t.test("setTimer() can be cancelled and accepts delays beyond 31 bits", async (t) => {
   let fired = false;
   const cancel = systemClock.setTimer(2 ** 40, () => {
     fired = true;
@@ -63,7 +63,7 @@ t.test("startDeadline() aborts after its time and leaves nothing behind", async 
   t.equal(clock.pending, 0);
 });
 
-t.test("msUntilNextIntervalBoundary() brings loops of different pauses to the same moments", async (t) => {
+t.test("msUntilNextIntervalBoundary() aligns loops with different intervals", async (t) => {
   t.equal(msUntilNextIntervalBoundary(2_000, 500), 500);
   t.equal(msUntilNextIntervalBoundary(2_003, 500), 497);
   t.equal(msUntilNextIntervalBoundary(2_003, 1_000), 997);
@@ -71,6 +71,6 @@ t.test("msUntilNextIntervalBoundary() brings loops of different pauses to the sa
   t.equal(
     msUntilNextIntervalBoundary(2_700, 1_000),
     300,
-    "what took long is not followed by a longer pause",
+    "a slow iteration shortens the next pause",
   );
 });

@@ -61,7 +61,7 @@ export class FakeClock implements Clock {
     return this.#timers.length;
   }
 
-  /** What a suspended machine sees afterwards: the wall clock has gone on, nothing else has. */
+  /** Simulates a suspended machine: only the wall clock advances. */
   suspend(ms: number): void {
     this.#suspendedMs += ms;
   }

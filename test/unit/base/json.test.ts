@@ -16,7 +16,7 @@ for (
   });
 }
 
-t.test("sameJson() knows no order of fields and no undefined ones", async (t) => {
+t.test("sameJson() ignores field order and undefined fields", async (t) => {
   t.ok(sameJson({ a: 1, b: [{ c: null }] }, { b: [{ c: null }], a: 1 }));
   t.ok(sameJson({ a: 1, b: undefined }, { a: 1 }));
   t.ok(sameJson({ a: 1 }, { b: undefined, a: 1 }));

@@ -24,12 +24,12 @@ t.test("push() gives the same lines wherever the bytes are split", async (t) => 
   t.pass(`${BYTES.length + 1} offsets`);
 });
 
-t.test("push() takes single bytes", async (t) => {
+t.test("push() accepts single bytes", async (t) => {
   const decoder = new LineDecoder();
   t.same(texts([...BYTES].flatMap((byte) => decoder.push(Uint8Array.of(byte)))), WANT);
 });
 
-t.test("push() does not look at a long line again with every chunk", async (t) => {
+t.test("push() does not rescan a long line for every chunk", async (t) => {
   // Quadratic work on 32 MB in 16 KiB chunks would be 32 GB: this test would not end in its time.
   const decoder = new LineDecoder();
   const chunk = new Uint8Array(16 << 10).fill(120);
@@ -37,7 +37,7 @@ t.test("push() does not look at a long line again with every chunk", async (t) =
   t.equal(decoder.push(new TextEncoder().encode("\n"))[0]?.length, (32 << 20) - chunk.length);
 });
 
-t.test("push() cuts a line without an end, so that it holds no more than that", async (t) => {
+t.test("push() splits an unterminated line at the size limit", async (t) => {
   const decoder = new LineDecoder(10);
   t.same(decoder.push(new Uint8Array(9).fill(120)), []);
   t.same(texts(decoder.push(new Uint8Array(1).fill(120))), ["xxxxxxxxxx"]);

@@ -35,7 +35,7 @@ t.test("createLogger() writes readable text", async (t) => {
   );
 });
 
-t.test("createLogger() leaves out what is below its level", async (t) => {
+t.test("createLogger() omits records below its level", async (t) => {
   const { lines, log } = logger("json", "warn");
   log.debug("a");
   log.info("b");

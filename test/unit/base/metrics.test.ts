@@ -37,7 +37,7 @@ t.test("a registry gives the same metric for the same name", async (t) => {
   t.throws(() => registry.counter("runs_total", "Runs").inc({ colour: "red" }), /no label colour/);
 });
 
-t.test("beforeRender() computes values when they are asked for", async (t) => {
+t.test("beforeRender() computes values at scrape time", async (t) => {
   const registry = new MetricRegistry();
   let age = 0;
   const gauge = registry.gauge("age", "Age");

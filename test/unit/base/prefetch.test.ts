@@ -11,7 +11,7 @@ t.test("results come in order, and the loads in flight stay within the limit", a
   t.strictSame(seen, ["2 of 2,1", "1 of 2,1,3", "3 of 2,1,3", "9 of 2,1,3,9", "1 of 2,1,3,9,1"]);
 });
 
-t.test("a failure is thrown in its turn", async (t) => {
+t.test("a failed load is thrown in order, after earlier results", async (t) => {
   const load = (item: number) =>
     item === 2 ? Promise.reject(new Error("two")) : Promise.resolve(item);
   const results = prefetch([1, 2, 3], load, { limit: 3 });

@@ -1,7 +1,7 @@
 import t from "tap";
 import { decodeText } from "../../../src/base/text.ts";
 
-t.test("decodeText() reads what editors save", async (t) => {
+t.test("decodeText() reads UTF-8 and UTF-16, with or without a byte order mark", async (t) => {
   const text = "[mysqld]\r\nmax_connections = 5 # für";
   const utf16 = Buffer.from(text, "utf16le");
   const swapped = Buffer.from(utf16).swap16();

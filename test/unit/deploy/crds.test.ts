@@ -1,4 +1,4 @@
-// What is written to deploy/ against what src/api says: the generated CRDs and the examples.
+// Compares the generated CRDs and the examples in deploy/ with src/api.
 
 import { readdirSync, readFileSync } from "node:fs";
 import t from "tap";
@@ -12,7 +12,7 @@ import { specSchema } from "../api/cluster/invalid-specs.ts";
 const DEPLOY = new URL("../../../deploy/", import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, DEPLOY), "utf8");
 
-t.test("deploy/crds is what src/api says (npm run generate)", async (t) => {
+t.test("deploy/crds matches src/api (npm run generate)", async (t) => {
   const files = renderFiles();
   const present = readdirSync(new URL("crds/", DEPLOY))
     .filter((name) => name !== "kustomization.yaml").map((name) => `deploy/crds/${name}`);

@@ -1,4 +1,4 @@
-// Reading the rights of manifests and Roles.
+// Reads the RBAC rules of manifests and Roles.
 
 import { parseAllDocuments } from "yaml";
 import type { Role } from "../../../src/api/kinds.ts";
@@ -20,7 +20,7 @@ export const objectsOf = (file: string): Granting[] =>
 export const rulesOf = (file: string): Rule[] =>
   objectsOf(file).flatMap(({ rules }) => rules ?? []);
 
-/** One line for each right: `apps/statefulsets get`. */
+/** One line for each permission: `apps/statefulsets get`. */
 export function rightsOf(rules: readonly Rule[]): Set<string> {
   return new Set(
     rules.flatMap(({ apiGroups = [], resources = [], verbs }) =>

@@ -1,5 +1,5 @@
-// The operator's shipped rights (deploy/everywhere/rbac.yaml): exactly what it does itself and what it gives to the
-// agents, each explained in deploy/docs/security.md, nothing with a wildcard.
+// The operator's RBAC rules (deploy/everywhere/rbac.yaml) grant exactly what it uses and what it
+// delegates to agents. Each is explained in deploy/docs/security.md, and none has a wildcard.
 
 import t from "tap";
 import { parse } from "yaml";
@@ -32,9 +32,9 @@ const own: Rule[] = [
   ...WATCHED_OWNED_KINDS.map(({ group, plural }) =>
     rule(group, plural, "get", "list", "watch", "create", "patch")
   ),
-  rule("networking.k8s.io", "networkpolicies", "delete"), // of a list that was taken back
+  rule("networking.k8s.io", "networkpolicies", "delete"), // when ipAllowlist is removed
   rule("monitoring.coreos.com", "servicemonitors", "get", "create", "patch", "delete"),
-  rule("", "pods", "list", "watch", "create"), // create: a trial
+  rule("", "pods", "list", "watch", "create"), // create: a preflight check
   rule("", "pods/eviction", "create"),
   rule("", "pods/resize", "patch"),
   rule("", "persistentvolumeclaims", "get", "create", "patch"), // create: for a backup; patch: their owner
@@ -78,14 +78,14 @@ function agentRules(): Rule[] {
   });
 }
 
-t.test("the operator may do what it does and what it gives to agents, and nothing else", async (t) => {
+t.test("the operator has the permissions that it uses or grants to agents, and no others", async (t) => {
   const needed = rightsOf([...own, ...agentRules()]);
   const granted = rightsOf(rules);
   t.strictSame([...needed].filter((right) => !granted.has(right)), [], "nothing is missing");
-  t.strictSame([...granted].filter((right) => !needed.has(right)), [], "nothing is too much");
+  t.strictSame([...granted].filter((right) => !needed.has(right)), [], "nothing is superfluous");
 });
 
-t.test("the rights have no wildcard, delete only what can be made again, and enumerate no Secrets", async (t) => {
+t.test("the permissions have no wildcard, delete only three kinds, and cannot list Secrets", async (t) => {
   const never = ["delete", "deletecollection", "escalate", "bind", "impersonate"];
   for (const right of rightsOf(rules)) {
     t.notOk(right.includes("*"), right);
@@ -100,7 +100,7 @@ t.test("the rights have no wildcard, delete only what can be made again, and enu
   t.strictSame(secrets, ["/secrets get", "/secrets create"]);
 });
 
-t.test("deploy/docs/security.md says why for every right", async (t) => {
+t.test("deploy/docs/security.md explains every permission", async (t) => {
   const lines = (resources: string[], verbs: string[]): string[] => (
     resources.map((resource) => `${resource}: ${verbs.join(", ")}`)
   );
@@ -110,7 +110,7 @@ t.test("deploy/docs/security.md says why for every right", async (t) => {
   t.strictSame(explained.sort(), granted.sort());
 });
 
-t.test("in chosen namespaces the operator gets the same rights, by Roles alone", async (t) => {
+t.test("a namespaced installation grants the same permissions with Roles alone", async (t) => {
   const watched = rightsOf(rulesOf("deploy/namespaced/watched/role.yaml"));
   const namespaced = [...rightsOf(rules)].filter((right) => right !== "/nodes get");
   t.strictSame([...watched].sort(), namespaced.sort());
@@ -131,7 +131,7 @@ t.test("in chosen namespaces the operator gets the same rights, by Roles alone",
   }
 });
 
-t.test("everything that deploy/namespaced is made of names no ClusterRole for the operator", async (t) => {
+t.test("deploy/namespaced binds no ClusterRole to the operator", async (t) => {
   const text = read("deploy/namespaced/kustomization.yaml");
   const resources = parse(text) as { resources: string[] };
   t.strictSame(resources.resources, ["../operator", "leader.yaml", "databases"]);

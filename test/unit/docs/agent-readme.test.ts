@@ -7,7 +7,7 @@ import { quoted, read, rowsOf } from "./markdown.ts";
 
 const rows = rowsOf(read("src/agent/README.md"), "Decisions");
 
-t.test("every row decides something that exists", (t) => {
+t.test("every README row names an existing action or wait reason", (t) => {
   const known = new Set<string>([...ACTION_TYPES, ...Object.keys(WAIT_REASONS)]);
   t.ok(rows.length > 20);
   for (const [situation = "", decision] of rows) {

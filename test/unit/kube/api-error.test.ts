@@ -13,13 +13,13 @@ for (
       is: "isNotFound",
     },
     {
-      name: "an unknown resource is no missing object",
+      name: "an unknown resource is not a missing object",
       http: 404,
       body: "404 page not found\n",
       is: undefined,
     },
     {
-      name: "an unknown resource of a known group is none either",
+      name: "an unknown resource of a known group is not a missing object",
       http: 404,
       body: { kind: "Status", reason: "NotFound", details: {} },
       is: undefined,
@@ -71,7 +71,7 @@ for (
   });
 }
 
-t.test("ApiError keeps how long to stay away", async (t) => {
+t.test("ApiError keeps the Retry-After delay", async (t) => {
   const status = errors.parseApiErrorStatus(
     JSON.stringify({
       kind: "Status",
@@ -84,7 +84,7 @@ t.test("ApiError keeps how long to stay away", async (t) => {
   t.equal(new errors.ApiError("x", 429, { status: {} }).retryAfterMs, undefined);
 });
 
-t.test("ApiError says whose fields an apply would have taken", async (t) => {
+t.test("ApiError names the field managers in an apply conflict", async (t) => {
   const cause = (manager: string, field: string) => ({
     reason: "FieldManagerConflict",
     message: `conflict with "${manager}" using v1`,
@@ -98,15 +98,15 @@ t.test("ApiError says whose fields an apply would have taken", async (t) => {
     'cannot apply ConfigMap db/main: 409 Conflict: .data.a is owned by "kubectl" using v1, ' +
       '.data.b is owned by "kubectl" using v1, .spec is owned by "hpa" using v1',
   );
-  t.equal(error.status, status, "the Status stays whole");
+  t.equal(error.status, status, "the Status is kept unchanged");
   t.ok(errors.isConflict(error));
 });
 
-t.test("parseApiErrorStatus() keeps no more than a piece of a long text", async (t) => {
+t.test("parseApiErrorStatus() truncates a long body", async (t) => {
   t.equal(errors.parseApiErrorStatus("x".repeat(1 << 20)).message?.length, 2048);
 });
 
-t.test("controllerRef() and isControlledBy() go by uid", async (t) => {
+t.test("controllerRef() and isControlledBy() compare owners by uid", async (t) => {
   const owner = {
     apiVersion: "apps/v1",
     kind: "StatefulSet",

@@ -13,7 +13,7 @@ import { FakeClock, settle } from "../base/fake-clock.ts";
 
 const UTF8 = new TextEncoder();
 
-/** Opens streams that say what they are given and end when they are aborted. */
+/** Opens streams that emit what the test feeds them and end when they are aborted. */
 export class Streams {
   readonly opened: KubeRequest[] = [];
   readonly closedBy: unknown[] = [];
@@ -64,7 +64,7 @@ export class Streams {
 
 type Test = { teardown(run: () => unknown): void; ok(fact: unknown): unknown };
 
-/** A watch that has begun, of a server that the test plays, and what it tells. */
+/** Starts a watch against a fake server, and records its events. */
 export function start(t: Test, type: ResourceType<KubeObject> = configMaps) {
   const clock = new FakeClock();
   const lines: string[] = [];

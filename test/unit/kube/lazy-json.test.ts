@@ -88,7 +88,7 @@ t.test("parseWatchEventLazily() leaves spec and status as they are", async (t) =
   t.equal(event?.type, "MODIFIED");
 });
 
-t.test("parseWatchEventLazily() takes only what is written like an object of a watch", async (t) => {
+t.test("parseWatchEventLazily() declines lines that lack the API server's usual layout", async (t) => {
   const { metadata, spec } = POD;
   const others: Record<string, unknown> = {
     "a spec before metadata": { type: "ADDED", object: { spec, metadata } },

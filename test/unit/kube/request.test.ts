@@ -1,4 +1,4 @@
-// What a request looks like on its way to the server: built alone, or noted when a verb sends it.
+// The requests that the client's verbs and the request builders produce.
 
 import t from "tap";
 import { type ConfigMap, configMaps, nodes, pods, statefulSets } from "../../../src/api/kinds.ts";
@@ -66,7 +66,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "get() names a part of an object",
+    name: "get() addresses a subresource",
     got: sent((client, signal) =>
       client.of(statefulSets).get({ ...ref, subresource: "scale" }, signal)
     ),
@@ -90,7 +90,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "list() asks for everything at once",
+    name: "list() is unpaged by default",
     got: sent((client, signal) => client.of(pods).list({}, signal)),
     want: {
       what: "list pods",
@@ -101,7 +101,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "list() goes on with nothing but token, limit and selectors",
+    name: "list() continues with only the token, limit and selectors",
     got: sent((client, signal) =>
       client.of(pods).list({
         ...{ namespace: "db", labelSelector: "a=b,c in (d)" },
@@ -117,7 +117,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "list() asks for what a field says",
+    name: "list() sends a field selector",
     got: sent((client, signal) =>
       client.of(pods).list({ fieldSelector: "metadata.name=main-0" }, signal)
     ),
@@ -161,7 +161,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "buildWatchRequest() goes on from a version without initial events",
+    name: "buildWatchRequest() resumes from a version without initial events",
     got: build.buildWatchRequest(ours, {}, { resourceVersion: "42", timeoutSeconds: 300 }),
     want: {
       what: "watch /apis/mysql.oracle.com/v1alpha1/mysqlclusters",
@@ -189,7 +189,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "apply() takes fields over",
+    name: "apply() forces field ownership by default",
     got: sent((client, signal) =>
       client.of(configMaps).apply(object, { fieldManager: "mysql-operator" }, signal)
     ),
@@ -203,7 +203,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "apply() applies a subresource politely",
+    name: "apply() supports a subresource, a dry run and force: false",
     got: sent((client, signal) =>
       client.of(ours).apply(object, {
         fieldManager: "agent",
@@ -236,7 +236,7 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "patch() sends operations",
+    name: "patch() sends a JSON Patch",
     got: sent((client, signal) =>
       client.of(configMaps).patch(ref, {
         body: [],
@@ -307,7 +307,7 @@ t.test("a namespaced object needs its namespace", async (t) => {
   await t.rejects(create, /ConfigMap a is namespaced/);
 });
 
-t.test("withGuard() keeps writes from being sent, and no reads", async (t) => {
+t.test("withGuard() blocks writes but not reads", async (t) => {
   const guarded = (client: KubeClient) =>
     client.withGuard(() => {
       throw new Error("not the leader");

@@ -26,7 +26,7 @@ function synced(...objects: ConfigMap[]): WritableObjectCache<ConfigMap> {
 const names = (objects: readonly ConfigMap[]) =>
   objects.map(({ metadata }) => metadata.name).sort();
 
-t.test("a store is synced by its first whole state, also an empty one", async (t) => {
+t.test("a store is synced by its first complete list, even an empty one", async (t) => {
   const writer = new WritableObjectCache<ConfigMap>();
   t.notOk(writer.synced);
   writer.handle({ type: "init" });
@@ -35,7 +35,7 @@ t.test("a store is synced by its first whole state, also an empty one", async (t
   t.ok(writer.synced);
 });
 
-t.test("handle() serves the old state until the new one is whole", async (t) => {
+t.test("handle() serves the old state until the relist is complete", async (t) => {
   const writer = synced(object("a", "1"), object("b", "1"));
   t.same(writer.handle({ type: "init" }), []);
   t.same(writer.handle({ type: "apply", object: object("c", "5") }), []);
@@ -66,7 +66,7 @@ t.test("handle() reports a new list by its differences only", async (t) => {
   ]);
 });
 
-t.test("handle() drops a half-built state when it begins again", async (t) => {
+t.test("handle() drops a partial list when a relist starts", async (t) => {
   const writer = synced(object("a", "1"));
   writer.handle({ type: "init" });
   writer.handle({ type: "apply", object: object("phantom", "2") });
@@ -116,7 +116,7 @@ const marked = (name: string, resourceVersion: string, type: "apply" | "delete" 
   unreadable: "malformed labels",
 });
 
-t.test("handle() keeps the last good state of what cannot be read, marks it, and says so once", async (t) => {
+t.test("handle() keeps an unreadable object's last good state, marks it, and reports it once", async (t) => {
   const writer = synced(object("a", "1"));
   const [change] = writer.handle(marked("a", "2"));
   t.match(change, { key: "db/a", before: object("a", "1"), unreadable: "malformed labels" });
@@ -124,12 +124,12 @@ t.test("handle() keeps the last good state of what cannot be read, marks it, and
   t.equal(writer.get("db/a")?.metadata.resourceVersion, "1");
   t.same(names(writer.byIndex("colour", "red")), ["a"]);
   t.equal(writer.unreadable("db/a"), "malformed labels");
-  t.same(writer.handle(marked("a", "2")), [], "again is no news");
+  t.same(writer.handle(marked("a", "2")), [], "a repeat is not reported");
   t.equal(writer.handle({ type: "apply", object: object("a", "3") }).length, 1);
   t.equal(writer.unreadable("db/a"), undefined);
 });
 
-t.test("handle() has a key for what could never be read, but no object", async (t) => {
+t.test("handle() reports the key of an object that was never readable, but does not cache it", async (t) => {
   const writer = synced();
   t.match(writer.handle(marked("a", "2")), [{ key: "db/a", after: {}, unreadable: /./ }]);
   t.equal(writer.get("db/a"), undefined);
@@ -138,7 +138,7 @@ t.test("handle() has a key for what could never be read, but no object", async (
   t.equal(writer.unreadable("db/a"), undefined);
 });
 
-t.test("handle() forgets the last good state with the object it was of", async (t) => {
+t.test("handle() drops the last good state when the object's uid changes", async (t) => {
   const writer = synced(object("a", "1"));
   const { object: other, ...rest } = marked("a", "2");
   other.metadata.uid = "other";
@@ -151,7 +151,7 @@ t.test("handle() forgets the last good state with the object it was of", async (
   t.same(writer.byIndex("colour", "red"), []);
 });
 
-t.test("handle() takes a list that lacks or repairs what could not be read", async (t) => {
+t.test("a relist removes or repairs unreadable objects", async (t) => {
   const writer = synced(object("a", "1"));
   for (const event of [marked("a", "2"), marked("b", "2")]) writer.handle(event);
   writer.handle({ type: "init" });
@@ -163,7 +163,7 @@ t.test("handle() takes a list that lacks or repairs what could not be read", asy
   ]);
 });
 
-t.test("an object on which an index fails is marked, and keeps nothing else out", async (t) => {
+t.test("an object on which an index function fails is marked without affecting others", async (t) => {
   const writer = new WritableObjectCache<ConfigMap>({ colour: (one) => [one.data!.colour!] });
   writer.handle({ type: "init" });
   const { data: _, ...bad } = object("bad", "1");
@@ -174,7 +174,7 @@ t.test("an object on which an index fails is marked, and keeps nothing else out"
   t.match(writer.unreadable("db/bad"), /an index function fails on this object: /);
 });
 
-t.test("a list counts even if its versions are lower, as after a restored backup", async (t) => {
+t.test("a relist is accepted even with lower resource versions, as after an etcd restore", async (t) => {
   const writer = synced(object("a", "900"));
   writer.handle({ type: "init" });
   writer.handle({ type: "apply", object: object("a", "5") });
@@ -182,7 +182,7 @@ t.test("a list counts even if its versions are lower, as after a restored backup
   t.equal(writer.get("db/a")?.metadata.resourceVersion, "5");
 });
 
-t.test("one store follows one watch per namespace, each for itself", async (t) => {
+t.test("one store tracks each namespace's watch independently", async (t) => {
   const writer = new WritableObjectCache<ConfigMap>({}, ["db", "db2"]);
   const inside = (namespace: string, name: string, version: string) => {
     const one = object(name, version);
@@ -203,7 +203,7 @@ t.test("one store follows one watch per namespace, each for itself", async (t) =
   t.same(writer.list().map(({ metadata }) => metadata.namespace), ["db2"]);
 });
 
-t.test("what was deferred is there for whoever reads the object", async (t) => {
+t.test("a lazily parsed spec and status are available through every read method", async (t) => {
   type Part = ConfigMap & { spec?: unknown; status?: unknown };
   const parts = { spec: { a: 1 }, status: { b: ["é"] } };
   const whole = (name: string) => ({ ...object(name, "1"), ...parts });
@@ -234,7 +234,7 @@ t.test("what was deferred is there for whoever reads the object", async (t) => {
   }
 });
 
-t.test("what was deferred is the store's own, and of each object and version", async (t) => {
+t.test("the store copies the unparsed bytes of each object version", async (t) => {
   type Part = ConfigMap & { spec?: { a: string } };
   const writer = new WritableObjectCache<Part>({ colour: (one) => [one.data!.colour!] });
   const wire = Buffer.alloc(100);
@@ -265,7 +265,7 @@ t.test("what was deferred is the store's own, and of each object and version", a
   }
 });
 
-t.test("what was deferred and is malformed is marked when it is read", async (t) => {
+t.test("a malformed lazily parsed spec or status is marked unreadable when it is read", async (t) => {
   for (const text of ['"spec":', '"spec":7}', '"status":[]', '"spec":{}},"x":1}']) {
     const writer = synced();
     writer.handle({ type: "apply", object: object("a", "1"), rest: Buffer.from(text) });

@@ -1,5 +1,4 @@
-// What a watch makes of a stream that the test feeds, and the times that it keeps, with a clock that the
-// test moves.
+// How a watch handles events and timeouts, with a fake stream and a fake clock.
 
 import t from "tap";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -34,10 +33,10 @@ t.test("bookmarks do not keep a streaming list alive that never ends", async (t)
   await settle();
   await streams.say(bookmark("5"));
   await clock.advance(30_000);
-  t.match(streams.requests(), ["watch anew", /list/], "so that a watch with bookmarks is no sync");
+  t.match(streams.requests(), ["watch anew", /list/], "it falls back to a paged list");
 });
 
-t.test("a watch that sends bookmarks is given up when they stop", async (t) => {
+t.test("a watch that sends bookmarks is restarted when they stop", async (t) => {
   const { clock, streams } = start(t);
   await settle();
   await streams.say(initialEnd);
@@ -47,10 +46,10 @@ t.test("a watch that sends bookmarks is given up when they stop", async (t) => {
   t.same(streams.requests(), ["watch anew"]);
   await clock.advance(1);
   t.match(streams.closedBy[0], { message: /no answer within 100000 ms/ });
-  t.same(streams.requests(), ["watch 9"], "at once: it had been of use");
+  t.same(streams.requests(), ["watch 9"], "at once, because it had made progress");
 });
 
-t.test("after many changes in a turn the next ones gather and are taken in together", async (t) => {
+t.test("after a burst of changes, further changes are batched", async (t) => {
   const { clock, streams, events } = start(t);
   const changes = (from: number, count: number) =>
     Array.from({ length: count }, (_, i) => change(String(from + i)));
@@ -76,7 +75,7 @@ t.test("after many changes in a turn the next ones gather and are taken in toget
   t.equal(seen(), 4);
 });
 
-t.test("a server that does not close a watch in time is left", async (t) => {
+t.test("the client closes a watch that the server keeps open past its timeout", async (t) => {
   const { clock, streams } = start(t);
   await settle();
   await streams.say(initialEnd);
@@ -100,7 +99,7 @@ t.test("an abort ends the stream and every timer", async (t) => {
   t.equal(clock.pending, 0);
 });
 
-t.test("a refused streaming list is not asked for with every new list", async (t) => {
+t.test("a refused streaming list is not retried on every relist", async (t) => {
   const { clock, streams, restarts } = start(t);
   streams.refusal = new ApiError("cannot watch", 422, { status: {} });
   streams.pages = [page("8"), page("9"), page("10")];
@@ -125,23 +124,23 @@ t.test("a refused streaming list is not asked for with every new list", async (t
 });
 
 const MALFORMED: Record<string, object> = {
-  "a label map that is a text": { labels: "no" },
+  "labels that are a string": { labels: "no" },
   "annotations that are a number": { annotations: 5 },
-  "owners that are no list": { ownerReferences: {} },
-  "an owner that is nothing": { ownerReferences: [null] },
-  "finalizers that are no list": { finalizers: "no" },
+  "ownerReferences that are not a list": { ownerReferences: {} },
+  "a null owner reference": { ownerReferences: [null] },
+  "finalizers that are not a list": { finalizers: "no" },
   "a uid that is a number": { uid: 5 },
 };
 
 for (const [name, metadata] of Object.entries(MALFORMED)) {
-  t.test(`an object with ${name} is unreadable and the watch goes on behind it`, async (t) => {
+  t.test(`an object with ${name} is unreadable, and the watch continues`, async (t) => {
     const { streams, events, unreadable, lines, clock } = start(t);
     await settle();
     await streams.say(change("5", metadata), initialEnd, change("8", metadata), change("9"));
     const want = ["init", "unreadable a5", "initDone", "unreadable a8", "apply a9"];
     t.same(events, want);
     t.equal(unreadable.length, 2, "each one counts");
-    t.match(lines, [/"level":"warn".*ConfigMap db\/a: malformed/], "but it is told once");
+    t.match(lines, [/"level":"warn".*ConfigMap db\/a: malformed/], "but it is logged once");
     t.equal(lines.length, 1);
     t.match(unreadable[0], /^ConfigMap db\/a: malformed/);
     await clock.advance(100_000);
@@ -162,7 +161,7 @@ t.test("an object with a malformed body, or without a version, is unreadable", a
   t.same(events.slice(2), ["unreadable a8", "unreadable aundefined", "apply a9"]);
 });
 
-t.test("what has no name and no known type is passed over, reported, and no reason to stop", async (t) => {
+t.test("events without a name or a known type are reported and skipped", async (t) => {
   const { streams, events, unreadable } = start(t);
   await settle();
   await streams.say(
@@ -183,7 +182,7 @@ t.test("what has no name and no known type is passed over, reported, and no reas
   t.equal(unreadable.length, 10);
 });
 
-t.test("a list passes on what it can and marks the rest", async (t) => {
+t.test("a list delivers readable objects and marks the rest", async (t) => {
   const { streams, events, unreadable } = start(t);
   streams.refusal = new ApiError("cannot watch", 400, { status: {} });
   streams.pages = [
@@ -204,7 +203,7 @@ const BROKEN: Record<string, unknown> = {
 };
 
 for (const [name, line] of Object.entries(BROKEN)) {
-  t.test(`${name} leads to a new list, slowly, and what comes after it does not count`, async (t) => {
+  t.test(`${name} causes a relist with backoff, and later events are ignored`, async (t) => {
     const { streams, events, clock } = start(t);
     await settle();
     await streams.say(initialEnd, change("8"));
@@ -222,7 +221,7 @@ for (const [name, line] of Object.entries(BROKEN)) {
   });
 }
 
-t.test("a server that stays away is told of, with why, but not with every attempt", async (t) => {
+t.test("a lasting API server failure is logged once, with its cause", async (t) => {
   const { streams, lines, clock } = start(t);
   streams.refusal = new ApiError("cannot watch", 503, { status: { message: "down" } });
   await settle();
@@ -232,7 +231,7 @@ t.test("a server that stays away is told of, with why, but not with every attemp
   t.match(lines[0], /watch keeps failing.*busy: cannot watch: 503 ServiceUnavailable: down/);
 });
 
-t.test("a watch of metadata only takes nothing else", async (t) => {
+t.test("a metadata-only watch relists when it receives a full object", async (t) => {
   const { streams, events, clock } = start(t, metadataOnly(configMaps));
   await settle();
   t.match(streams.opened[0]?.headers.accept, /as=PartialObjectMetadata;g=meta.k8s.io;v=v1$/);
@@ -244,7 +243,7 @@ t.test("a watch of metadata only takes nothing else", async (t) => {
   t.same(streams.requests(), ["watch anew"]);
 });
 
-t.test("reading gives way to timers, however much there is to read", async (t) => {
+t.test("reading a busy stream does not starve timers", async (t) => {
   const line = UTF8.encode(JSON.stringify({ ...change("8"), pad: "x".repeat(50_000) }) + "\n");
   let chunks = 0;
   const streams = {

@@ -81,7 +81,7 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "takes a deletion among initial objects in",
+    name: "applies a deletion among the initial objects",
     state: streaming,
     input: changed("delete"),
     next: streaming,
@@ -104,7 +104,7 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "throws half a state away when the stream ends",
+    name: "discards a partial state when the stream ends",
     state: streaming,
     input: ended("closed"),
     next: streaming,
@@ -169,7 +169,7 @@ const ROWS: Row[] = [
     command: list(false),
   },
   {
-    name: "begins again when even that is gone",
+    name: "relists when an unpaged list has expired too",
     state: listingWhole,
     input: ended("gone"),
     next: streaming,
@@ -177,7 +177,7 @@ const ROWS: Row[] = [
     command: stream(true),
   },
   {
-    name: "begins again when the server is busy in the middle of a list",
+    name: "relists when the server is busy in the middle of a list",
     state: listing,
     input: ended("busy"),
     next: streaming,
@@ -202,7 +202,7 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "remembers a bookmark's version and shows nothing",
+    name: "remembers a bookmark's version and emits nothing",
     state: watching,
     input: bookmark(false),
     next: at("9"),
@@ -223,21 +223,21 @@ const ROWS: Row[] = [
     command: rewatch(true),
   },
   {
-    name: "does not back off when closed at once after it had moved on",
+    name: "does not back off when closed at once after making progress",
     state: at("7"),
     input: ended("short"),
     next: watching,
     command: rewatch(false),
   },
   {
-    name: "passes nothing on that is older than the watch",
+    name: "drops events that are older than the watch",
     state: watching,
     input: changed("apply", "6"),
     next: watching,
     command: read,
   },
   {
-    name: "passes on what is as old as the watch: one version may end many leased objects",
+    name: "passes on events at the watch's own version: one version may expire many leased objects",
     state: watching,
     input: changed("delete", "7"),
     next: watching,
@@ -245,14 +245,14 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "is not taken back by an old bookmark, nor moved by the same one",
+    name: "does not count a bookmark at the current version as progress",
     state: watching,
     input: bookmark(false, "7"),
     next: watching,
     command: read,
   },
   {
-    name: "knows an order by number and not by text",
+    name: "compares resource versions as numbers",
     state: watching,
     input: changed("apply", "10"),
     next: at("10"),
@@ -260,14 +260,14 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "takes a version that has no order for a newer one",
+    name: "treats an unordered resource version as newer",
     state: watching,
     input: bookmark(false, "007"),
     next: at("007"),
     command: read,
   },
   {
-    name: "passes a change without a version on and stays where it is",
+    name: "passes on a change without a version and keeps its position",
     state: watching,
     input: { type: "changed", event: { type: "apply", object: "a" }, resourceVersion: undefined },
     next: watching,
@@ -275,7 +275,7 @@ const ROWS: Row[] = [
     command: read,
   },
   {
-    name: "reads over what it does not know",
+    name: "skips unknown events",
     state: watching,
     input: { type: "skipped", why: "" },
     next: watching,
@@ -289,7 +289,7 @@ const ROWS: Row[] = [
     command: rewatch(true),
   },
   {
-    name: "begins again when the version is gone",
+    name: "relists when the version is gone",
     state: watching,
     input: ended("gone"),
     next: streaming,
@@ -297,7 +297,7 @@ const ROWS: Row[] = [
     command: stream(true),
   },
   {
-    name: "begins again when the server cannot go on",
+    name: "relists after an error in the stream",
     state: watching,
     input: ended("broken"),
     next: streaming,
@@ -305,7 +305,7 @@ const ROWS: Row[] = [
     command: stream(true),
   },
   {
-    name: "begins again when the watch is refused",
+    name: "relists when the watch is refused",
     state: watching,
     input: ended("refused"),
     next: streaming,

@@ -15,17 +15,17 @@ const ROWS: {
   want: ReturnType<typeof classifyReconcileOutcome>;
 }[] = [
   {
-    name: "forgets after success",
+    name: "does not requeue after success",
     outcome: { result: {} },
     want: { end: "success", again: "no" },
   },
   {
-    name: "comes back when asked to",
+    name: "requeues after the requested delay",
     outcome: { result: { requeueAfterMs: 5000 } },
     want: { end: "requeue_after", again: 5000 },
   },
   {
-    name: "comes back at once when asked to",
+    name: "requeues at once for a delay of zero",
     outcome: { result: { requeueAfterMs: 0 } },
     want: { end: "requeue_after", again: 0 },
   },
@@ -35,22 +35,22 @@ const ROWS: {
     want: { end: "error", again: "backoff" },
   },
   {
-    name: "backs off after something thrown that is no error",
+    name: "backs off after a thrown value that is not an Error",
     outcome: failed(undefined),
     want: { end: "panic", again: "backoff" },
   },
   {
-    name: "backs off after a pass that took too long, whatever it throws",
+    name: "backs off after a timeout, whatever was thrown",
     outcome: failed(new TerminalError("never"), { expired: true, aborted: true }),
     want: { end: "timeout", again: "backoff" },
   },
   {
-    name: "drops what cannot succeed",
+    name: "does not retry a terminal error",
     outcome: failed(new TerminalError("never")),
     want: { end: "terminal", again: "no" },
   },
   {
-    name: "drops what was asked to end",
+    name: "does not retry an aborted reconcile",
     outcome: failed(new TypeError("undefined"), { aborted: true }),
     want: { end: "aborted", again: "no" },
   },

@@ -1,4 +1,4 @@
-// The controller's loop, with a clock that the test moves and watches that the test feeds.
+// The controller's loop, with a fake clock and fake watches.
 
 import t from "tap";
 import { configMaps, pods } from "../../../src/api/kinds.ts";
@@ -50,7 +50,7 @@ function start(
 
 const ALL = "/api/v1/configmaps";
 
-t.test("workers begin when every store is whole", async (t) => {
+t.test("workers begin when every store is synced", async (t) => {
   const seen: string[] = [];
   const { streams } = start(t, (key) => {
     seen.push(key);
@@ -59,12 +59,12 @@ t.test("workers begin when every store is whole", async (t) => {
     sources: [{ type: configMaps, keys: (one) => [keyOf(one)] }, { type: pods, keys: () => [] }],
   });
   await streams.whole(ALL, "db/a");
-  t.same(seen, [], "a reconcile would take what is not there yet for missing");
+  t.same(seen, [], "a reconcile would mistake uncached objects for missing ones");
   await streams.whole("/api/v1/pods");
   t.same(seen, ["db/a"]);
 });
 
-t.test("workers begin when they may, with warm stores", async (t) => {
+t.test("workers wait for startWhen while the stores sync", async (t) => {
   const seen: string[] = [];
   const gate = Promise.withResolvers<void>();
   const { stores, streams, lines } = start(t, (key) => {
@@ -87,7 +87,7 @@ t.test("workers begin when they may, with warm stores", async (t) => {
   t.same(seen, ["db/a"]);
 });
 
-t.test("a pass that fails again and again comes back within the time that it names", async (t) => {
+t.test("retryWithin() caps the backoff of a failing reconcile", async (t) => {
   let passes = 0;
   const { clock, streams } = start(t, (_, { retryWithin }) => {
     passes++;
@@ -101,7 +101,7 @@ t.test("a pass that fails again and again comes back within the time that it nam
   t.equal(passes, 4);
 });
 
-t.test("a controller that never began ends at once", async (t) => {
+t.test("a controller that never started stops at once", async (t) => {
   const { streams, end } = start(t, () => Promise.resolve({}), {
     startWhen: new Promise(() => {}),
   });
@@ -122,11 +122,11 @@ t.test("several namespaces are several watches, one queue and one store", async 
   await settle();
   t.same(streams.paths.sort(), [a, b]);
   await streams.whole(a, "a/one", "a/two");
-  t.same(seen, [], "half of the namespaces are not the whole state");
+  t.same(seen, [], "the store is not synced until every namespace is");
   t.same(stores.missing, ["ConfigMap"]);
   await streams.whole(b, "b/one");
   t.same(seen.splice(0).sort(), ["a/one", "a/two", "b/one"]);
-  // One namespace is listed anew, without an object that was there.
+  // One namespace is relisted without an object that it had.
   await streams.gone(a);
   await clock.advance(1000);
   await streams.whole(a, "a/one");
@@ -134,7 +134,7 @@ t.test("several namespaces are several watches, one queue and one store", async 
   t.same(stores.of(configMaps).list().map(keyOf).sort(), ["a/one", "b/one"]);
 });
 
-t.test("a bug in keys() costs the object that it fails on, and is told", async (t) => {
+t.test("an exception in keys() skips only that object, and is logged", async (t) => {
   const seen: string[] = [];
   const { streams, lines } = start(t, (key) => {
     seen.push(key);
@@ -191,7 +191,7 @@ t.test("a key is worked on by one worker at a time, and again if it changed mean
   t.equal(passes.length, 2);
 });
 
-t.test("a pass that never ends is aborted, counted and tried again", async (t) => {
+t.test("a reconcile that never ends is aborted, counted and retried", async (t) => {
   const signals: AbortSignal[] = [];
   const { clock, controller, streams, count, lines } = start(t, (_key, _context, signal) => {
     signals.push(signal);
@@ -212,7 +212,7 @@ t.test("a pass that never ends is aborted, counted and tried again", async (t) =
   t.notOk(signals[1]?.aborted);
 });
 
-t.test("the end waits for a pass that winds up", async (t) => {
+t.test("shutdown waits for running reconciles", async (t) => {
   const wound = Promise.withResolvers<Record<string, never>>();
   const { controller, streams, end, metrics } = start(t, () => wound.promise);
   await streams.whole(ALL);
@@ -233,7 +233,7 @@ t.test("the end waits for a pass that winds up", async (t) => {
   );
 });
 
-t.test("a pass comes again when it asked to; a good one ends the growing of delays", async (t) => {
+t.test("requeueAfterMs schedules a reconcile, and a success resets the backoff", async (t) => {
   const results = [{ requeueAfterMs: 700 }, new Error("no"), new Error("no"), {}, new Error("no")];
   const at: number[] = [];
   const { clock, controller, streams } = start(t, () => {
@@ -254,9 +254,9 @@ t.test("a pass comes again when it asked to; a good one ends the growing of dela
 
 const FAILURES = [
   { name: "a bug", error: new TypeError("x is not a function"), counted: "reconcile_panics_total" },
-  { name: "no error at all", error: "text", counted: "reconcile_panics_total" },
+  { name: "a thrown string", error: "text", counted: "reconcile_panics_total" },
   {
-    name: "what cannot succeed",
+    name: "a terminal error",
     error: new TerminalError("never"),
     counted: "terminal_reconcile_errors_total",
   },
@@ -264,7 +264,7 @@ const FAILURES = [
 ];
 
 for (const { name, error, counted } of FAILURES) {
-  t.test(`${name} is counted as such`, async (t) => {
+  t.test(`${name} increments the right error metrics`, async (t) => {
     const { controller, streams, count } = start(t, () => {
       throw error; // before any promise
     });

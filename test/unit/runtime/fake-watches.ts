@@ -1,4 +1,4 @@
-// Watches by path that say what a test gives them, and end when they are aborted.
+// Fake watches by path. They emit what the test feeds them and end when they are aborted.
 
 import type { KubeClient } from "../../../src/kube/client.ts";
 import type { KubeRequest } from "../../../src/kube/request.ts";
@@ -18,7 +18,7 @@ export class Streams {
     return [...this.#open.keys()];
   }
 
-  /** The whole state of a path: objects by key. */
+  /** Sends the complete initial list of a path: one object for each key. */
   async whole(path: string, ...keys: string[]): Promise<void> {
     await settle();
     for (const key of keys) this.#say(path, "ADDED", object(key, "1"));
@@ -39,7 +39,7 @@ export class Streams {
     await settle();
   }
 
-  /** The version is no longer kept: the next watch begins with the whole state. */
+  /** Expires the resource version, so that the next watch starts with a full list. */
   async gone(path: string): Promise<void> {
     this.#say(path, "ERROR", { kind: "Status", code: 410, reason: "Expired" });
     await settle();

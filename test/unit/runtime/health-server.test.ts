@@ -53,7 +53,7 @@ t.test("a GET is answered by the handler", async (t) => {
   t.equal((await ask(server.port, "/live")).headers["content-type"], "text/plain");
 });
 
-t.test(":: answers on IPv6 and on IPv4", async (t) => {
+t.test("a server bound to :: answers on IPv6 and IPv4", async (t) => {
   const handle = () => ({ status: 200, body: "here" });
   const server = await startHealthServer({ address: "::", port: 0, handle });
   t.teardown(() => server.close());
@@ -83,7 +83,7 @@ t.test("a failing handler is a 500 that says why", async (t) => {
   t.match(await ask(server.port, "/ready"), { status: 500, body: '{"error":"no view yet"}' });
 });
 
-t.test("close() lets running answers end and tells them", async (t) => {
+t.test("close() aborts running handlers and waits for their responses", async (t) => {
   const started = Promise.withResolvers<void>();
   const server = await startHealthServer({
     address: "127.0.0.1",
@@ -103,7 +103,7 @@ t.test("close() lets running answers end and tells them", async (t) => {
   await t.rejects(ask(server.port, "/live"), { code: "ECONNREFUSED" });
 });
 
-t.test("a port in use is named", async (t) => {
+t.test("the error for a port in use names the address", async (t) => {
   const server = await serve(t, () => ({ status: 200, body: "" }));
   const second = startHealthServer({
     address: "127.0.0.1",
@@ -113,7 +113,7 @@ t.test("a port in use is named", async (t) => {
   await t.rejects(second, new RegExp(`cannot listen on 127.0.0.1:${server.port}`));
 });
 
-t.test("an answered request leaves nothing behind", async (t) => {
+t.test("an answered request leaks no abort listener", async (t) => {
   const { addEventListener, removeEventListener } = AbortSignal.prototype;
   t.teardown(() => Object.assign(AbortSignal.prototype, { addEventListener, removeEventListener }));
   let listeners = 0;

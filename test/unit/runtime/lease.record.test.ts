@@ -26,30 +26,45 @@ const view = (more: object): ObservedLease => ({
 });
 
 const rows: { name: string; view: ObservedLease; now: number; want: boolean }[] = [
-  { name: "what is ours", view: view({ holderIdentity: "me" }), now: 1000, want: true },
-  { name: "what was given up at once", view: view({ holderIdentity: "" }), now: 1000, want: true },
   {
-    name: "what nobody ever had",
+    name: "accepts a Lease that we hold",
+    view: view({ holderIdentity: "me" }),
+    now: 1000,
+    want: true,
+  },
+  {
+    name: "accepts a released Lease at once",
+    view: view({ holderIdentity: "" }),
+    now: 1000,
+    want: true,
+  },
+  {
+    name: "accepts a Lease that was never held",
     view: { lease: lease({}), unchangedSince: 1000 },
     now: 1000,
     want: true,
   },
-  { name: "not a holder's just seen", view: view({}), now: 1000, want: false },
+  { name: "refuses a held Lease that was just observed", view: view({}), now: 1000, want: false },
   {
-    name: "not before it was unchanged for its duration",
+    name: "refuses a Lease that has been unchanged for less than its duration",
     view: view({}),
     now: 15_999,
     want: false,
   },
-  { name: "what was", view: view({}), now: 16_000, want: true },
   {
-    name: "not before the holder's own duration, whatever ours is",
+    name: "accepts a Lease that has been unchanged for its duration",
+    view: view({}),
+    now: 16_000,
+    want: true,
+  },
+  {
+    name: "uses the holder's duration, not ours",
     view: view({ leaseDurationSeconds: 60 }),
     now: 60_999,
     want: false,
   },
   {
-    name: "not for how old the holder's clock says it is",
+    name: "ignores the holder's clock",
     view: view({ renewTime: "1999-01-01T00:00:00.000000Z" }),
     now: 2000,
     want: false,
@@ -61,7 +76,7 @@ for (const row of rows) {
     t.equal(canAcquireLease(row.view, "me", row.now), row.want));
 }
 
-t.test("trackLeaseSpecChange() counts from when a record last changed", async (t) => {
+t.test("trackLeaseSpecChange() measures from the last change of the spec", async (t) => {
   const first = trackLeaseSpecChange(undefined, lease(record), 100);
   t.equal(first.unchangedSince, 100);
   const same = trackLeaseSpecChange(first, lease({ ...record }, "2"), 900);
@@ -83,7 +98,7 @@ t.test("trackLeaseSpecChange() counts from when a record last changed", async (t
 
 const how = { identity: "me", time: "t9", durationMs: 15_000 };
 
-t.test("buildHeldLeaseSpec() takes over and renews", async (t) => {
+t.test("buildHeldLeaseSpec() acquires and renews", async (t) => {
   t.same(buildHeldLeaseSpec(record, how), {
     holderIdentity: "me",
     leaseDurationSeconds: 15,

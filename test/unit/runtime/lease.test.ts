@@ -1,5 +1,5 @@
-// The times that a Lease is kept by, with a clock that the test moves. One Lease object stands beside it,
-// which knows versions and nothing else; the real one is in test/contract/runtime-real.test.ts.
+// Lease timing, with a fake clock and a fake API server that only tracks resource versions.
+// test/contract/runtime-real.test.ts uses a real API server.
 
 import t from "tap";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -57,7 +57,7 @@ class OneLease {
     return this.lease = { ...lease, metadata };
   }
 
-  /** Changes fields of the record, as somebody else. */
+  /** Changes fields of the spec, as another client would. */
   change(spec: object): void {
     if (this.lease) this.put({ ...this.lease, spec: { ...this.lease.spec, ...spec } });
   }
@@ -109,7 +109,7 @@ for (
   });
 }
 
-t.test("a held Lease is renewed by one write, on the lane for it", async (t) => {
+t.test("a held Lease is renewed by one write, on its own connection pool", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
   t.ok(held?.isStillHeld());
@@ -119,11 +119,11 @@ t.test("a held Lease is renewed by one write, on the lane for it", async (t) => 
   t.same(server.lanes, ["lease"]);
   t.match(server.lease?.spec, { holderIdentity: "me", leaseTransitions: 0 });
   const released = held?.release();
-  t.notOk(held?.isStillHeld(), "from the moment on when it is given up");
+  t.notOk(held?.isStillHeld(), "from the moment release() is called");
   await released;
 });
 
-t.test("a conflict while renewing is looked at: labels of others are kept", async (t) => {
+t.test("a conflict during renewal is retried, and keeps other clients' changes", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
   const { lease } = server;
@@ -139,7 +139,7 @@ t.test("a conflict while renewing is looked at: labels of others are kept", asyn
   });
 });
 
-t.test("a Lease that was deleted is made again by its holder", async (t) => {
+t.test("a deleted Lease is recreated by its holder", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
   server.lease = undefined;
@@ -149,7 +149,7 @@ t.test("a Lease that was deleted is made again by its holder", async (t) => {
   t.ok(held?.isStillHeld());
 });
 
-t.test("a hold counts from before its renewal was sent, and ends ten seconds later", async (t) => {
+t.test("a hold expires ten seconds after the last successful renewal was sent", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
   await clock.advance(1999);
@@ -159,15 +159,15 @@ t.test("a hold counts from before its renewal was sent, and ends ten seconds lat
   t.notOk(held?.lost.aborted);
   await clock.advance(1);
   t.notOk(held?.isStillHeld());
-  t.ok(held?.lost.aborted, "five seconds before anybody else may begin");
+  t.ok(held?.lost.aborted, "five seconds before another candidate may acquire it");
   t.match(held?.lost.reason, { message: "the lease lock was lost" });
   server.silent = false;
   server.asked.length = 0;
   await held?.release();
-  t.same(server.asked, [], "what is lost is not given up");
+  t.same(server.asked, [], "a lost Lease is not released");
 });
 
-t.test("an answer that comes late does not make the hold longer", async (t) => {
+t.test("a late response does not extend the hold", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
   const slow = Promise.withResolvers<void>();
@@ -221,7 +221,7 @@ t.test("a Lease that was taken from its holder is lost at once", async (t) => {
   t.equal(server.lease?.spec?.holderIdentity, "other");
 });
 
-t.test("a candidate takes over when the record has stood still for its duration", async (t) => {
+t.test("a candidate acquires a Lease that has been unchanged for its duration", async (t) => {
   const { clock, server, lock, signal } = start(t);
   await lock("first").acquire(signal);
   server.silent = true; // the first one is cut off
@@ -239,7 +239,7 @@ t.test("a candidate takes over when the record has stood still for its duration"
   t.match(server.lease?.spec, { holderIdentity: "second", leaseTransitions: 1 });
 });
 
-t.test("a Lease that is given up is taken at the next look", async (t) => {
+t.test("a released Lease is acquired at the next poll", async (t) => {
   const { clock, server, lock, signal, stop } = start(t);
   const own = new AbortController();
   const held = await lock("first").acquire(own.signal);
@@ -248,7 +248,7 @@ t.test("a Lease that is given up is taken at the next look", async (t) => {
   server.asked.length = 0;
   await clock.advance(4000);
   t.equal(server.lease?.spec?.holderIdentity, "first");
-  t.same(server.asked, ["replace", "replace"], "renewed while its holder winds up");
+  t.same(server.asked, ["replace", "replace"], "renewed while its holder shuts down");
   await held?.release();
   t.match(server.lease?.spec, { holderIdentity: "", leaseDurationSeconds: 1 });
   const second = lock("second").acquire(signal);

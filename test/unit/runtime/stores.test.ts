@@ -1,4 +1,4 @@
-// One set of watches, and several controllers that want keys of it.
+// Several controllers that share one set of watches.
 
 import t from "tap";
 import { configMaps, pods, secrets } from "../../../src/api/kinds.ts";
@@ -37,7 +37,7 @@ t.test("two controllers share one set of watches; each has its keys, and waits f
   t.same(streams.paths.sort(), [ALL, "/api/v1/pods", "/api/v1/secrets"], "one watch of each kind");
   t.same(begun(), ["one db/a", "one db/b"], "the other one does not know its ConfigMaps yet");
   await streams.whole(ALL, "db/c");
-  t.same(stores.missing, ["Secret"], "which nobody waits for");
+  t.same(stores.missing, ["Secret"], "no controller waits for it");
   t.same(begun(), ["one db/a", "one db/b", "two all", "two db/c"]);
   await streams.change("/api/v1/pods", "db/a");
   await streams.change("/api/v1/pods", "db/a");

@@ -18,7 +18,7 @@ t.test("keys come out in the order of their first add, once each", async (t) => 
   t.same([await q.get(), await q.get(), await q.get()], ["a", "b", "c"]);
 });
 
-t.test("a key added while it is worked on comes once more after done()", async (t) => {
+t.test("a key that is added during processing is handed out again after done()", async (t) => {
   const { queue: q, depth } = queue();
   q.add("a");
   t.equal(await q.get(), "a");
@@ -26,7 +26,7 @@ t.test("a key added while it is worked on comes once more after done()", async (
   let second: string | undefined;
   void q.get().then((key) => second = key);
   await settle();
-  t.equal(second, undefined, "nobody else may work on it meanwhile");
+  t.equal(second, undefined, "no other worker may process it meanwhile");
   q.done("a");
   await settle();
   t.equal(second, "a");
@@ -95,7 +95,7 @@ t.test("addRateLimited() waits for whichever limit is later", async (t) => {
   q.forget("b");
   t.equal(clock.pending, 1);
   await clock.advance(5);
-  t.equal(depth(), 1, "the earliest of one key's delays counts");
+  t.equal(depth(), 1, "the earliest of one key's delays applies");
   q.done(await q.get() ?? "");
   q.addRateLimited("a");
   await clock.advance(5 * 2 ** 11 - 1);
@@ -104,7 +104,7 @@ t.test("addRateLimited() waits for whichever limit is later", async (t) => {
   t.equal(depth(), 1);
 });
 
-t.test("shutDown() hands out what is queued, drops what is delayed and takes nothing in", async (t) => {
+t.test("shutDown() hands out queued keys, drops delayed keys and ignores new ones", async (t) => {
   const { queue: q, clock } = queue();
   q.add("a");
   q.addAfter("b", 10);
@@ -123,7 +123,7 @@ t.test("shutDown() wakes every waiter", async (t) => {
   t.same(await Promise.all(waiting), [undefined, undefined]);
 });
 
-t.test("shutDown() waits for what is being worked on", async (t) => {
+t.test("shutDown() waits for keys that are being processed", async (t) => {
   const { queue: q } = queue();
   q.add("a");
   await q.get();
@@ -135,7 +135,7 @@ t.test("shutDown() waits for what is being worked on", async (t) => {
   await drained;
 });
 
-t.test("shutDown() ends when everything has been given back, what was marked meanwhile too", async (t) => {
+t.test("shutDown() also waits for keys that were re-added during processing", async (t) => {
   const { queue: q } = queue();
   q.add("a");
   q.add("b");
@@ -311,7 +311,7 @@ t.test("a thousand random histories agree with the model", async (t) => {
   t.pass("no difference");
 });
 
-t.test("a key rests after it was worked on, others do not wait for it", async (t) => {
+t.test("a processed key is debounced without delaying other keys", async (t) => {
   const { queue: q, clock } = queue({ debounceMs: 500 });
   const got: string[] = [];
   const work = async () => {
@@ -333,6 +333,6 @@ t.test("a key rests after it was worked on, others do not wait for it", async (t
   q.add("a");
   await q.shutDown();
   await working;
-  t.equal(got.length, 4, "what is queued is given back at the end, rested or not");
+  t.equal(got.length, 4, "shutdown hands out queued keys despite the debounce");
   t.equal(clock.pending, 0);
 });

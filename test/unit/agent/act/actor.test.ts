@@ -1,4 +1,4 @@
-// The actor with a Lease, a decision and an action of the test's own: what is done, and what is not.
+// The ActionRunner with a fake Lease, decision and action: which actions run, and which do not.
 
 import t from "tap";
 import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
@@ -61,14 +61,14 @@ async function settle({ actor }: World, action: AgentAction): Promise<void> {
   while (actor.running !== undefined) await new Promise((resolve) => setImmediate(resolve));
 }
 
-t.test("an action under the Lease is decided again, done, and the Lease given up", async (t) => {
+t.test("an action is decided again under the Lease, runs, and releases the Lease", async (t) => {
   const w = world();
   await settle(w, ADD);
   t.same(w.done, ["add-instance", "ended"]);
   t.equal(w.lease.held, 0);
 });
 
-t.test("an action that is no longer right is not done", async (t) => {
+t.test("an action that is no longer needed does not run", async (t) => {
   const w = world({ decide: () => ({ type: "steady" }) });
   await settle(w, ADD);
   t.same(w.done, ["ended"]);
@@ -90,7 +90,7 @@ t.test("a disk failover is decided again, and no other action runs in its place"
   t.same(w.done, ["ended"]);
 });
 
-t.test("a disk failover runs beside an action that hangs", async (t) => {
+t.test("a disk failover runs while another action hangs", async (t) => {
   let next: AgentAction = { type: "set-label" };
   let started = Promise.withResolvers<string>();
   const thawed = Promise.withResolvers<void>();
@@ -132,7 +132,7 @@ t.test("a failed disk failover is retried after 2 s", async (t) => {
   t.same(attempts, [1, 2]);
 });
 
-t.test("somebody else's Lease is waited for", async (t) => {
+t.test("an action waits while another agent holds the Lease", async (t) => {
   const w = world();
   w.lease.free = false;
   await settle(w, ADD);
@@ -140,12 +140,12 @@ t.test("somebody else's Lease is waited for", async (t) => {
   t.equal(w.actor.leaseHolder, "main-1_uid");
   w.lease.free = true;
   await settle(w, ADD);
-  t.same(w.done, ["ended"], "not asked for again at once");
+  t.same(w.done, ["ended"], "the Lease is not requested again at once");
   await settle(w, { type: "steady" });
   t.equal(w.actor.leaseHolder, undefined);
 });
 
-t.test("what a healthy member fails at is tried less and less often, and says nothing of its return", async (t) => {
+t.test("a healthy member's failing action backs off, and earlier join failures are cleared", async (t) => {
   const NAME: AgentAction = { type: "set-label" };
   let now = a.NOW;
   const seen: (string | undefined)[] = [];
@@ -169,21 +169,21 @@ t.test("what a healthy member fails at is tried less and less often, and says no
     await settle(w, { type: "steady", postponed: true });
     now = w.actor.history.retryAt;
   }
-  t.same(w.actor.history.failures, { "set-label": 3 }, "how it came back is forgotten");
+  t.same(w.actor.history.failures, { "set-label": 3 }, "the join failure is cleared");
   t.ok(delays.every((delay, i) => delay >= 2 * (delays[i - 1] ?? 0)), delays.join(", "));
-  t.same(seen, ["add-instance", ...Array(3).fill(undefined)], "its switches are not held");
+  t.same(seen, ["add-instance", ...Array(3).fill(undefined)], "fencing is not suspended");
   await settle(w, { type: "steady" });
   t.same(w.actor.history.failures, {});
 });
 
-t.test("a server without a free connection says nothing of the action", async (t) => {
+t.test("a connection limit error delays the retry but is not counted as a failure", async (t) => {
   const w = world({ perform: () => Promise.reject(new ActionError("unreachable", "1040")) });
   await settle(w, ADD);
   t.same(w.actor.history.failures, { "add-instance": 0 });
   t.ok(w.actor.history.retryAt > 0);
 });
 
-t.test("the own member is not started while somebody has the Lease", async (t) => {
+t.test("Group Replication is not started while another agent holds the Lease", async (t) => {
   const w = world({ decide: () => START });
   w.lease.free = false;
   await settle(w, START);
@@ -191,7 +191,7 @@ t.test("the own member is not started while somebody has the Lease", async (t) =
   t.equal(w.actor.leaseHolder, "main-1_uid");
 });
 
-t.test("the own member is started without the API server", async (t) => {
+t.test("Group Replication is started while the API server is unreachable", async (t) => {
   const away = () => Promise.reject(new Error("ECONNREFUSED"));
   const noLease = { holder: "", tryAcquire: away } as unknown as LeaseLock;
   const observeAgain = (how: "withApi" | "withoutApi") =>
@@ -210,7 +210,7 @@ t.test("the own member is started without the API server", async (t) => {
   }
 });
 
-t.test("a step learns that the Lease is lost", async (t) => {
+t.test("a running action sees that the Lease is lost", async (t) => {
   let permit: ActionLeaseHandle | undefined;
   const w = world({
     perform: (_action, _facts, given) => {
@@ -235,20 +235,20 @@ t.test("a failure is remembered until the member is steady", async (t) => {
     retryAt: a.NOW + 2_000,
     lastFailure: "add-instance failed: locked",
   });
-  t.equal(w.lease.held, 0, "the Lease is given up");
+  t.equal(w.lease.held, 0, "the Lease is released");
   await settle(w, { type: "wait", reason: "WaitingForPrimary", message: "" });
   t.match(w.actor.history, { failures: { "add-instance": 2 } });
   await settle(w, { type: "steady" });
   t.same(w.actor.history.failures, {});
 });
 
-t.test("what time does not cure is tried rarely", async (t) => {
+t.test("an access-denied failure is retried only after 30 s", async (t) => {
   const w = world({ perform: () => Promise.reject(new ActionError("denied", "1045")) });
   await settle(w, ADD);
   t.equal(w.actor.history.retryAt, a.NOW + 30_000);
 });
 
-t.test("one action at a time, none after stop()", async (t) => {
+t.test("one action runs at a time, and none after stop()", async (t) => {
   let finish: () => void = () => {};
   const w = world({ perform: () => new Promise((resolve) => finish = resolve) });
   w.actor.startIfIdle(START, NEVER);
@@ -262,7 +262,7 @@ t.test("one action at a time, none after stop()", async (t) => {
   t.equal(w.actor.running, undefined);
 });
 
-t.test("of two agents that want to start the group again, the second finds it started", async (t) => {
+t.test("a reboot is skipped if another agent has already rebooted the group", async (t) => {
   const before = outage(0, { 0: 10, 1: 10, 2: 10 });
   const after = { ...before, peers: [1, 2].map((n) => a.peer(n)), outage: undefined };
   const w = world({ decide, observeAgain: () => Promise.resolve(after) });
@@ -272,7 +272,7 @@ t.test("of two agents that want to start the group again, the second finds it st
   t.equal(w.lease.held, 0);
 });
 
-t.test("an approved plan is not carried out once a member holds more than it says", async (t) => {
+t.test("an approved plan does not run once a member has more transactions than it lists", async (t) => {
   const cluster = a.cluster({ stopped: ["main-2"] });
   const before = approved(outage(1, { 0: 10, 1: 12 }, { cluster }));
   const after = { ...before, outage: compared({ 0: 10, 1: 13 }) };
@@ -305,7 +305,7 @@ for (const chore of CHORES) {
   });
 }
 
-t.test("a switchover that is held has not failed", async (t) => {
+t.test("a postponed switchover is not reported as a failure", async (t) => {
   const chore: AgentAction = { type: "set-primary", to: "main-1:3306" };
   const w = world({
     decide: () => chore,

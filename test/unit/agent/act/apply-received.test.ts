@@ -25,7 +25,7 @@ async function apply(look: (n: number) => Look, leasedLooks = Infinity): Promise
   return seen;
 }
 
-t.test("a backlog may take any time while it shrinks", async (t) => {
+t.test("applying a backlog does not time out while the backlog shrinks", async (t) => {
   t.same(await apply((n) => n < 500 ? from(1 + Math.floor(n / 50)) : DONE), ["START", "STOP"]);
 });
 
@@ -38,7 +38,7 @@ t.test("an applier that commits nothing is reported, and left running", async (t
   t.match(await apply(() => from(5)), ["START", /committed nothing for 60 s/]);
 });
 
-t.test("it ends when the Lease is lost", async (t) => {
+t.test("applying stops when the Lease is lost", async (t) => {
   t.match(await apply((n) => from(n + 1), 3), ["START", /the Lease was lost/]);
   t.match(await apply(() => DONE, 0), [/the Lease was lost/]);
 });

@@ -16,7 +16,7 @@ const STARTED = ["labels held", "redirected", "labels held", "Shell started"];
 
 type World = { outcome?: object; own?: object; members?: readonly ViewMember[] };
 
-/** The agent of the primary, MySQL Shell still at work; `done` says what happened in which order. */
+/** The primary's agent while MySQL Shell is running. `done` records the events in order. */
 function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = {}) {
   const clock = new FakeClock();
   const done: string[] = [];
@@ -79,7 +79,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   return { calls, clock, done, drainer, server, view, end: () => end() };
 }
 
-t.test("an open transaction keeps everybody else from the tables for 2 s at most", async (t) => {
+t.test("an open transaction blocks other clients for at most 2 s during a switchover", async (t) => {
   const w = world();
   const drained = w.drainer.drain(NEVER);
   await w.clock.advance(2_500);
@@ -92,7 +92,7 @@ t.test("an open transaction keeps everybody else from the tables for 2 s at most
   await drained;
 });
 
-t.test("the Service moves as soon as the group has switched, under the Lease to the Shell's end", async (t) => {
+t.test("the Service moves as soon as the group has switched, and the Lease is held until Shell exits", async (t) => {
   const w = world();
   const drained = w.drainer.drain(NEVER);
   await settle();
@@ -109,13 +109,17 @@ t.test("the Service moves as soon as the group has switched, under the Lease to 
   t.strictSame(w.done.slice(4), ["Shell ended", "Lease given up", "closed"]);
 });
 
-t.test("a Shell that fails, and a group that did not switch", async (t) => {
+t.test("a failed switchover ends the redirect and releases the Lease", async (t) => {
   const w = world({ outcome: { ok: false, failure: { message: "51004" } } });
   const drained = w.drainer.drain(NEVER);
   await settle();
   w.end();
   await settle();
-  t.strictSame(w.done.slice(4), ["Shell ended", "redirect ended"], "held clients do not wait on");
+  t.strictSame(
+    w.done.slice(4),
+    ["Shell ended", "redirect ended"],
+    "held clients are released at once",
+  );
   for (let n = 0; n < 110; n++) await w.clock.advance(50);
   t.match(await drained, /switchover failed: 51004/);
   t.strictSame(w.done.slice(6), ["labels go on", "Lease given up", "closed"]);
@@ -123,17 +127,17 @@ t.test("a Shell that fails, and a group that did not switch", async (t) => {
 
 const DELETED = { deletionTimestamp: "2026-01-01T00:02:00Z", deletionGracePeriodSeconds: 120 };
 
-t.test("a Pod that is being deleted keeps kube-proxy busy: the switch waits", async (t) => {
+t.test("the switchover of a terminating Pod waits for kube-proxy", async (t) => {
   const w = world({ own: DELETED });
   w.drainer.drain(NEVER);
   await settle();
   await w.clock.advance(2_400);
-  t.strictSame(w.done, [], "two of its turns, of a second each, and some time to take changes in");
+  t.strictSame(w.done, [], "two sync periods of one second, plus a margin");
   await w.clock.advance(100);
   t.strictSame(w.done, STARTED);
 });
 
-t.test("who is elected away meanwhile has nothing to hand over", async (t) => {
+t.test("a drain skips the switchover if another primary is elected meanwhile", async (t) => {
   const w = world({ own: DELETED });
   const drained = w.drainer.drain(NEVER);
   await settle();
@@ -142,7 +146,7 @@ t.test("who is elected away meanwhile has nothing to hand over", async (t) => {
   t.equal(await drained, "not the primary");
 });
 
-t.test("no wait where it helps nobody", async (t) => {
+t.test("a drain does not wait for kube-proxy if time is short or no client would benefit", async (t) => {
   const short = world({ own: { ...DELETED, deletionGracePeriodSeconds: 10 } });
   short.drainer.drain(NEVER);
   await settle();
@@ -165,20 +169,20 @@ t.test("readers leave a deleted secondary once kube-proxy has dropped it, before
   t.strictSame(w.done, ["idle clients closed", "closed"]);
 });
 
-t.test("a Pod that was deleted by force hands nothing over: its name is another one's", async (t) => {
+t.test("a force-deleted Pod does no switchover, because a new Pod has its name", async (t) => {
   const w = world({ own: { uid: "another" } });
   t.match(await w.drainer.drain(NEVER), /^the Pod is gone/);
   t.strictSame(w.done, ["closed"], "clients are kept out before mysqld leaves the group");
 });
 
-t.test("clients stay outside until mysqld has stopped, or nobody stops it", async (t) => {
+t.test("clients stay fenced after a drain until mysqld stops or 60 s have passed", async (t) => {
   const w = world({ members: SWITCHED });
   t.notOk(w.drainer.closed);
   await w.drainer.drain(NEVER);
-  t.strictSame(w.done, ["closed"], "of a secondary, too");
+  t.strictSame(w.done, ["closed"], "on a secondary too");
   t.ok(w.drainer.closed);
   w.drainer.noteStopped();
-  t.notOk(w.drainer.closed, "the next mysqld lets them in");
+  t.notOk(w.drainer.closed, "the next mysqld admits clients");
   await w.drainer.drain(NEVER);
   await w.clock.advance(59_999);
   t.ok(w.drainer.closed);
@@ -186,7 +190,7 @@ t.test("clients stay outside until mysqld has stopped, or nobody stops it", asyn
   t.notOk(w.drainer.closed);
 });
 
-t.test("who is asked to take over makes itself the primary", async (t) => {
+t.test("a switchover candidate makes itself the primary", async (t) => {
   const w = world({ members: SWITCHED });
   const done = w.drainer.switchOverTo({ to: a.addressOfOrdinal(0) }, NEVER);
   await settle();
@@ -202,7 +206,7 @@ async function pass(w: ReturnType<typeof world>, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= 100) await w.clock.advance(100);
 }
 
-t.test("a drain ends a blocker, and switches over only after its rollback", async (t) => {
+t.test("a drain kills a blocking statement, and switches over only after its rollback", async (t) => {
   const w = world();
   w.server.blocked = true;
   w.drainer.drain(NEVER);
@@ -237,7 +241,7 @@ t.test("a drain waits for the new primary to catch up, but not for ever", async 
   t.equal(w.calls.length, 1);
 });
 
-t.test("a drain tries again when MySQL Shell finds a member full", async (t) => {
+t.test("a drain retries when MySQL Shell hits a member's connection limit", async (t) => {
   const w = world({ outcome: { ok: false, failure: { kind: "unreachable", message: "1040" } } });
   const drained = w.drainer.drain(NEVER);
   for (let n = 0; n < 3; n++) {
@@ -249,7 +253,7 @@ t.test("a drain tries again when MySQL Shell finds a member full", async (t) => 
   t.equal(w.calls.length, 3);
 });
 
-t.test("a requested switchover ends a blocker only if it is forced", async (t) => {
+t.test("a requested switchover kills a blocking statement only if it is forced", async (t) => {
   const w = world();
   const to = a.addressOfOrdinal(1);
   w.server.blocked = true;

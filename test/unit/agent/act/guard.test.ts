@@ -12,7 +12,7 @@ import type { Session } from "../../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import * as a from "../builders.ts";
 
-/** The own server: says what it is, takes the switches, and notes what it was told. */
+/** A fake local server that reports its state, applies SET statements and records them. */
 function ownServer(member: MemberFacts) {
   const server = {
     member,
@@ -63,7 +63,7 @@ function ownServer(member: MemberFacts) {
   return { server, open };
 }
 
-/** Nobody has anything to say of the own server. */
+/** An expulsion observer that suspects nothing. */
 const calm = {
   isSuspected: false,
   awaitsConfirmation: false,
@@ -72,7 +72,7 @@ const calm = {
 const closed = { offlineMode: true };
 const opened = { ...a.outside(1), superReadOnly: false };
 
-t.test("a peer that hangs keeps it from nothing", async (t) => {
+t.test("fencing keeps working while a peer hangs", async (t) => {
   const clock = new FakeClock();
   const { open, server } = ownServer({ ...a.outside(1), ...closed });
   const stop = new AbortController();
@@ -90,17 +90,17 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
   } as unknown as AgentLoopOptions);
   const ended = loop.run(stop.signal);
   await settle();
-  t.equal(asked, 1, "the loop asks the others, and waits");
+  t.equal(asked, 1, "the loop queries the peers, and waits");
   server.member = opened;
   await clock.advance(6_200);
   const switches = ["offline_mode ON", "super_read_only ON"];
-  t.same(server.told.splice(0), switches, "no client, nor a write for long");
+  t.same(server.told.splice(0), switches, "clients are fenced, then writes");
   server.member = a.member(1, closed);
   await clock.advance(400);
-  t.same(server.told.splice(0), ["offline_mode OFF"], "clients are let in");
+  t.same(server.told.splice(0), ["offline_mode OFF"], "clients are admitted");
   await clock.advance(10_000);
   t.same(server.told, [], "and that is all");
-  t.equal(asked, 1, "the others still hang");
+  t.equal(asked, 1, "the peers still hang");
   stop.abort();
   void ended; // the tick that hangs never ends
   await settle();
@@ -125,7 +125,7 @@ function guarded(
   return { clock, guard, server };
 }
 
-t.test("the guard of a healthy member checks for an expulsion twice a second", async (t) => {
+t.test("the fencing loop of a healthy member checks for an expulsion twice a second", async (t) => {
   let checks = 0;
   const check = (member: MemberFacts): MemberFacts => {
     checks++;
@@ -138,7 +138,7 @@ t.test("the guard of a healthy member checks for an expulsion twice a second", a
   t.equal(checks, 20);
 });
 
-t.test("who looks in the same moment as the guard shares its statement", async (t) => {
+t.test("an observation that coincides with the fencing loop's poll shares its query", async (t) => {
   const { clock, guard, server } = guarded(a.member(1));
   await clock.advance(10_000);
   const before = server.looks;
@@ -147,35 +147,35 @@ t.test("who looks in the same moment as the guard shares its statement", async (
   t.equal(server.looks - before, 1);
   await clock.advance(100);
   await guard.share();
-  t.equal(server.looks - before, 2, "and later makes one of its own");
+  t.equal(server.looks - before, 2, "a later one sends its own query");
   server.member = a.member(1, closed);
   server.hangs = true;
   await clock.advance(2_000);
-  t.equal(guard.share(), undefined, "nor waits for a switch");
+  t.equal(guard.share(), undefined, "it does not wait for a hanging SET");
 });
 
-t.test("every time that MySQL Shell opens it, what it starts is given its time", async (t) => {
+t.test("offline_mode is restored only after a delay, each time MySQL Shell turns it off", async (t) => {
   const { clock, server } = guarded({ ...a.outside(1), ...closed });
   await settle();
   for (let time = 0; time < 3; time++) {
     await clock.advance(5_000);
     server.member = { ...server.member, offlineMode: false };
     await clock.advance(OFFLINE_MODE_DELAY_MS - 200);
-    t.same(server.told, [], "nobody came in, and administrators are left alone");
+    t.same(server.told, [], "no client connected, and administrators are left alone");
     await clock.advance(400);
     t.equal(server.told.splice(0).at(-1), "offline_mode ON");
   }
 });
 
-t.test("what MySQL Shell opens and makes writable is not fenced", async (t) => {
+t.test("a server that MySQL Shell makes writable loses its clients but is not made read-only at once", async (t) => {
   const { clock, server } = guarded({ ...a.outside(1), ...closed });
   await settle();
   server.member = { ...opened, refusing: false };
   await clock.advance(2_000);
-  t.same(server.told, ["refuse", "clients"], "who came in is ended, once");
+  t.same(server.told, ["refuse", "clients"], "new clients are disconnected once");
 });
 
-t.test("a member that is being taken out of the group stays closed", async (t) => {
+t.test("a member that is being removed from the group stays fenced", async (t) => {
   const { clock, server } = guarded(a.member(0, closed), { acting: true, leaving: true });
   await settle();
   await clock.advance(5_000);
@@ -183,7 +183,7 @@ t.test("a member that is being taken out of the group stays closed", async (t) =
   t.equal(server.asked, 0, "nor does it wait for the group: mysqld would not end meanwhile");
 });
 
-t.test("a primary that the others expelled lets nobody in, and is not fenced", async (t) => {
+t.test("an expelled primary fences its clients without setting super_read_only", async (t) => {
   const member = a.member(0, { members: [a.row(0), a.row(1, { state: "UNREACHABLE" }), a.row(2)] });
   const said: { expelledIn?: string } = {};
   const expulsion = {
@@ -193,15 +193,15 @@ t.test("a primary that the others expelled lets nobody in, and is not fenced", a
   };
   const { clock, server } = guarded(member, {}, expulsion);
   await clock.advance(5_000);
-  t.same(server.told, [], "cut off from one member is no reason");
+  t.same(server.told, [], "losing one peer is no reason");
   said.expelledIn = "17954600589357117:6";
   await clock.advance(100);
-  t.same(server.told.splice(0), ["offline_mode ON", "clients"], "at the next look");
+  t.same(server.told.splice(0), ["offline_mode ON", "clients"], "at the next poll");
   await clock.advance(5_000);
   t.same(server.told, []);
 });
 
-t.test("a member is let in when the others have said that it is one", async (t) => {
+t.test("a member admits clients once its peers confirm its membership", async (t) => {
   const expulsion = { ...calm, isSuspected: true, awaitsConfirmation: true };
   const { clock, server } = guarded(a.member(1, closed), {}, expulsion);
   await clock.advance(2_000);
@@ -211,7 +211,7 @@ t.test("a member is let in when the others have said that it is one", async (t) 
   t.same(server.told, ["offline_mode OFF"]);
 });
 
-t.test("MySQL Shell opens it: clients are refused before and after, until it has caught up", async (t) => {
+t.test("clients are refused until a joining member has caught up, even without offline_mode", async (t) => {
   const { clock, server } = guarded({ ...a.outside(1), ...closed, refusing: false });
   await settle();
   t.same(server.told.splice(0), ["refuse"], "before");
@@ -223,10 +223,10 @@ t.test("MySQL Shell opens it: clients are refused before and after, until it has
   await clock.advance(400);
   t.same(server.told, ["offline_mode OFF"]);
   t.notOk(server.member.refusing);
-  t.equal(server.sessions, 1, "the question is over");
+  t.equal(server.sessions, 1, "the session of the catch-up query is closed");
 });
 
-t.test("what is refused is tried again until it is done", async (t) => {
+t.test("a failed fencing statement is retried until it succeeds", async (t) => {
   const { clock, server } = guarded(a.member(1, closed));
   server.refuses = true;
   await settle();
@@ -237,7 +237,7 @@ t.test("what is refused is tried again until it is done", async (t) => {
   t.notOk(server.member.offlineMode);
 });
 
-t.test("a closed server that MySQL Shell makes writable is fenced after 5 s", async (t) => {
+t.test("an offline server that MySQL Shell makes writable becomes read-only after 5 s", async (t) => {
   const { clock, server } = guarded({ ...a.outside(1), ...closed });
   await settle();
   server.member = { ...opened, ...closed };
@@ -247,7 +247,7 @@ t.test("a closed server that MySQL Shell makes writable is fenced after 5 s", as
   t.same(server.told, ["super_read_only ON"]);
 });
 
-t.test("the next MySQL Shell that makes it writable right after that has its time, too", async (t) => {
+t.test("a server that MySQL Shell makes writable again right after fencing gets another delay", async (t) => {
   const { clock, server } = guarded({ ...a.outside(1), ...closed });
   await settle();
   server.member = { ...opened, ...closed };
@@ -257,12 +257,12 @@ t.test("the next MySQL Shell that makes it writable right after that has its tim
   t.same(server.told.splice(0), ["super_read_only ON"]);
   server.member = { ...opened, ...closed };
   await clock.advance(2_400);
-  t.same(server.told, [], "though no look has found it read-only");
+  t.same(server.told, [], "although no poll has found it read-only");
   await clock.advance(600);
   t.same(server.told, ["super_read_only ON"]);
 });
 
-t.test("on a disk that takes no writes it is fenced once", async (t) => {
+t.test("super_read_only is attempted only once on a stalled disk", async (t) => {
   const disk = { type: "stalled", since: 1, detail: "" } as const;
   const { clock, server } = guarded({ ...opened, ...closed }, { disk });
   server.refuses = true;
@@ -271,7 +271,7 @@ t.test("on a disk that takes no writes it is fenced once", async (t) => {
   t.same(server.told, ["super_read_only ON"]);
 });
 
-t.test("a fence that took hold when the server was a primary again is lifted, a person's is not", async (t) => {
+t.test("a new primary lifts the agent's own super_read_only, but not an administrator's", async (t) => {
   const { clock, server } = guarded({ ...a.outside(0), ...closed });
   await settle();
   server.member = { ...a.outside(0), ...closed, superReadOnly: false };
@@ -286,5 +286,5 @@ t.test("a fence that took hold when the server was a primary again is lifted, a 
   await clock.advance(2_000);
   server.member = a.member(0, { superReadOnly: true });
   await clock.advance(60_000);
-  t.same(server.told, [], "a person's");
+  t.same(server.told, [], "an administrator's setting stays");
 });

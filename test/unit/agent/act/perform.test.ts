@@ -1,4 +1,4 @@
-// What an action does to the own server, statement by statement.
+// The statements that an action sends to the local server.
 
 import t from "tap";
 import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
@@ -12,7 +12,7 @@ import { type Session, SqlError } from "../../../../src/mysql/session.ts";
 import * as a from "../builders.ts";
 import { out } from "../decide/case-builders.ts";
 
-/** Runs leave-group on a server that answers STOP with this; what it was told. */
+/** Runs leave-group on a server that answers STOP with `stopped`, and returns the statements. */
 async function leave(
   stopped: (limitMs: number) => Promise<unknown>,
   member = a.member(0),
@@ -34,14 +34,14 @@ async function leave(
   return told;
 }
 
-t.test("leave-group sends the clients away before another member can be elected", async (t) => {
+t.test("leave-group fences clients before another member can be elected", async (t) => {
   const expected = [
     `SET ${ADD_FENCE_MARKER_SQL}, GLOBAL offline_mode = ON`,
     "STOP GROUP_REPLICATION",
   ];
   t.same(await leave(() => Promise.resolve()), expected);
   const unanswered = () => Promise.reject(new SqlError("no answer within 10000 ms", {}));
-  t.same(await leave(unanswered), expected, "it goes on without us");
+  t.same(await leave(unanswered), expected, "the server continues after the timeout");
   await t.rejects(leave(() => Promise.reject(new SqlError("refused", { errno: 3092 }))), /refused/);
 });
 
@@ -50,7 +50,7 @@ t.test("leave-group fails if STOP was never sent", async (t) => {
   await t.rejects(leave(() => Promise.resolve(), a.member(0), timedOut), /ETIMEDOUT/);
 });
 
-t.test("leave-group of a member in ERROR is done when the server says so, which takes half a minute", async (t) => {
+t.test("leave-group of a member in ERROR waits for STOP to finish, for a minute or more", async (t) => {
   const limits: number[] = [];
   const stopped = (limitMs: number) => Promise.resolve(limits.push(limitMs));
   t.same(await leave(stopped, a.outside(0, "ERROR")), ["STOP GROUP_REPLICATION"]);
@@ -59,7 +59,7 @@ t.test("leave-group of a member in ERROR is done when the server says so, which 
   await t.rejects(leave(unanswered, a.outside(0, "ERROR")), /no answer/, "it may not have left");
 });
 
-t.test("create-cluster goes by the Cluster as it is now", async (t) => {
+t.test("create-cluster uses the Cluster's current spec", async (t) => {
   const { groupReplication } = extractClusterFacts({
     ...{ apiVersion: "mysql.oracle.com/v1alpha1", kind: "Cluster", metadata: { name: "main" } },
     spec: { groupReplication: { expelTimeoutSeconds: 7, consistency: "AFTER" } },
@@ -83,7 +83,10 @@ t.test("create-cluster goes by the Cluster as it is now", async (t) => {
 
 const CONFLICT = "error 1062: Duplicate entry '1' for key 'PRIMARY'";
 
-/** Begins a restart whose plan gives up transaction 11, on a server that received `unapplied`; in which order it did what. */
+/**
+ * Starts a reboot whose plan discards transaction 11 on a server that received `unapplied`. Returns
+ * the steps in order.
+ */
 async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]> {
   const done: string[] = [];
   const query = (sql: string) => {
@@ -109,7 +112,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
   return done;
 }
 
-t.test("a seed saves its logs before it forgets what it cannot apply", async (t) => {
+t.test("a seed saves its logs before it discards transactions that it cannot apply", async (t) => {
   const [saved, ...rest] = await giveUp(`${a.GROUP}:11`);
   t.same(JSON.parse(saved ?? ""), { conflict: CONFLICT, errant: "" });
   t.same(rest, [
@@ -118,7 +121,7 @@ t.test("a seed saves its logs before it forgets what it cannot apply", async (t)
   ]);
 });
 
-t.test("it forgets nothing that the plan does not say, nor what it could apply", async (t) => {
+t.test("a seed discards no transaction that is outside the plan or that it could apply", async (t) => {
   t.match(await giveUp(`${a.GROUP}:11-12`), [
     /plan discards .*:11, and the unapplied transactions are now .*:11-12$/,
   ]);

@@ -1,4 +1,4 @@
-// What is kept of a diverged member: real files in a folder, a server of the test's own that knows its logs.
+// What is saved from a diverged member, with real files and a scripted server.
 
 import {
   existsSync,
@@ -79,7 +79,7 @@ function place(t: Pick<Test, "testdir">, purged = "") {
   return { options, errant: join(root, "volume/errant") };
 }
 
-t.test("saveErrantTransactions() keeps the logs that hold them, and lists them and nothing else", async (t) => {
+t.test("saveErrantTransactions() saves and lists only the errant transactions' logs", async (t) => {
   const { options } = place(t);
   const folder = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   t.same(readdirSync(folder).sort(), ["binlog.000002", "transactions.txt"]);
@@ -94,7 +94,7 @@ t.test("saveErrantTransactions() keeps the logs that hold them, and lists them a
   t.equal(statSync(join(folder, "transactions.txt")).ino, ino, "what is saved is not saved again");
 });
 
-t.test("saveErrantTransactions() keeps others that have the same GTIDs, as after a clone", async (t) => {
+t.test("saveErrantTransactions() saves different logs with the same GTIDs separately", async (t) => {
   const { options, errant } = place(t);
   const first = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   writeFileSync(join(options.dataDirectory, "binlog.000002"), "other rows under the same name");
@@ -124,7 +124,7 @@ t.test("saveErrantTransactions() keeps relay logs when some were received and ne
   ]);
 });
 
-t.test("saveErrantTransactions() refuses when one is in no log any more, and leaves nothing half", async (t) => {
+t.test("saveErrantTransactions() fails without partial files if a transaction was purged", async (t) => {
   const { options, errant } = place(t, `${OWN}:1`);
   await t.rejects(
     saveErrantTransactions({ ...options, errant: `${OWN}:1-2` }),
@@ -133,7 +133,7 @@ t.test("saveErrantTransactions() refuses when one is in no log any more, and lea
   t.notOk(existsSync(errant));
 });
 
-t.test("saveErrantTransactions() keeps every log of a member with other rows, closed ones as links", async (t) => {
+t.test("saveErrantTransactions() saves every log after a conflict, and hard-links closed logs", async (t) => {
   const { options, errant } = place(t);
   const conflict = "error 1062: Duplicate entry '7'\nfor key 'PRIMARY'";
   const folder = await saveErrantTransactions({ ...options, errant: "", conflict });
@@ -141,12 +141,16 @@ t.test("saveErrantTransactions() keeps every log of a member with other rows, cl
   t.same(readdirSync(folder).sort(), [...Object.keys(LOGS), relayLog, "transactions.txt"]);
   const list = readFileSync(join(folder, "transactions.txt"), "utf8");
   t.match(list, "# error 1062: Duplicate entry '7' for key 'PRIMARY'\n");
-  t.notMatch(list, "CREATE", "nobody knows which, and all of them may be many");
+  t.notMatch(
+    list,
+    "CREATE",
+    "the conflicting transactions are unknown, and the full list may be long",
+  );
   const links = (name: string): number => statSync(join(folder, name)).nlink;
   t.same(
     ["binlog.000001", "binlog.000003", relayLog].map(links),
     [2, 1, 1],
-    "what is open is copied",
+    "open logs are copied",
   );
   t.equal(await saveErrantTransactions({ ...options, errant: "", conflict }), folder);
   t.equal(readdirSync(errant).length, 1);

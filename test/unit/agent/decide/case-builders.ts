@@ -1,4 +1,4 @@
-// Situations of the decision table, built with ../builders.ts, and how a table of them is tested.
+// Builders for the cases of the decision table, and the function that tests a table.
 
 import t from "tap";
 import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
@@ -9,7 +9,7 @@ import * as a from "../builders.ts";
 
 export const DOWN = { server: "down", at: a.NOW, detail: "refused" } as const;
 export const VIA = a.addressOfOrdinal(0);
-/** main-2 is out: its view is of the others. */
+/** The peers' view while main-2 is outside the group. */
 export const TWO = [a.row(0), a.row(1)];
 export const others = (changes: Parameters<typeof a.peer>[1] = {}) =>
   [0, 1].map((n) => a.peer(n, { member: a.member(n, { members: TWO }), ...changes }));
@@ -46,7 +46,7 @@ export const alone = (ordinal: number) =>
 export const mayHold = (
   ordinal: number,
 ) => [{ address: a.addressOfOrdinal(ordinal), mayHoldData: true }];
-/** What each ordinal of an outage holds: so many transactions of the group, and perhaps some of its own. */
+/** Each ordinal's transactions in an outage: a count of the group's, and optionally errant ones. */
 export type Held = Readonly<Record<number, number | readonly [common: number, own: string]>>;
 
 /** As a server would compare them. */
@@ -75,7 +75,9 @@ export function compared(held: Held): NonNullable<Facts["outage"]> {
   };
 }
 
-/** The agent of an ordinal; `held` has who answers and has data, the other members are silent. */
+/**
+ * The facts of one agent. `held` lists the members that answer and have data; the rest are silent.
+ */
 export function outage(ordinal: number, held: Held, changes: Partial<Facts> = {}): Facts {
   const others = [0, 1, 2].filter((n) => n !== ordinal);
   return a.facts(ordinal, {
@@ -117,14 +119,14 @@ export type Expected = {
 export type Row = { name: string; facts: Facts; expect: Expected };
 export const wait = (reason: WaitReason): Expected => ({ type: "wait", reason });
 
-/** One test per row: the decision, that a wait says what for, and that it is the same again. */
+/** One test per row: the decision is right and deterministic, and a wait has a message. */
 export function testDecisions(table: readonly Row[]): void {
   t.equal(new Set(table.map(({ name }) => name)).size, table.length, "names are unique");
   for (const { name, facts, expect } of table) {
     t.test(`decide() ${name}`, (t) => {
       const action = decide(facts);
       t.match(action, JSON.parse(JSON.stringify(expect)), JSON.stringify(action));
-      if (action.type === "wait") t.ok(action.message.length > 15, "says what is waited for");
+      if (action.type === "wait") t.ok(action.message.length > 15, "states the blocking reason");
       t.same(decide(facts), action, "twice the same");
       t.end();
     });

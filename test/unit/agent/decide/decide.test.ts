@@ -1,4 +1,4 @@
-// The decision table: every situation in it, and that together they reach everything that can be decided.
+// Runs every case of the decision table, and checks that the cases reach every possible decision.
 
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -40,8 +40,8 @@ t.test("the table reaches every action and every reason, and so does the README"
   t.end();
 });
 
-t.test("mustQueryPeers()", (t) => {
-  t.notOk(mustQueryPeers({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
+t.test("mustQueryPeers() is false for a steady, recovering or stopped server", (t) => {
+  t.notOk(mustQueryPeers({ local: a.up(a.member(1)) }, true), "a steady member queries no peer");
   t.ok(mustQueryPeers({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
   t.ok(mustQueryPeers({ local: offline() }, true));
   t.notOk(mustQueryPeers({ local: DOWN }, true));
@@ -52,7 +52,7 @@ t.test("mustQueryPeers()", (t) => {
   t.end();
 });
 
-t.test("a plan that waits for approval says the command, and what it costs", (t) => {
+t.test("a plan that awaits approval gives the approval command and the possible data loss", (t) => {
   const action = decide(withoutMain2(1));
   const { message = "", plan } = action.type === "wait" ? action : {};
   t.ok(plan);

@@ -1,4 +1,4 @@
-// The decision table: a disk that takes no writes.
+// The decision table: a full or stalled disk.
 
 import type { DiskProblem, Facts } from "../../../../src/agent/decide/facts.ts";
 import { DISK_FAILOVER_DELAY_MS } from "../../../../src/agent/decide/disk.ts";
@@ -21,25 +21,25 @@ const othersAre = (state: string): Facts["local"] =>
   );
 
 export const DISK: readonly Row[] = [
-  { name: "full under a primary: another takes over", facts: primary(FULL), expect: LEAVE },
-  { name: "frozen under a primary", facts: primary(STALLED), expect: LEAVE },
+  { name: "the primary's disk is full: it fails over", facts: primary(FULL), expect: LEAVE },
+  { name: "the primary's disk is stalled", facts: primary(STALLED), expect: LEAVE },
   {
-    name: "full for a moment only",
+    name: "the primary's disk has been full for less than the failover delay",
     facts: primary({ disk: trouble("full", DISK_FAILOVER_DELAY_MS - 1) }),
     expect: wait("DiskFull"),
   },
   {
-    name: "frozen under a primary whose other action has just failed",
+    name: "the primary's disk is stalled, and another action has just failed",
     facts: primary({ ...STALLED, history: failed({ "set-label": 1 }, a.NOW + 30_000) }),
     expect: LEAVE,
   },
   {
-    name: "frozen under the last member",
+    name: "the disk of the last ONLINE member is stalled",
     facts: primary({ ...STALLED, local: othersAre("RECOVERING") }),
     expect: wait("DiskStalled"),
   },
   {
-    name: "full under all: nobody has applied what came last",
+    name: "all disks are full: no secondary has applied the last transaction",
     facts: primary({
       ...FULL,
       local: a.up(
@@ -49,17 +49,17 @@ export const DISK: readonly Row[] = [
     expect: wait("DiskFull"),
   },
   {
-    name: "full under all, by what they say",
+    name: "all disks are full according to the status",
     facts: primary({ ...FULL, cluster: a.cluster({ podsWithDiskProblem: ["main-1", "main-2"] }) }),
     expect: wait("DiskFull"),
   },
   {
-    name: "full under two of three, by what they say",
+    name: "two of three disks are full according to the status",
     facts: primary({ ...FULL, cluster: a.cluster({ podsWithDiskProblem: ["main-1", "main-0"] }) }),
     expect: LEAVE,
   },
   {
-    name: "full under two of three",
+    name: "two of three disks are full: one secondary is up to date",
     facts: primary({
       ...FULL,
       local: a.up(a.member(0, { members: [a.row(0), a.row(1, { queued: 1 }), a.row(2)] })),
@@ -67,34 +67,38 @@ export const DISK: readonly Row[] = [
     expect: LEAVE,
   },
   {
-    name: "frozen under a primary of many",
+    name: "a disk is stalled in multi-primary mode",
     facts: primary({ ...STALLED, self: { ...a.facts(0).self, multiPrimary: true } }),
     expect: wait("DiskStalled"),
   },
   {
-    name: "full under a secondary: it stays",
+    name: "a secondary's disk is full: it stays in the group",
     facts: a.facts(1, { local: a.up(a.member(1)), ...FULL }),
     expect: wait("DiskFull"),
   },
-  { name: "full under a member outside", facts: out(FULL), expect: wait("DiskFull") },
-  { name: "frozen under a member outside", facts: out(STALLED), expect: wait("DiskStalled") },
+  { name: "the disk is full outside the group", facts: out(FULL), expect: wait("DiskFull") },
   {
-    name: "full, and joining failed",
+    name: "the disk is stalled outside the group",
+    facts: out(STALLED),
+    expect: wait("DiskStalled"),
+  },
+  {
+    name: "the disk is full, and joining failed",
     facts: out({ ...FULL, history: failed({ "start-group-replication": 1 }, a.NOW + 1) }),
     expect: wait("DiskFull"),
   },
   {
-    name: "full, and no server",
+    name: "the disk is full, and the server is down",
     facts: a.facts(1, { local: DOWN, ...FULL }),
     expect: wait("DiskFull"),
   },
   {
-    name: "full, and what seems errant may wait in the others' memory: no plan is offered",
+    name: "the disk is full, and peers may still commit what seems errant: no plan is offered",
     facts: out({ ...FULL, relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` } }),
     expect: wait("DiskFull"),
   },
   {
-    name: "full, and split: that is graver",
+    name: "the disk is full in a split brain: the split brain is reported",
     facts: out({
       ...FULL,
       cluster: a.cluster({ bootstrap: { ...a.cluster().bootstrap, groupName: "another" } }),
@@ -102,12 +106,12 @@ export const DISK: readonly Row[] = [
     expect: wait("SplitBrain"),
   },
   {
-    name: "full while paused",
+    name: "the disk is full while the Cluster is paused",
     facts: out({ ...FULL, cluster: a.cluster({ paused: true }) }),
     expect: { type: "idle" },
   },
   {
-    name: "full, and the group is not to be seen",
+    name: "the disk is full, and the member has not been compared with the group",
     facts: out({ ...FULL, local: offline(), peers: others(), relation: undefined }),
     expect: wait("WaitingForPeers"),
   },

@@ -1,4 +1,4 @@
-// The decision table: no member is in a group any more, and none holds everything that the members hold.
+// The decision table: a complete outage that needs approval, or in which members have diverged.
 
 import type { Facts } from "../../../../src/agent/decide/facts.ts";
 import * as a from "../builders.ts";
@@ -33,17 +33,17 @@ const stuck = (ordinal: number, held: Held, elsewhere: readonly number[] = []): 
 export const APART: readonly Row[] = [
   // by hand, diverged
   {
-    name: "a person decides: the plan waits for approval",
+    name: "manual recovery: the plan waits for approval",
     facts: outage(0, EQUAL, { cluster: MANUAL }),
     expect: { ...wait("CompleteOutage"), plan: { seed: "main-0" } },
   },
   {
-    name: "a person decided",
+    name: "manual recovery: the plan is approved",
     facts: approved(outage(0, EQUAL, { cluster: MANUAL })),
     expect: REBOOT,
   },
   {
-    name: "diverged: the one with which least is left out has the plan",
+    name: "diverged: the member that discards the fewest transactions has the plan",
     facts: outage(1, { 0: 10, 1: 12, 2: [10, OWN] }),
     expect: {
       ...wait("CompleteOutage"),
@@ -51,12 +51,12 @@ export const APART: readonly Row[] = [
     },
   },
   {
-    name: "diverged in a form that the agent cannot read: not taken for nothing",
+    name: "diverged with unparsable GTID sets: approval is still required",
     facts: outage(0, { 0: [10, "?"], 1: [10, "!"], 2: 10 }),
     expect: { ...wait("CompleteOutage"), plan: { action: "RestartGroup" } },
   },
   {
-    name: "diverged: the others point to the plan",
+    name: "diverged: the peers point to the plan",
     facts: outage(2, { 0: 10, 1: 12, 2: [10, OWN] }),
     expect: wait("CompleteOutage"),
   },
@@ -66,7 +66,7 @@ export const APART: readonly Row[] = [
     expect: REBOOT,
   },
   {
-    name: "diverged, and a plan of another state is approved",
+    name: "diverged, and the approved plan is outdated",
     facts: {
       ...outage(1, { 0: 10, 1: 12, 2: [10, `${a.uuidOf(2)}:1-2`] }),
       cluster: approved(outage(1, { 0: 10, 1: 12, 2: [10, OWN] })).cluster,
@@ -75,19 +75,17 @@ export const APART: readonly Row[] = [
   },
   // received, and impossible to apply
   {
-    name:
-      "it cannot apply what it received, which another one holds that can: that one is the seed",
+    name: "a member cannot apply what it received, but a peer can: the peer is the seed",
     facts: stuck(2, EQUAL, [2]),
     expect: REBOOT,
   },
   {
-    name: "it cannot apply what it received, and waits for another one that can",
+    name: "a member cannot apply what it received, and waits for a peer that can",
     facts: stuck(1, EQUAL, [2]),
     expect: wait("CompleteOutage"),
   },
   {
-    name:
-      "it executed most, and cannot apply what nobody has executed: to give that up needs a person",
+    name: "the most advanced member cannot apply what no member has executed: approval is required",
     facts: stuck(1, { 0: 10, 1: 12, 2: 10 }),
     expect: {
       ...wait("CompleteOutage"),
@@ -98,13 +96,12 @@ export const APART: readonly Row[] = [
     },
   },
   {
-    name: "it cannot apply what nobody has executed, and the plan to give that up is approved",
+    name: "a member cannot apply what no member has executed, and discarding it is approved",
     facts: approved(stuck(1, { 0: 10, 1: 12, 2: 10 })),
     expect: { ...REBOOT, force: true, plan: { seed: "main-1" } },
   },
   {
-    name:
-      "another one executed as much: it is the seed of the plan, and who cannot apply stays outside",
+    name: "an equally advanced peer is the seed, and the member that cannot apply stays outside",
     facts: stuck(2, { 0: 9, 1: 10, 2: 10 }),
     expect: {
       ...wait("CompleteOutage"),

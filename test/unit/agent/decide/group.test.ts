@@ -1,4 +1,4 @@
-// Who is in the group, by what its members say of themselves and of each other.
+// Group membership, derived from the views that the members report.
 
 import t from "tap";
 import { findRunningGroup } from "../../../../src/agent/decide/group.ts";
@@ -16,12 +16,16 @@ function onlineOf(...peers: Parameters<typeof findRunningGroup>[0]["peers"]): st
   return group.type === "group" ? group.online.map(({ address }) => address) : [];
 }
 
-t.test("members of the group", async (t) => {
+t.test("findRunningGroup() counts a member with a delayed view, but not an expelled one", async (t) => {
   const [first, second] = [0, 1].map(a.addressOfOrdinal);
-  t.strictSame(onlineOf(NOW, LATE), [first, second], "a view that comes late is one of the group");
+  t.strictSame(
+    onlineOf(NOW, LATE),
+    [first, second],
+    "a member with a delayed view belongs to the group",
+  );
   t.strictSame(
     onlineOf(EXPELLED, NOW, LATE),
     [first, second],
-    "whoever was expelled while it stood still takes itself for ONLINE",
+    "a member that was expelled while frozen still reports itself ONLINE",
   );
 });

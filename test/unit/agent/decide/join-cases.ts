@@ -41,17 +41,17 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "add-instance", via: VIA, method: "clone" },
   },
   {
-    name: "never added, empty, much to catch up",
+    name: "never added, empty, far behind",
     facts: newcomer({ relation: { ...a.SAME, missing: `${a.uuidOf(9)}:1-10001` } }),
     expect: { type: "add-instance", via: VIA, method: "clone" },
   },
   {
-    name: "never added, holds a part, much to catch up",
+    name: "never added, has some data, 100,000 transactions behind",
     facts: lacking(100_000),
     expect: { type: "add-instance", via: VIA, method: "incremental" },
   },
   {
-    name: "never added, holds a part, very much to catch up",
+    name: "never added, has some data, more than 100,000 transactions behind",
     facts: lacking(100_001),
     expect: { type: "add-instance", via: VIA, method: "clone" },
   },
@@ -69,7 +69,7 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "remove-instance", via: VIA },
   },
   {
-    name: "the volume was replaced, its old self is still in the view",
+    name: "the volume was replaced, and the old server is still in the view",
     facts: newcomer({
       local: a.up({ ...a.outside(2), uuid: a.uuidOf(7) }, a.EMPTY),
       peers: [0, 1].map((n) => a.peer(n)),
@@ -124,17 +124,17 @@ export const JOIN: readonly Row[] = [ // joining
   },
   // creating
   {
-    name: "nothing anywhere: the first instance creates",
+    name: "no member has data: the first instance creates the group",
     facts: unborn(),
     expect: { type: "create-cluster", startOver: false },
   },
   {
-    name: "the others are not even up",
+    name: "no member has data, and the peers are not up yet",
     facts: unborn({ peers: [a.silent(1), a.silent(2)] }),
     expect: { type: "create-cluster", startOver: false },
   },
   {
-    name: "nothing anywhere: the others wait",
+    name: "no member has data: the peers wait for the first instance",
     facts: a.facts(1, { ...unborn(), self: a.facts(1).self }),
     expect: wait("WaitingForPrimary"),
   },
@@ -162,22 +162,22 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "create-cluster" },
   },
   {
-    name: "other data on the own volume",
+    name: "foreign data on the local volume",
     facts: unborn({ local: a.up(a.outside(0), FOREIGN) }),
     expect: wait("ForeignData"),
   },
   {
-    name: "a backup was restored to the own volume",
+    name: "a backup was restored to the local volume",
     facts: unborn({ local: a.up(a.outside(0), FOREIGN), restored: a.DATA }),
     expect: { type: "create-cluster", startOver: false },
   },
   {
-    name: "a backup was restored to the own volume, and somebody has written to it since",
+    name: "a backup was restored to the local volume, and a client has written to it since",
     facts: unborn({ local: a.up(a.outside(0), FOREIGN), restored: `${a.uuidOf(9)}:1-9` }),
     expect: wait("ForeignData"),
   },
   {
-    name: "a backup was restored to the own volume, and half the work is done",
+    name: "a backup was restored to the local volume, and group creation was interrupted",
     facts: unborn({
       cluster: intent(0),
       local: a.up(alone(0), a.data({ metadata: undefined })),
@@ -186,7 +186,7 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "create-cluster", startOver: true },
   },
   {
-    name: "data on another volume, before the group",
+    name: "a peer's volume has foreign data before the group exists",
     facts: a.facts(1, {
       ...unborn(),
       self: a.facts(1).self,
@@ -195,22 +195,22 @@ export const JOIN: readonly Row[] = [ // joining
     expect: wait("ForeignData"),
   },
   {
-    name: "made again over kept volumes: the first instance takes the data up",
+    name: "recreated over retained volumes: the first instance adopts the data",
     facts: unborn({ local: a.up(a.outside(0)) }),
     expect: { type: "record-bootstrap", groupName: a.GROUP },
   },
   {
-    name: "made again over kept volumes, and taking them up has just failed",
+    name: "recreated over retained volumes, and adopting them has just failed",
     facts: unborn({ local: a.up(a.outside(0)), history: failed({}, a.NOW + 1_000) }),
     expect: wait("ActionFailed"),
   },
   {
-    name: "made again over kept volumes: the others wait for that",
+    name: "recreated over retained volumes: the peers wait for the adoption",
     facts: a.facts(1, { ...unborn(), self: a.facts(1).self, local: a.up(a.outside(1)) }),
     expect: wait("WaitingForPrimary"),
   },
   {
-    name: "made again, only another member's volume was kept",
+    name: "recreated with only a peer's volume retained",
     facts: unborn({
       claims: mayHold(1),
       peers: [a.peer(1, { member: a.outside(1) }), a.silent(2)],
@@ -218,7 +218,7 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "record-bootstrap", groupName: a.GROUP },
   },
   {
-    name: "made again over volumes of two groups of that name",
+    name: "recreated over volumes of two groups with the same name",
     facts: unborn({
       local: a.up(a.outside(0)),
       peers: [a.peer(1, {
@@ -234,22 +234,22 @@ export const JOIN: readonly Row[] = [ // joining
     expect: wait("SplitBrain"),
   },
   {
-    name: "no API server: nobody may know that there is no group",
+    name: "without the API server, it is unknown whether a group exists",
     facts: unborn({ cluster: undefined }),
     expect: wait("ApiUnavailable"),
   },
   {
-    name: "intent without effect",
+    name: "creation was announced but not started",
     facts: unborn({ cluster: intent(0) }),
     expect: { type: "create-cluster", startOver: false },
   },
   {
-    name: "intent, and half the work: metadata, not in the group",
+    name: "creation was interrupted: metadata exists, but the server is not in the group",
     facts: unborn({ cluster: intent(0), local: a.up(a.outside(0), a.data()) }),
     expect: { type: "create-cluster", startOver: true },
   },
   {
-    name: "intent, in the group, no metadata, and the last try has just failed",
+    name: "creation was interrupted before the metadata was written, and a retry has just failed",
     facts: unborn({
       cluster: intent(0),
       local: a.up(alone(0), a.data({ metadata: undefined })),
@@ -258,17 +258,17 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "wait", reason: "ActionFailed" },
   },
   {
-    name: "intent, in the group, no metadata",
+    name: "creation was interrupted before the metadata was written",
     facts: unborn({ cluster: intent(0), local: a.up(alone(0), a.data({ metadata: undefined })) }),
     expect: { type: "create-cluster", startOver: true },
   },
   {
-    name: "intent of another server: its volume is gone",
+    name: "creation was announced by another server whose volume is gone",
     facts: unborn({ cluster: intent(8) }),
     expect: { type: "create-cluster", startOver: false },
   },
   {
-    name: "intent of another server, and data here",
+    name: "creation was announced by another server, and the local volume has data",
     facts: unborn({ cluster: intent(8), local: a.up(a.outside(0), a.data()) }),
     expect: wait("ForeignData"),
   },
@@ -309,7 +309,7 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "add-instance", via: a.addressOfOrdinal(1), method: "incremental" },
   },
   {
-    name: "elected before it was written down, and no other member that answers is in the group",
+    name: "elected before it was added to the metadata, and no reachable peer is in the group",
     facts: a.facts(2, {
       local: a.up(a.member(2, { members: ELECTED }), a.data({ metadata: a.metadata(0, 1) })),
       peers: [a.silent(0), a.peer(1, { member: a.outside(1) })],
@@ -317,8 +317,7 @@ export const JOIN: readonly Row[] = [ // joining
     expect: wait("WaitingForPrimary"),
   },
   {
-    name:
-      "ONLINE, and the metadata has the server that had its name before: a rejoin was interrupted",
+    name: "ONLINE, and the metadata lists its predecessor: a rejoin was interrupted",
     facts: a.facts(2, {
       local: a.up(
         a.member(2, { uuid: NEW, members: [a.row(0), a.row(1), a.row(2, { uuid: NEW })] }),

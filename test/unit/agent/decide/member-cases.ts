@@ -1,4 +1,4 @@
-// The decision table: the own server, and a member in the group.
+// The decision table: the local server's state, and a member that is in the group.
 
 import { type Facts, MAX_OBSERVATION_AGE_MS } from "../../../../src/agent/decide/facts.ts";
 import * as a from "../builders.ts";
@@ -17,7 +17,7 @@ const behind = (changes: { refusing: boolean }) =>
   a.member(1, { ...changes, members: [a.row(0), a.row(1, { queued: 7 }), a.row(2)] });
 
 export const MEMBER: readonly Row[] = [
-  // the own server
+  // the local server
   { name: "server down", facts: a.facts(1, { local: DOWN }), expect: wait("ServerDown") },
   {
     name: "server starting",
@@ -40,7 +40,7 @@ export const MEMBER: readonly Row[] = [
     expect: wait("TooManyConnections"),
   })),
   {
-    name: "server refuses everybody while another becomes the primary",
+    name: "server refuses all clients during a primary election",
     facts: a.facts(1, { local: { ...DOWN, server: "unusable", errno: 4094 } }),
     expect: wait("WaitingForPrimary"),
   },
@@ -60,17 +60,17 @@ export const MEMBER: readonly Row[] = [
     expect: { type: "idle" },
   },
   {
-    name: "a Pod that was replaced: its name leads to the new one",
+    name: "a replaced Pod: its name resolves to the new Pod",
     facts: out({ uuidAtOwnAddress: a.uuidOf(7) }),
     expect: wait("Replaced"),
   },
   {
-    name: "the own name leads here",
+    name: "the Pod's name resolves to the local server",
     facts: out({ uuidAtOwnAddress: a.uuidOf(2) }),
     expect: { type: "start-group-replication" },
   },
   {
-    name: "the own name leads nowhere yet",
+    name: "the Pod's name does not resolve yet",
     facts: out({ uuidAtOwnAddress: undefined }),
     expect: { type: "start-group-replication" },
   },
@@ -78,7 +78,7 @@ export const MEMBER: readonly Row[] = [
   { name: "ONLINE primary", facts: a.facts(0), expect: { type: "steady" } },
   { name: "ONLINE secondary", facts: a.facts(1), expect: { type: "steady" } },
   {
-    name: "ONLINE and well, the primary, and the agents' password would expire",
+    name: "a healthy primary, and the agents' password would expire",
     facts: a.facts(0, { local: a.up(a.member(0), a.data({ expires: true })) }),
     expect: { type: "keep-account" },
   },
@@ -103,47 +103,47 @@ export const MEMBER: readonly Row[] = [
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE and well, a secondary, and the agents' password would expire",
+    name: "a healthy secondary, and the agents' password would expire",
     facts: a.facts(1, { local: a.up(a.member(1), a.data({ expires: true })) }),
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE and well, named by its address, as create-cluster leaves the first member",
+    name: "healthy and labelled with its address, as create-cluster leaves the first member",
     facts: named(a.addressOfOrdinal(0)),
     expect: { type: "set-label" },
   },
   {
-    name: "ONLINE and well, named by its address, and naming it failed a moment ago",
+    name: "healthy and labelled with its address, and relabelling has just failed",
     facts: { ...named(a.addressOfOrdinal(0)), history: FAILED },
     expect: { type: "steady", postponed: true },
   },
   {
-    name: "ONLINE and well, named by its address, and another member is still to come",
+    name: "healthy and labelled with its address, and another member has yet to join",
     facts: { ...named(a.addressOfOrdinal(0)), cluster: a.cluster({ members: 4 }) },
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE and well, with a name that a person gave it",
+    name: "healthy, with a label that an administrator set",
     facts: named("blue"),
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE and well, named by its address, and the Cluster cannot be read",
+    name: "healthy and labelled with its address, and the Cluster cannot be read",
     facts: { ...named(a.addressOfOrdinal(0)), cluster: undefined },
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE and closed, with transactions to apply that were acknowledged before it came",
+    name: "ONLINE and fenced, with transactions to apply that were acknowledged before it joined",
     facts: a.facts(1, { local: a.up(behind({ refusing: true })) }),
     expect: wait("Recovering"),
   },
   {
-    name: "ONLINE and open, with a queue",
+    name: "ONLINE and unfenced, with an applier queue",
     facts: a.facts(1, { local: a.up(behind({ refusing: false })) }),
     expect: { type: "steady" },
   },
   {
-    name: "ONLINE, nobody else can be asked",
+    name: "ONLINE, with no peers and no API server reachable",
     facts: a.facts(1, { cluster: undefined, peers: [] }),
     expect: { type: "steady" },
   },
@@ -166,7 +166,7 @@ export const MEMBER: readonly Row[] = [
     expect: wait("NoQuorum"),
   },
   {
-    name: "the others went on without it, and its server does not know that",
+    name: "expelled, and the local server is unaware of it",
     facts: a.facts(0, { local: a.up(a.member(0, { expelledIn: "17954600589357117:6" })) }),
     expect: wait("WaitingForView"),
   },
@@ -188,7 +188,7 @@ export const MEMBER: readonly Row[] = [
     expect: { type: "add-instance", via: VIA, method: "incremental" },
   },
   {
-    name: "ONLINE and only the own copy of the metadata is behind",
+    name: "ONLINE, and only the local copy of the metadata is behind",
     facts: a.facts(2, { local: a.up(a.member(2), a.data({ metadata: a.metadata(0, 1) })) }),
     expect: { type: "steady" },
   },

@@ -1,4 +1,4 @@
-// The decision table: no member is in a group any more.
+// The decision table: a complete outage.
 
 import type { Facts } from "../../../../src/agent/decide/facts.ts";
 import * as a from "../builders.ts";
@@ -32,13 +32,13 @@ const replaced = (ordinal: number) =>
 
 export const OUTAGE: readonly Row[] = [
   {
-    name: "another server runs and lets the agent not in: the group may be there",
+    name: "a running peer refuses the agent's login: the group may still exist",
     facts: outage(0, { 0: 10, 1: 12 }, { peers: [...peers([1]), a.silent(2, true)] }),
     expect: wait("WaitingForPeers"),
   },
   // nothing can be lost
   {
-    name: "all equal: the first starts the group again",
+    name: "all equal: the first member reboots the group",
     facts: outage(0, EQUAL),
     expect: UNFORCED,
   },
@@ -48,22 +48,22 @@ export const OUTAGE: readonly Row[] = [
     expect: wait("CompleteOutage"),
   },
   {
-    name: "the last holds most: it starts the group again",
+    name: "the last member is the most advanced: it reboots the group",
     facts: outage(2, { 0: 10, 1: 11, 2: 12 }),
     expect: REBOOT,
   },
   {
-    name: "the last holds most: the first waits, whatever its ordinal",
+    name: "the last member is the most advanced: the first waits despite its lower ordinal",
     facts: outage(0, { 0: 10, 1: 11, 2: 12 }),
     expect: wait("CompleteOutage"),
   },
   {
-    name: "two hold most: the lower ordinal of them starts the group again",
+    name: "two members are the most advanced: the lower ordinal reboots the group",
     facts: outage(1, { 0: 9, 1: 10, 2: 10 }),
     expect: REBOOT,
   },
   {
-    name: "one in ERROR has to leave the group that was before another is started",
+    name: "a peer in ERROR must leave the old group before the reboot",
     facts: outage(0, EQUAL, { peers: peers([1, { member: a.outside(1, "ERROR") }], [2]) }),
     expect: wait("CompleteOutage"),
   },
@@ -150,7 +150,7 @@ export const OUTAGE: readonly Row[] = [
   },
   // whose data it is
   {
-    name: "a member answers that holds databases of no transaction: MySQL Shell would take it in",
+    name: "a peer has databases but no transactions, and MySQL Shell would add it",
     facts: outage(0, { 0: 10, 1: 10 }, {
       peers: peers([1], [2, { data: { ...a.EMPTY, userSchemas: 1 } }]),
     }),
@@ -164,7 +164,7 @@ export const OUTAGE: readonly Row[] = [
     expect: wait("ForeignData"),
   },
   {
-    name: "it joined and was not written down yet, and the members do not answer",
+    name: "it joined but is not in the metadata yet, and the members do not answer",
     facts: outage(2, { 2: 10 }, {
       local: a.up(a.outside(2), a.data({ metadata: a.metadata(0, 1) })),
       peers: [a.silent(0), a.silent(1)],
@@ -177,7 +177,7 @@ export const OUTAGE: readonly Row[] = [
     expect: wait("ForeignData"),
   },
   {
-    name: "the own volume is new, the others have data",
+    name: "the local volume is new, and the peers have data",
     facts: outage(2, { 0: 10, 1: 10 }, {
       local: offline(a.EMPTY),
       peers: peers([0], [1]),
@@ -236,7 +236,7 @@ export const OUTAGE: readonly Row[] = [
     },
   },
   {
-    name: "a member is silent: the others point to the plan",
+    name: "a member is silent: the peers point to the plan",
     facts: withoutMain2(0, a.cluster()),
     expect: wait("CompleteOutage"),
   },
@@ -257,7 +257,7 @@ export const OUTAGE: readonly Row[] = [
     expect: wait("CompleteOutage"),
   },
   {
-    name: "the plan is approved: the others go on waiting",
+    name: "the plan is approved: the peers keep waiting",
     facts: { ...withoutMain2(0), cluster: approved(withoutMain2(1)).cluster },
     expect: wait("CompleteOutage"),
   },
@@ -304,7 +304,7 @@ export const OUTAGE: readonly Row[] = [
     expect: REBOOT,
   },
   {
-    name: "the name of a member leads to the server of another",
+    name: "a member's name resolves to another member's server",
     facts: outage(0, { 0: 10, 1: 10 }, {
       peers: [...peers([1]), a.peer(2, { member: a.outside(1) })],
     }),

@@ -1,4 +1,4 @@
-// The decision table: a member that comes back.
+// The decision table: a member that rejoins.
 
 import { type Facts, NO_FAILURES } from "../../../../src/agent/decide/facts.ts";
 import * as a from "../builders.ts";
@@ -39,7 +39,7 @@ export const RETURN: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "without the API server, and what it lacks is of the group",
+    name: "without the API server, and it lacks only the group's transactions",
     facts: out({
       cluster: undefined,
       relation: { ...a.SAME, missing: `${a.GROUP}:7-9,${a.GROUP}:mysqlsh:1` },
@@ -47,7 +47,7 @@ export const RETURN: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "without the API server on MySQL 8.0, which logs joins under a name of their own",
+    name: "without the API server on MySQL 8.0, which logs view changes under a separate UUID",
     facts: out({
       cluster: undefined,
       local: offline(a.data({ viewUuid: VIEWS })),
@@ -56,12 +56,13 @@ export const RETURN: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "without the API server, and it lacks what a server wrote that started the group again",
+    name: "without the API server, and it lacks transactions written during a reboot",
     facts: out({ cluster: undefined, relation: { ...a.SAME, missing: RESTARTED } }),
     expect: wait("ApiUnavailable"),
   },
   {
-    name: "it lacks that, and the API server says that nothing was given up",
+    name:
+      "it lacks transactions written during a reboot, and the status shows that none was discarded",
     facts: out({ relation: { ...a.SAME, missing: RESTARTED } }),
     expect: { type: "start-group-replication" },
   },
@@ -97,7 +98,8 @@ export const RETURN: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "START and rejoin-instance failed too often, own data a part of the group's",
+    name:
+      "START and rejoin-instance failed too often, and the local data is a subset of the group's",
     facts: out({ history: failed({ "start-group-replication": 1, "rejoin-instance": 3 }) }),
     expect: { type: "rejoin-instance", via: VIA, method: "clone" },
   },
@@ -130,7 +132,7 @@ export const RETURN: readonly Row[] = [
     expect: { type: "rejoin-instance", via: VIA, method: "clone" },
   },
   {
-    name: "it had given up without the majority, and the majority is back",
+    name: "it left after losing the majority, and the majority is back",
     facts: out({ local: a.up({ ...a.outside(2, "ERROR"), offlineMode: true }) }),
     expect: { type: "start-group-replication" },
   },
@@ -140,12 +142,12 @@ export const RETURN: readonly Row[] = [
     expect: wait("Recovering"),
   },
   {
-    name: "it begins by itself to come back",
+    name: "an auto-rejoin has just started",
     facts: out({ local: a.up(a.outside(2, "ERROR"), a.data({ starting: "autoRejoin" })) }),
     expect: wait("WaitingForView"),
   },
   {
-    name: "it tries by itself to come back",
+    name: "an auto-rejoin is in progress",
     facts: out({
       local: a.up(a.outside(2, "ERROR"), a.data({ starting: "autoRejoin" })),
       history: { ...NO_FAILURES, autoRejoinSince: a.NOW - 1_000 },
@@ -153,7 +155,7 @@ export const RETURN: readonly Row[] = [
     expect: wait("WaitingForView"),
   },
   {
-    name: "it has tried by itself for long",
+    name: "an auto-rejoin has taken more than 30 s",
     facts: out({
       local: a.up(a.outside(2, "ERROR"), a.data({ starting: "autoRejoin" })),
       history: { ...NO_FAILURES, autoRejoinSince: a.NOW - 31_000 },
@@ -237,7 +239,7 @@ export const RETURN: readonly Row[] = [
     expect: { type: "reclone-instance", via: VIA, registered: false },
   },
   {
-    name: "an applier found other rows than the group's: the plan waits for approval",
+    name: "an applier conflict: the plan waits for approval",
     facts: OTHER_ROWS,
     expect: {
       ...wait("Diverged"),
@@ -246,39 +248,39 @@ export const RETURN: readonly Row[] = [
     },
   },
   {
-    name: "other rows, and every way to come back failed: no clone because of that",
+    name: "an applier conflict, and every rejoin failed: it is not cloned without approval",
     facts: otherRows({
       history: failed({ "start-group-replication": 1, "rejoin-instance": 3 }),
     }),
     expect: wait("Diverged"),
   },
   {
-    name: "other rows, and what it lacks is purged everywhere",
+    name: "an applier conflict, and what it lacks is purged everywhere",
     facts: otherRows({ relation: { ...a.SAME, missing: RESTARTED, purged: RESTARTED } }),
     expect: wait("Diverged"),
   },
   {
-    name: "other rows, and the spec says to clone errant transactions away",
+    name: "an applier conflict, and the spec says to reclone on errant transactions",
     facts: otherRows({ cluster: RECLONE }),
     expect: wait("Diverged"),
   },
   {
-    name: "other rows, without the API server",
+    name: "an applier conflict, without the API server",
     facts: otherRows({ cluster: undefined }),
     expect: wait("Diverged"),
   },
   {
-    name: "other rows, and the plan is approved",
+    name: "an applier conflict, and the plan is approved",
     facts: approved(OTHER_ROWS),
     expect: { type: "reclone-instance", via: VIA, errant: "", conflict: CONFLICT },
   },
   {
-    name: "other rows and errant transactions, and the plan is approved",
+    name: "an applier conflict and errant transactions, and the plan is approved",
     facts: approved(otherRows({ relation: { ...a.SAME, errant: OWN } })),
     expect: { type: "reclone-instance", via: VIA, errant: OWN, conflict: CONFLICT },
   },
   {
-    name: "other rows, and only the discarding of errant transactions is approved",
+    name: "an applier conflict, and only discarding the errant transactions is approved",
     facts: { ...approved(ERRANT), local: OTHER_ROWS.local },
     expect: wait("Diverged"),
   },

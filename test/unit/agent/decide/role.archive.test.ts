@@ -17,7 +17,7 @@ t.test("the primary of a paused Cluster archives", async (t) => {
   t.equal(roleOf(up({ ...member(0), expelledIn: "1:9" })), undefined);
 });
 
-t.test("who archives", async (t) => {
+t.test("roleForBinlogArchiving() gives a role only to a current member of the recorded group", async (t) => {
   const rows = [
     ["a steady primary", up(member(0)), steady, "primary"],
     ["a secondary", up(member(1)), steady, "secondary"],

@@ -31,7 +31,7 @@ type Row = {
 
 const ROLES: readonly Row[] = [
   {
-    name: "the primary labels everybody and takes the Service",
+    name: "the primary labels all members and points the Service to itself",
     ordinal: 0,
     local: a.up(a.member(0)),
     labels: { "main-0": P, "main-1": S, "main-2": S },
@@ -65,7 +65,7 @@ const ROLES: readonly Row[] = [
     service: "main-0",
   },
   {
-    name: "without the majority: only the own label, away",
+    name: "without the majority, it only removes its own label",
     ordinal: 0,
     local: a.up(a.member(0, { members: minority })),
     labels: { "main-0": null },
@@ -90,21 +90,21 @@ const ROLES: readonly Row[] = [
     labels: { "main-1": null },
   },
   {
-    name: "nobody has a role before the creation is recorded",
+    name: "no member has a role before the group's creation is recorded",
     ordinal: 0,
     local: a.up(a.member(0, { members: [a.row(0)] })),
     recorded: false,
     labels: { "main-0": null },
   },
   {
-    name: "multi-primary: the first of them speaks for all",
+    name: "multi-primary: the first primary labels all members",
     ordinal: 0,
     local: a.up(a.member(0, { members: both([0, 1, 2]) })),
     labels: { "main-0": P, "main-1": P, "main-2": P },
     service: "main-0",
   },
   {
-    name: "multi-primary: the others for themselves",
+    name: "multi-primary: the other primaries label only themselves",
     ordinal: 2,
     local: a.up(a.member(2, { members: both([0, 1, 2]) })),
     labels: { "main-2": P },

@@ -1,11 +1,13 @@
-// The decision table: a member that is well takes out whom the spec wants no longer, and hands over when somebody asks.
+// The decision table: scale-down and switchover.
 
 import { type Facts, NO_FAILURES } from "../../../../src/agent/decide/facts.ts";
 import * as a from "../builders.ts";
 import { out, type Row, wait } from "./case-builders.ts";
 
 const LAST = a.addressOfOrdinal(2);
-/** The primary, or whoever that is, of a Cluster that is to have so many members. */
+/**
+ * The facts of one member, by default the primary, of a Cluster whose spec has this many members.
+ */
 const asked = (members: number, changes: Partial<Facts> = {}, ordinal = 0): Facts =>
   a.facts(ordinal, { cluster: a.cluster({ members }), ...changes });
 const view = (ordinal: number, ...rows: ReturnType<typeof a.row>[]) =>
@@ -22,42 +24,42 @@ const forced = (forcedTo: string) =>
 
 export const LEAVE: readonly Row[] = [
   {
-    name: "fewer members are wanted: the primary takes the last one out",
+    name: "scale-down: the primary removes the last member",
     facts: asked(2),
     expect: { type: "remove-member", address: LAST, via: a.addressOfOrdinal(0), online: true },
   },
   {
-    name: "fewer members are wanted, and this is a secondary",
+    name: "scale-down: a secondary does nothing",
     facts: asked(2, {}, 1),
     expect: { type: "steady" },
   },
   {
-    name: "two are to go: the highest ordinal first",
+    name: "scale-down by two: the highest ordinal is removed first",
     facts: asked(1),
     expect: { type: "remove-member", address: LAST },
   },
   {
-    name: "one is to go, and somebody who stays is not there",
+    name: "scale-down waits while a remaining member is unreachable",
     facts: asked(2, { local: view(0, a.row(0), lost(1), a.row(2)) }),
     expect: { type: "steady" },
   },
   {
-    name: "who is to go is not there: only the metadata has it",
+    name: "scale-down of an offline member: it is removed from the metadata",
     facts: asked(2, { local: view(0, a.row(0), a.row(1)) }),
     expect: { type: "remove-member", address: LAST, online: false },
   },
   {
-    name: "the primary itself is to go: it hands over first",
+    name: "scale-down of the primary: it switches over first",
     facts: asked(2, { local: view(2, ...lastIsPrimary) }, 2),
     expect: { type: "set-primary", to: a.addressOfOrdinal(0) },
   },
   {
-    name: "the first of several primaries is the only one that stays",
+    name: "scale-down in multi-primary mode: the first primary removes the last member",
     facts: { ...asked(2), self: { ...asked(2).self, multiPrimary: true } },
     expect: { type: "remove-member", address: LAST },
   },
   {
-    name: "who left the group is in no metadata any more",
+    name: "scale-down is complete once the member is gone from the metadata",
     facts: asked(2, {
       local: a.up(
         a.member(0, { members: [a.row(0), a.row(1)] }),
@@ -67,7 +69,7 @@ export const LEAVE: readonly Row[] = [
     expect: { type: "steady" },
   },
   {
-    name: "who was taken out, and is there again",
+    name: "a removed member that is back in the group leaves it",
     facts: asked(2, {
       local: a.up(a.member(2), a.data({ metadata: a.metadata(0, 1) })),
       peers: [0, 1].map((n) => a.peer(n, { data: a.data({ metadata: a.metadata(0, 1) }) })),
@@ -75,12 +77,12 @@ export const LEAVE: readonly Row[] = [
     expect: { type: "leave-group" },
   },
   {
-    name: "who is to go and is out does not come back while all who stay are there",
+    name: "a surplus member does not rejoin while all remaining members are present",
     facts: out({ cluster: a.cluster({ members: 2 }) }),
     expect: wait("WaitingForPeers"),
   },
   {
-    name: "who is to go and is out comes back while somebody who stays is missing",
+    name: "a surplus member rejoins while a remaining member is missing",
     facts: out({
       cluster: a.cluster({ members: 2 }),
       peers: [a.peer(0, { member: a.member(0, { members: [a.row(0)] }) }), a.silent(1)],
@@ -88,12 +90,12 @@ export const LEAVE: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "a spec that is not valid asks for nothing",
+    name: "an invalid spec causes no scale-down",
     facts: asked(0),
     expect: { type: "steady" },
   },
   {
-    name: "somebody asks for another primary",
+    name: "a switchover is requested",
     facts: wants("main-1"),
     expect: { type: "set-primary", to: a.addressOfOrdinal(1) },
   },
@@ -124,32 +126,32 @@ export const LEAVE: readonly Row[] = [
     expect: { type: "steady" },
   },
   {
-    name: "the operator asks this secondary to take over",
+    name: "the operator names this secondary as the switchover candidate",
     facts: a.facts(1, { cluster: a.cluster({ upgradeCandidate: "main-1" }) }),
     expect: { type: "set-primary", to: a.addressOfOrdinal(1) },
   },
   {
-    name: "the operator asks another secondary",
+    name: "the operator names another secondary as the switchover candidate",
     facts: a.facts(1, { cluster: a.cluster({ upgradeCandidate: "main-2" }) }),
     expect: { type: "steady" },
   },
   {
-    name: "it has taken over",
+    name: "the switchover candidate is already the primary",
     facts: a.facts(0, { cluster: a.cluster({ upgradeCandidate: "main-0" }) }),
     expect: { type: "steady" },
   },
   {
-    name: "somebody asks for the primary that there is",
+    name: "a switchover to the current primary is requested",
     facts: wants("main-0"),
     expect: { type: "steady" },
   },
   {
-    name: "somebody asks for a primary that does not exist",
+    name: "a switchover to a nonexistent member is requested",
     facts: wants("main-7"),
     expect: { type: "steady" },
   },
   {
-    name: "somebody asks for a primary that is not ONLINE",
+    name: "a switchover to a member that is not ONLINE is requested",
     facts: { ...wants("main-2"), local: view(0, a.row(0), a.row(1), lost(2)) },
     expect: { type: "steady" },
   },

@@ -44,7 +44,7 @@ const FILES = {
   "user.cnf": "[mysqld]\nsort_buffer_size=1M\n",
 };
 
-t.test("writeMysqldStartupFiles() writes the instance's files, twice the same", async (t) => {
+t.test("writeMysqldStartupFiles() writes the instance's files, and is idempotent", async (t) => {
   const root = t.testdir({ ...FILES, run: {} });
   await writeMysqldStartupFiles(options(root));
   const read = (name: string): string => readFileSync(join(root, "run", name), "utf8");
@@ -84,7 +84,7 @@ t.test("writeMysqldStartupFiles() writes the instance's files, twice the same", 
   t.same(names.map(read), before);
 });
 
-t.test("with a volume of the agent's own, mysqld can read no password", async (t) => {
+t.test("with a separate agent volume, mysqld can read no password", async (t) => {
   const root = t.testdir({ ...FILES, run: {}, own: {}, tls: { "ca.crt": "authority\n" } });
   const places = { agentDirectory: join(root, "own"), tlsDirectory: join(root, "tls") };
   const given = { ...options(root, { tls: true }), ...places };
@@ -99,7 +99,7 @@ t.test("with a volume of the agent's own, mysqld can read no password", async (t
   t.notMatch(readFileSync(join(root, "run/first-start.sql"), "utf8"), /root|agent-pw/);
 });
 
-t.test("writeMysqldStartupFiles() with TLS", async (t) => {
+t.test("writeMysqldStartupFiles() configures the server and the client for TLS", async (t) => {
   const root = t.testdir({ ...FILES, run: {}, tls: { "ca.crt": "authority\n" } });
   const tlsDirectory = join(root, "tls");
   await writeMysqldStartupFiles({ ...options(root, { tls: true }), tlsDirectory });
@@ -108,14 +108,14 @@ t.test("writeMysqldStartupFiles() with TLS", async (t) => {
   t.match(readFileSync(join(root, "run/client.cnf"), "utf8"), /ssl-mode=VERIFY_CA/);
 });
 
-t.test("writeMysqldStartupFiles() refuses what cannot work, and says why", async (t) => {
+t.test("writeMysqldStartupFiles() reports an empty or missing password file", async (t) => {
   const root = t.testdir({ ...FILES, root: "\n", run: {} });
   await t.rejects(writeMysqldStartupFiles(options(root)), /root: it is empty/);
   const missing = t.testdir({ run: {}, root: "x" });
   await t.rejects(writeMysqldStartupFiles(options(missing)), /ENOENT.*agent/);
 });
 
-t.test("instanceIdentityOf()", (t) => {
+t.test("instanceIdentityOf() derives the ordinal and the member addresses from the Pod's name", (t) => {
   const identity = instanceIdentityOf(POD);
   t.equal(identity.ordinal, 2);
   const host = "main-1.main.db.svc.cluster.local";

@@ -27,7 +27,7 @@ function podWith(root: string, authority: Authority) {
   return { mount, read, renew };
 }
 
-t.test("a client that trusts only the authority accepts exactly the member's names", async (t) => {
+t.test("a client that trusts only the CA accepts exactly the member's names", async (t) => {
   const authority = generateAuthority(Date.now());
   const { read, renew } = podWith(t.testdir({ ca: {} }), authority);
   const cert = await renew(Date.now());
@@ -46,7 +46,7 @@ t.test("a client that trusts only the authority accepts exactly the member's nam
   t.notOk(await accepts("main-primary", generateAuthority(Date.now()).certificate), "another CA");
 });
 
-t.test("a certificate is renewed after 60 days and for a new authority", async (t) => {
+t.test("a certificate is renewed after 60 days and for a new CA", async (t) => {
   const now = Date.parse("2049-12-01T00:00:00Z");
   const [first, second] = [generateAuthority(now), generateAuthority(now)];
   const { mount, read, renew } = podWith(t.testdir({ ca: {} }), first);
@@ -58,14 +58,14 @@ t.test("a certificate is renewed after 60 days and for a new authority", async (
   t.not(renewed, issued);
   mount({ ...first, certificate: second.certificate });
   await t.rejects(renew(now + 61 * DAY_MS), /do not match/);
-  t.equal(read("tls.crt"), renewed, "half of a new authority changes nothing");
+  t.equal(read("tls.crt"), renewed, "a partly mounted CA changes nothing");
   mount(second);
   const { publicKey } = new X509Certificate(second.certificate);
   t.ok(new X509Certificate(await renew(now + 61 * DAY_MS)).verify(publicKey));
   t.ok(read("tls.key") === key, "the key stays");
 });
 
-t.test("DER lengths and object identifiers", async (t) => {
+t.test("DER encodes lengths and object identifiers", async (t) => {
   const head = (length: number) => der.octetString(Buffer.alloc(length)).subarray(0, -length);
   t.strictSame([127, 128, 255, 256].map((length) => head(length).toString("hex")), [
     "047f",

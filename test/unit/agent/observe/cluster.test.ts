@@ -16,7 +16,7 @@ const instance = (ordinal: number, more: Partial<InstanceStatus>): InstanceStatu
   ...more,
 });
 
-t.test("whose disk takes no writes is told by the reason, not by the words of a message", (t) => {
+t.test("disk problems are recognised by reason, not by message text", (t) => {
   const status = {
     instances: [
       instance(0, { waiting: "DiskFull", message: "in other words" }),
@@ -30,7 +30,7 @@ t.test("whose disk takes no writes is told by the reason, not by the words of a 
   t.end();
 });
 
-t.test("a change that a watch tells of is read within a second, and not each of many", async (t) => {
+t.test("watch notifications are debounced, and each change is read within a second", async (t) => {
   const clock = new FakeClock();
   let reads = 0;
   const get = () => Promise.resolve((reads++, { ...KIND, metadata: { name: "main" }, spec: {} }));
@@ -64,7 +64,7 @@ t.test("a change that a watch tells of is read within a second, and not each of 
   t.equal(reads, 5);
 });
 
-t.test("a status is written only to the Cluster that was read, as it was then", async (t) => {
+t.test("a status write requires the uid and resourceVersion that were read", async (t) => {
   const cluster = {
     ...KIND,
     metadata: { name: "main", uid: "uid-c", resourceVersion: "7" },

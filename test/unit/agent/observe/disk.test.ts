@@ -1,4 +1,4 @@
-// The disk as its observer tells it: full, frozen, refusing, well again, and without ever waiting for it.
+// The disk observer detects a full, stalled, failing or recovered disk without blocking on it.
 
 import { setImmediate as turn } from "node:timers/promises";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ import {
 } from "../../../../src/agent/observe/disk.ts";
 import { FakeClock } from "../../base/fake-clock.ts";
 
-/** An observer of a disk that a test changes, with the time passing between looks. */
+/** An observer of a fake disk. `later` advances the clock and polls. */
 function observed() {
   const clock = new FakeClock();
   const disk: { free: number; write: () => Promise<void> } = {
@@ -35,24 +35,24 @@ function observed() {
   return { disk, later, observer };
 }
 
-t.test("a disk with room that takes writes is no trouble", async (t) => {
+t.test("a writable disk with free space has no problem", async (t) => {
   const { later } = observed();
   t.equal(await later(0), undefined);
   t.equal(await later(5_000), undefined);
 });
 
-t.test("less room than the least is full, since it was first seen, until there is room", async (t) => {
+t.test("a disk is full from when free space drops below the minimum until it recovers", async (t) => {
   const { disk, later } = observed();
   await later(0);
   disk.free = MIN_FREE_BYTES - 1;
   const full = await later(5_000);
   t.match(full, { type: "full" });
-  t.same(await later(5_000), full, "the same trouble");
+  t.same(await later(5_000), full, "the same problem");
   disk.free = MIN_FREE_BYTES;
   t.equal(await later(5_000), undefined);
 });
 
-t.test("a write that does not return is a stalled disk after its limit, until it returns", async (t) => {
+t.test("a disk is stalled from when a write times out until it returns", async (t) => {
   const { disk, later } = observed();
   let thaw = () => {};
   disk.write = () => new Promise((resolve) => thaw = resolve);
@@ -66,7 +66,7 @@ t.test("a write that does not return is a stalled disk after its limit, until it
   t.equal(await later(0), undefined);
 });
 
-t.test("a disk that refuses says why", async (t) => {
+t.test("a failed write is reported with its error", async (t) => {
   const { disk, later } = observed();
   disk.write = () => Promise.reject(new Error("EROFS: read-only file system"));
   const refused = await later(0);
@@ -76,7 +76,7 @@ t.test("a disk that refuses says why", async (t) => {
   t.equal(await later(5_000), undefined);
 });
 
-t.test("a real volume", async (t) => {
+t.test("createDiskIo() measures and writes to a real directory", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "volume-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const ports = createDiskIo(folder);

@@ -11,7 +11,7 @@ const CREATED = "17954600589357117";
 const silent = (ordinal: number) => a.row(ordinal, { state: "UNREACHABLE" });
 /** The primary, cut off from main-1. */
 const CUT_OFF = a.member(0, { members: [a.row(0), silent(1), a.row(2)] });
-/** What main-2 says after main-1 and it went on. */
+/** The view of main-2 after it and main-1 have expelled main-0. */
 const LATER = a.member(2, { viewId: `${CREATED}:6`, members: [a.row(1), a.row(2)] });
 
 const WORDS: readonly { name: string; other: MemberFacts; own?: MemberFacts; expect: boolean }[] = [
@@ -58,7 +58,7 @@ for (const { name, other, own = CUT_OFF, expect } of WORDS) {
   });
 }
 
-/** The others, by host: what they say, how they fail, or that they never answer. */
+/** Fake peers by host: the view or error that each returns. A missing host never answers. */
 function observed(says: Record<string, MemberFacts | SqlError>) {
   const clock = new FakeClock();
   const seen = { asked: [] as string[], sessions: 0 };
@@ -80,7 +80,7 @@ function observed(says: Record<string, MemberFacts | SqlError>) {
   };
   const login = () => Promise.resolve({ user: "agent", password: new Secret("") });
   const observer = new ExpulsionObserver({ open, login, clock });
-  /** Looks every 100 ms for so long, as the guard does while there is doubt. */
+  /** Polls every 100 ms for this long, as the fencing loop does while it suspects an expulsion. */
   const look = async (member: MemberFacts, ms: number, everyMs = 100): Promise<MemberFacts> => {
     for (let time = 0; time < ms; time += everyMs) {
       observer.check(member);
@@ -91,13 +91,13 @@ function observed(says: Record<string, MemberFacts | SqlError>) {
   return { clock, look, observer, says, seen };
 }
 
-t.test("after its first seconds a member asks one of the others twice a second, in turn", async (t) => {
+t.test("after startup, a member polls one peer twice a second, round-robin", async (t) => {
   const { look, observer, seen } = observed({
     [a.hostOf(0)]: a.member(0),
     [a.hostOf(2)]: a.member(2),
   });
   await look(a.member(1), 3_000);
-  t.ok(seen.asked.length > 40, "it may have been expelled before the agent came");
+  t.ok(seen.asked.length > 40, "it may have been expelled before the agent started");
   seen.asked = [];
   await look(a.member(1), 10_000, 500);
   const times = [0, 2].map((ordinal) =>
@@ -108,7 +108,7 @@ t.test("after its first seconds a member asks one of the others twice a second, 
   t.notOk(observer.isSuspected);
 });
 
-t.test("who missed nobody hears that it was expelled, too", async (t) => {
+t.test("a member whose own view is healthy still learns of its expulsion", async (t) => {
   const { look, says } = observed({ [a.hostOf(1)]: a.member(1), [a.hostOf(2)]: a.member(2) });
   await look(a.member(0), 5_000);
   says[a.hostOf(2)] = LATER;
@@ -118,29 +118,37 @@ t.test("who missed nobody hears that it was expelled, too", async (t) => {
   for (const ordinal of [1, 2]) {
     both.says[a.hostOf(ordinal)] = { ...LATER, uuid: a.member(ordinal).uuid };
   }
-  t.equal((await both.look(a.member(0), 600)).expelledIn, LATER.viewId, "from whoever is asked");
+  t.equal(
+    (await both.look(a.member(0), 600)).expelledIn,
+    LATER.viewId,
+    "from whichever peer is polled",
+  );
 });
 
-t.test("who is no member any more is not asked any more", async (t) => {
+t.test("the session to a peer that left the group is closed", async (t) => {
   const { look, seen } = observed({ [a.hostOf(0)]: a.member(0), [a.hostOf(2)]: a.member(2) });
   await look(a.member(1), 5_000);
   await look(a.member(1, { members: [a.row(1), a.row(2)] }), 600);
   t.equal(seen.sessions, 1);
 });
 
-t.test("who is cut off from one member hears from another that it was expelled", async (t) => {
+t.test("a member that is cut off from one peer learns of its expulsion from another", async (t) => {
   const { look, says, seen } = observed({ [a.hostOf(2)]: a.member(2) });
   t.equal((await look(CUT_OFF, 1_000)).expelledIn, undefined);
-  t.same(new Set(seen.asked), new Set([a.hostOf(1), a.hostOf(2)]), "all others are asked");
+  t.same(new Set(seen.asked), new Set([a.hostOf(1), a.hostOf(2)]), "all peers are polled");
   says[a.hostOf(2)] = LATER;
   t.equal((await look(CUT_OFF, 200)).expelledIn, LATER.viewId);
   delete says[a.hostOf(2)];
-  t.equal((await look(CUT_OFF, 5_000)).expelledIn, LATER.viewId, "what is shown stays so");
+  t.equal(
+    (await look(CUT_OFF, 5_000)).expelledIn,
+    LATER.viewId,
+    "a proven expulsion is remembered",
+  );
   const back = a.member(0, { viewId: `${CREATED}:7` });
   t.equal((await look(back, 100)).expelledIn, undefined, "until it is a member again");
 });
 
-t.test("who misses another member asks ten times a second", async (t) => {
+t.test("a member with an unreachable peer polls ten times a second", async (t) => {
   const { look, observer, seen } = observed({ [a.hostOf(2)]: a.member(2) });
   await look(a.member(0), 5_000);
   seen.asked = [];
@@ -149,7 +157,7 @@ t.test("who misses another member asks ten times a second", async (t) => {
   t.ok(seen.asked.length >= 9, `${seen.asked.length} times in a second`);
 });
 
-t.test("whoever asks one of them in vain asks all of them, before the server misses anybody", async (t) => {
+t.test("one peer's timeout triggers polling of all peers before mysqld suspects any", async (t) => {
   const { look, observer, says } = observed({
     [a.hostOf(1)]: a.member(1),
     [a.hostOf(2)]: a.member(2),
@@ -165,12 +173,12 @@ t.test("whoever asks one of them in vain asks all of them, before the server mis
   t.equal((await look(a.member(0), 200)).expelledIn, LATER.viewId);
 });
 
-t.test("whom the server cannot reach may be the one who tells", async (t) => {
+t.test("a peer that mysqld cannot reach can still report the expulsion", async (t) => {
   const { look } = observed({ [a.hostOf(1)]: { ...LATER, uuid: a.uuidOf(1) } });
   t.equal((await look(CUT_OFF, 200)).expelledIn, LATER.viewId);
 });
 
-t.test("whoever stood still asks when it goes on", async (t) => {
+t.test("a member that was frozen polls rapidly when it resumes", async (t) => {
   const { clock, look, observer, seen } = observed({
     [a.hostOf(0)]: a.member(0),
     [a.hostOf(2)]: a.member(2),
@@ -183,7 +191,7 @@ t.test("whoever stood still asks when it goes on", async (t) => {
   t.ok(seen.asked.length > 10, "ten times a second");
 });
 
-t.test("as long as nobody answers it goes on asking", async (t) => {
+t.test("keeps polling while no peer answers", async (t) => {
   const { look, observer, says } = observed({ [a.hostOf(2)]: a.outside(7) });
   await look(a.member(1), 20_000);
   t.ok(observer.isSuspected);
@@ -192,37 +200,37 @@ t.test("as long as nobody answers it goes on asking", async (t) => {
   t.notOk(observer.isSuspected);
 });
 
-t.test("a server outside the group asks nobody", async (t) => {
+t.test("a server outside the group polls no peer", async (t) => {
   const { look, seen } = observed({});
   await look(a.outside(1), 1_000);
   t.same(seen.asked, []);
 });
 
-t.test("it doubts until one says that it is a member, or for 2.5 s", async (t) => {
+t.test("waiting for a peer to confirm membership ends after 2.5 s", async (t) => {
   const { look, observer, says } = observed({ [a.hostOf(0)]: a.outside(7) });
   observer.check(a.member(1));
   await settle();
-  t.ok(observer.awaitsConfirmation, "nobody has answered");
+  t.ok(observer.awaitsConfirmation, "no peer has answered");
   await look(a.member(1), 2_000);
-  t.ok(observer.awaitsConfirmation, "and whoever has the name of a member says nothing of it");
+  t.ok(observer.awaitsConfirmation, "another server at a member's address confirms nothing");
   says[a.hostOf(2)] = a.member(2);
-  // main-2 hangs in its first question and is asked by nobody else.
+  // The first query to main-2 hangs, and no second one is sent.
   await look(a.member(1), 600);
   t.notOk(observer.awaitsConfirmation);
-  t.ok(observer.isSuspected, "it goes on asking");
+  t.ok(observer.isSuspected, "it keeps polling");
 });
 
-t.test("the word of one who knows it ends the doubt", async (t) => {
+t.test("a peer whose view contains the member confirms its membership", async (t) => {
   const before = a.member(2, { viewId: `${CREATED}:4`, members: [a.row(0), a.row(2)] });
   const { look, observer, says } = observed({ [a.hostOf(2)]: before });
   await look(a.member(1), 200);
-  t.ok(observer.awaitsConfirmation, "a view from before it joined says nothing");
+  t.ok(observer.awaitsConfirmation, "a view from before it joined confirms nothing");
   says[a.hostOf(2)] = a.member(2);
   await look(a.member(1), 200);
   t.notOk(observer.awaitsConfirmation);
 });
 
-t.test("a session that opens after the end is closed", async (t) => {
+t.test("a session that opens after close() is closed", async (t) => {
   const { observer, seen } = observed({ [a.hostOf(1)]: a.member(1), [a.hostOf(2)]: a.member(2) });
   observer.check(CUT_OFF);
   observer.close();

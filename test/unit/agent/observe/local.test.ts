@@ -8,7 +8,7 @@ import { type Session, SqlError } from "../../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import * as a from "../builders.ts";
 
-/** What one look says while somebody else looks, and how often the own session was asked for the member. */
+/** Observes once while the fencing loop polls. `asked` counts the observer's own member queries. */
 async function lookBeside(share: (clock: FakeClock) => Promise<MemberStateObservation>) {
   const clock = new FakeClock();
   let asked = 0;
@@ -34,13 +34,13 @@ async function lookBeside(share: (clock: FakeClock) => Promise<MemberStateObserv
   return { at, server, asked };
 }
 
-t.test("a look takes the answer that somebody else has just got", async (t) => {
+t.test("an observation reuses the result of a concurrent poll", async (t) => {
   const share = (clock: FakeClock) =>
     Promise.resolve({ at: clock.monotonic() - 5, member: a.member(1) });
   t.match(await lookBeside(share), { at: -5, server: "up", asked: 0 });
 });
 
-t.test("where their session was ended it asks with its own", async (t) => {
+t.test("an observation uses its own session if the shared one was closed", async (t) => {
   const share = () => Promise.reject(new SqlError("the connection is closed", {}));
   t.match(await lookBeside(share), { at: 0, server: "up", asked: 1 });
 });

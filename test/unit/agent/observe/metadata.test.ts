@@ -38,7 +38,7 @@ const CASES: readonly [title: string, MemberFacts, Partial<DataFacts>, says?: Re
   ["the volume of another group", outside(1), { ...OTHER, groupName: "other" }],
 ];
 
-t.test("damaged metadata", async (t) => {
+t.test("describeMetadataDamage() recognises dropped, emptied and overwritten metadata", async (t) => {
   for (const [title, server, changes, says] of CASES) {
     const found = describeMetadataDamage(
       { cluster: cluster(), local: up(server) },

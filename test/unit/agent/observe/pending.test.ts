@@ -26,20 +26,26 @@ t.test("changedSettingNames() names what differs, whatever the order", (t) => {
   t.end();
 });
 
-t.test("what another version sets by itself is nobody's change", (t) => {
+t.test("a default that differs between operator versions is not a pending change", (t) => {
   const own = { v1: "a = 1\nold = 1", v2: "a = 2\nnew = 1" };
   const cases: [why: string, written: string, wanted: string, names: string[], early?: boolean][] =
     [
-      ["nobody asks for anything", own.v1, own.v2, []],
-      ["the user has a value of his own", "a = 7\nold = 1", "a = 7\nnew = 1", []],
+      ["the user sets nothing", own.v1, own.v2, []],
+      ["the user sets a value", "a = 7\nold = 1", "a = 7\nnew = 1", []],
       ["and changes it", "a = 7\nold = 1", "a = 8\nnew = 1", ["a"]],
-      ["and takes it back", "a = 7\nold = 1", own.v2, ["a"]],
-      ["and has one from now on", own.v1, "a = 7\nnew = 1", ["a"]],
-      ["a Pod that does not tell: what is new", "b = 1", "b = 1\nnew = 1", [], true],
-      ["the same, and a change", "b = 1", "b = 2\nnew = 1", ["b"], true],
-      ["what the agent puts before the user's own", "", "init_connect = CLOSED_BY_THE_AGENT;", []],
+      ["and removes it", "a = 7\nold = 1", own.v2, ["a"]],
+      ["and sets one for the first time", own.v1, "a = 7\nnew = 1", ["a"]],
       [
-        "and before something",
+        "a Pod that does not record its defaults: a new default",
+        "b = 1",
+        "b = 1\nnew = 1",
+        [],
+        true,
+      ],
+      ["the same, and a change", "b = 1", "b = 2\nnew = 1", ["b"], true],
+      ["the agent's prefix of init_connect", "", "init_connect = CLOSED_BY_THE_AGENT;", []],
+      [
+        "the same prefix before the user's value",
         "init_connect = SET @a = 1",
         "init_connect = CLOSED_BY_THE_AGENT;SET @a = 1",
         [],
@@ -53,7 +59,7 @@ t.test("what another version sets by itself is nobody's change", (t) => {
   t.end();
 });
 
-t.test("PendingRestartChecker looks again after a while, and keeps what it knows when a file is gone", async (t) => {
+t.test("PendingRestartChecker rechecks after a delay, and keeps its result when a file is missing", async (t) => {
   const clock = new FakeClock();
   let wanted: string | undefined = "a = 1";
   const serverFiles = () =>

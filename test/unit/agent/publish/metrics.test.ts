@@ -2,7 +2,7 @@ import t from "tap";
 import { AgentMetrics } from "../../../../src/agent/publish/metrics.ts";
 import * as a from "../builders.ts";
 
-t.test("the age is that of the last answer, however often a server was asked since", (t) => {
+t.test("the observation age is measured from the last successful answer", (t) => {
   const metrics = new AgentMetrics(a.identity(1));
   const ageAt = (now: number): string | undefined => {
     metrics.updateForScrape({ now, lagSeconds: undefined });

@@ -42,7 +42,7 @@ const TABLE: readonly [
     503,
   ],
   ["the observation is too old", state({ now: a.NOW + MAX_OBSERVATION_AGE_MS + 1 }), 200, 200, 503],
-  ["the loop stands still", state({ now: a.NOW + LIVENESS_TIMEOUT_MS + 1 }), 503, 503, 503],
+  ["the loop is stuck", state({ now: a.NOW + LIVENESS_TIMEOUT_MS + 1 }), 503, 503, 503],
 ];
 
 for (const [name, state, live, startup, ready] of TABLE) {
@@ -55,7 +55,7 @@ for (const [name, state, live, startup, ready] of TABLE) {
   });
 }
 
-t.test("buildProbeResponse() says what is wrong when asked", (t) => {
+t.test("buildProbeResponse() gives details on request", (t) => {
   t.same(JSON.parse(buildProbeResponse("/ready", state(), true)?.body ?? ""), {
     "agent-loop": "OK",
     "node-in-cluster": "OK",

@@ -18,7 +18,7 @@ const report = (mysqldRestarts: number) =>
     time: "2026-01-01T00:01:00Z",
   });
 
-/** A publisher, what it wrote (restarts of mysqld), and an API server of which answers may get lost. */
+/** A publisher, the restart counts that it wrote, and an API server that can lose responses. */
 function publishing() {
   const clock = new FakeClock();
   const written: number[] = [];
@@ -47,7 +47,7 @@ t.test("a report is written when its meaning has changed", async (t) => {
   t.same(written, [0, 1, 0]);
 });
 
-t.test("a write whose answer was lost may have been done: what was there before is written anew", async (t) => {
+t.test("after a write whose response was lost, the previous report is written again", async (t) => {
   const { clock, network, publish, written } = publishing();
   await publish(0);
   network.losesAnswers = true;

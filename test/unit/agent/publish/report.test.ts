@@ -45,7 +45,7 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     readOnly: undefined,
   }],
   [
-    "a primary that takes no writes",
+    "a read-only primary",
     input({
       facts: with_(0, a.up(a.member(0, { superReadOnly: true }))),
       before: aReport({ role: "primary", observedAt: "2026-01-01T00:00:57Z" }),
@@ -60,12 +60,12 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     }),
     { state: "Online", role: "primary", readOnly: undefined },
   ],
-  ["a secondary, which takes none either", input({ facts: a.facts(1) }), {
+  ["a secondary, which is always read-only", input({ facts: a.facts(1) }), {
     role: "secondary",
     readOnly: undefined,
   }],
   [
-    "a primary that leaves for its disk still says why",
+    "a primary that leaves because of its disk, which still gives the reason",
     input({
       facts: a.facts(0, { disk: { type: "full", since: 0, detail: "" } }),
       decision: { type: "leave-group" },
@@ -114,7 +114,7 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     { plan: undefined, waiting: undefined, action: { type: "reboot-cluster" } },
   ],
   [
-    "a clone into it",
+    "a member that is being cloned",
     input({
       running: { type: "add-instance", since: "s", attempt: 1 },
       progress: "clone: FILE COPY 40 %",
@@ -145,7 +145,7 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     { waiting: { reason: "WaitingForLease", message: /main-1_uid/ } },
   ],
   [
-    "something is being done",
+    "a running action",
     input({
       decision: wait("Recovering", "x"),
       running: { type: "add-instance", since: "2026-01-01T00:00:00Z", attempt: 2 },
@@ -158,12 +158,12 @@ for (const [name, input, expect] of TABLE) {
   t.test(`buildInstanceReport() of ${name}`, (t) => {
     const report = buildInstanceReport(input);
     t.match(report, expect);
-    t.same(parseInstanceReport(renderInstanceReport(report)), report, "is one");
+    t.same(parseInstanceReport(renderInstanceReport(report)), report, "survives a round trip");
     t.end();
   });
 }
 
-t.test("buildInstanceReport() keeps since when the reason stays", (t) => {
+t.test("buildInstanceReport() keeps waiting.since while the reason is unchanged", (t) => {
   const decision = wait("WaitingForPrimary", "text");
   const before = buildInstanceReport(input({ decision }));
   const after = buildInstanceReport(input({ decision, before, time: "2026-01-01T00:02:00Z" }));

@@ -31,7 +31,7 @@ t.test("labels are held back while the primary Service is moved, and written aft
   roles.hold();
   roles.want(demoted, NEVER);
   await settle();
-  t.strictSame(written, [], "kube-proxy has its turn still");
+  t.strictSame(written, [], "kube-proxy must process the Service first");
   await roles.pointServiceToPrimary("main-1", "1:6", NEVER);
   t.strictSame(written, ["main-primary"]);
   roles.release();
@@ -42,11 +42,11 @@ t.test("labels are held back while the primary Service is moved, and written aft
   const outside = { labels: new Map([["main-0", null]]) };
   roles.want(outside, NEVER);
   await settle();
-  t.equal(written.length, 3, "who is outside takes its label away at once");
+  t.equal(written.length, 3, "a member outside the group removes its label at once");
   await clock.advance(5_000);
   roles.want(demoted, NEVER);
   await settle();
-  t.equal(written.length, 4, "nor are the others held back for long");
+  t.equal(written.length, 4, "other labels are held for 5 s at most");
 });
 
 t.test("the primary Service is read before an election, and only written after it", async (t) => {
@@ -102,7 +102,11 @@ t.test("the primary Service is read before an election, and only written after i
   t.strictSame(await want({ mayBeElected: true }), [read]);
   live = leading("main-0", "12");
   const again = [read, "look", "patch demo/main-primary of 12 main-1"];
-  t.strictSame(await want({ primary }), again, "that it leads there is not taken from before");
+  t.strictSame(
+    await want({ primary }),
+    again,
+    "an earlier read that names this Pod is not trusted",
+  );
 
   isPrimary = false;
   const newer = { pod: "main-1", viewId: "1:8" };
@@ -111,11 +115,11 @@ t.test("the primary Service is read before an election, and only written after i
   t.strictSame(
     await want({ primary: newer }),
     again,
-    "a look that says no is followed by the next at once",
+    "a failed confirmation is retried at once",
   );
 });
 
-t.test("a Pod of the own name that came after gets no label", async (t) => {
+t.test("a replacement Pod with the same name gets no label from the old agent", async (t) => {
   for (const { uid, written } of [{ uid: "uid-0", written: 1 }, { uid: "uid-9", written: 0 }]) {
     let patches = 0;
     const get = () => Promise.resolve({ metadata: { name: "main-0", uid } });
@@ -133,7 +137,7 @@ t.test("a Pod of the own name that came after gets no label", async (t) => {
   }
 });
 
-t.test("a label that another agent took away by an older view is soon back", async (t) => {
+t.test("a label that an agent with a stale view removed is restored within 5 s", async (t) => {
   const live = {
     metadata: { name: "main-0", uid: "uid-0", labels: {} as Record<string, string | null> },
   };
@@ -159,7 +163,7 @@ t.test("a label that another agent took away by an older view is soon back", asy
   t.equal(await want(), "primary");
 });
 
-t.test("a Pod gets no role for a member that still runs in the Pod before it", async (t) => {
+t.test("a new Pod gets no role while the member still runs in its predecessor", async (t) => {
   const report = (serverUuid?: string) => ({
     [AGENT_REPORT_ANNOTATION]: JSON.stringify({
       ...{ observedAt: "2026-01-01T00:00:00Z", state: "Offline", quorum: false, members: [] },
@@ -192,7 +196,7 @@ t.test("a Pod gets no role for a member that still runs in the Pod before it", a
   }
 });
 
-t.test("who hands over finds that the new primary's agent has moved the Service already", async (t) => {
+t.test("the old primary does not retry if the new primary's agent has already moved the Service", async (t) => {
   const live = {
     metadata: { name: "main-primary", resourceVersion: "7" },
     spec: { selector: { "statefulset.kubernetes.io/pod-name": "main-0" } },

@@ -44,7 +44,7 @@ function stepFor(...changes: Change[]): string {
   }`;
 }
 
-t.test("the next step", async (t) => {
+t.test("each site state leads to the expected next step", async (t) => {
   const rows: [string, Change[], string][] = [
     ["a healthy standby", [], "none"],
     ["an active site", [active], "none"],
@@ -83,7 +83,7 @@ t.test("the next step", async (t) => {
   for (const [name, changes, expected] of rows) t.equal(stepFor(...changes), expected, name);
 });
 
-t.test("the cut-over", async (t) => {
+t.test("classifyCutover() finds a cut-over proven, waiting or blocked", async (t) => {
   const backlog = channel({ received: `${OTHER}:1-12` });
   const rows: [Change[], string][] = [
     [[], "blocked SourceWritable"],
@@ -129,7 +129,7 @@ t.test("an approval is valid for one situation", async (t) => {
   t.equal(stepFor(...lost, holder, unasked), "1 self open", "a promoted peer would still win");
 });
 
-t.test("the record tells a forced promotion from a proven one", async (t) => {
+t.test("the site record distinguishes a forced promotion from a proven one", async (t) => {
   const lost = [requested, away()];
   const approvedPlan = hashPromotion(factsWith(...lost), "Unreachable");
   const forced = decideWithSource(factsWith(...lost, set({ approvedPlan })));

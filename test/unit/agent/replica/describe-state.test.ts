@@ -33,7 +33,7 @@ import {
 
 const FAILED = { isRunning: false, error: "failed" };
 
-t.test("the state of replication", async (t) => {
+t.test("deriveReplicaState() classifies the state of replication", async (t) => {
   const rows: [Change[], string, number?][] = [
     [[], "Following", 30],
     [[], "ReplicaLagging", 31],
@@ -65,12 +65,12 @@ t.test("an active site names the plan that forced its promotion", async (t) => {
   t.notMatch(messageOf(active), /forced/);
 });
 
-t.test("a diverged Cluster is first told how to keep its data", async (t) => {
+t.test("the message for a diverged Cluster first explains how to keep its data", async (t) => {
   const { message } = deriveReplicaState(factsWith(extra({ errant: `${SELF}:4` })), 0);
   t.match(message, /set spec.replica.enabled to false and approve.*Only if the source.*delete/);
 });
 
-t.test("a returning site is told that its peer is active", async (t) => {
+t.test("the message for a returning site says that its peer is active", async (t) => {
   const errant = extra({ errant: `${SELF}:4` });
   const facts = factsWith(peer({ term: 2, openIn: "5", openedBy: "abc" }), errant);
   const { message } = deriveReplicaState(facts, 0);
@@ -157,7 +157,7 @@ t.test("a stopped standby's lag is unknown if its backlog predates the samples",
   }
 });
 
-t.test("which binary log events change application data", async (t) => {
+t.test("changesApplicationData() classifies binary log events", async (t) => {
   const rows = [
     ["Table_map", "table_id: 9 (app.t)", true],
     ["Table_map", "table_id: 9 (mysql2.t)", true],

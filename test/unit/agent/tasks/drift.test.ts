@@ -111,7 +111,7 @@ function world(...servers: Server[]) {
   return { after, parts, statements };
 }
 
-t.test("when schemas are compared, and what keeps a finding", async (t) => {
+t.test("schemas are compared again after DDL, and a finding lasts until they match", async (t) => {
   const [own, peer]: [Server, Server] = [{}, {}];
   const { after, parts, statements } = world(own, peer);
   const task = new SchemaDriftDetector(parts);
@@ -202,7 +202,7 @@ t.test("MySQL Shell runs only if it would stay inside the Cluster", async (t) =>
   t.match(
     await outcome(1, foreign, {}),
     /not started: .* on main-0\./,
-    "the primary's copy counts too",
+    "the primary's copy is checked too",
   );
   const members = [...TWO, row(2, { host: "other" })];
   t.match(await outcome(0, { members }), /not started: the group contains other:3306/);

@@ -1,4 +1,4 @@
-// When a member gives up its weight in elections, and when it takes it back.
+// When a member lowers its election weight, and when it restores it.
 
 import t from "tap";
 import { ElectionWeightAdjuster } from "../../../../src/agent/tasks/election-weight.ts";
@@ -35,25 +35,25 @@ function start(weight: number) {
   return { pass, server };
 }
 
-t.test("a member whose disk is full has no weight until its server has gone on", async (t) => {
+t.test("a member whose disk is full lowers its weight until mysqld has resumed", async (t) => {
   const { pass, server } = start(50);
   t.equal(await pass(20), 50);
   const { asked } = server;
   t.equal(await pass(60), 50);
-  t.equal(server.asked, asked, "a healthy member asks nothing");
+  t.equal(server.asked, asked, "a healthy member sends no query");
   t.ok(await pass(6, FULL) < 50);
-  t.ok(await pass(60) < 50, "there is room, and the server may not know it");
+  t.ok(await pass(60) < 50, "there is free space, but mysqld may not have noticed yet");
   t.equal(await pass(20), 50);
 });
 
-t.test("an agent takes back what the one before it has left", async (t) => {
+t.test("a restarted agent restores the weight that its predecessor lowered", async (t) => {
   const { pass, server } = start(50);
   await pass(6, FULL);
   t.equal(await start(server.weight).pass(1), 50);
-  t.equal(await start(0).pass(1), 0, "a person's own is left alone");
+  t.equal(await start(0).pass(1), 0, "an administrator's weight is left alone");
 });
 
-t.test("what fails is tried again", async (t) => {
+t.test("a failed weight change is retried", async (t) => {
   const { pass, server } = start(50);
   server.answers = false;
   await pass(6, FULL);

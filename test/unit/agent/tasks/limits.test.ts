@@ -47,7 +47,7 @@ t.test("the memory limit is that of mysqld's container, and the smaller one duri
   t.end();
 });
 
-t.test("the allowance follows the Pod and the claim, and outlasts the API server", async (t) => {
+t.test("the observed limits follow the Pod and the claim, and survive an API server outage", async (t) => {
   const clock = new FakeClock();
   const objects = new Map<string, object>();
   const get = ({ name }: { name: string }) =>

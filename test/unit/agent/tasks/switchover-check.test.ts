@@ -124,13 +124,13 @@ t.test("a request is held by a statement, then by the new primary's backlog", as
   t.notOk(w.server.isHeld);
 });
 
-t.test("a secondary that is to take over checks the primary's server", async (t) => {
+t.test("a switchover candidate checks for blockers on the primary", async (t) => {
   const w = world(1);
   t.match(await w.look({ upgradeCandidate: "main-1" }), /connection 7 .* on main-0/);
   t.strictSame([...w.server.hosts], [a.hostOf(0)]);
 });
 
-t.test("the primary is clear for a restart only after a check that was asked for", async (t) => {
+t.test("the primary is cleared for a restart only after a requested check", async (t) => {
   const w = world();
   const asked = { switchover: { restartNext: "main-0" } };
   t.match(await w.look(asked), /connection 7/);

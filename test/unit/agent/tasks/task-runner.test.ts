@@ -22,7 +22,7 @@ function start(...regular: Task[]) {
   return { logged, runner, tick };
 }
 
-t.test("a round that is hurried during another starts when that one has ended", async (t) => {
+t.test("a run that is requested during another starts when that one has ended", async (t) => {
   const started: ((delayMs: number) => void)[] = [];
   let isUrgent = false;
   const { tick } = start({

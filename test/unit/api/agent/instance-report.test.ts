@@ -46,12 +46,12 @@ t.test("renderInstanceReport() does not depend on the order of members and keys"
   t.equal(renderInstanceReport(shuffled), renderInstanceReport(online));
 });
 
-t.test("parseInstanceReport() takes a report of a newer agent and drops what it does not know", async (t) => {
+t.test("parseInstanceReport() accepts a newer agent's report and drops unknown fields", async (t) => {
   const text = JSON.stringify({ ...starting, colour: "red" });
   t.strictSame(parseInstanceReport(text), starting);
 });
 
-t.test("parseInstanceReport() gives undefined for anything else", async (t) => {
+t.test("parseInstanceReport() returns undefined for invalid input", async (t) => {
   const rows = {
     none: undefined,
     empty: "",

@@ -32,7 +32,7 @@ t.test("parseClusterSpec() fills in the defaults of an empty spec", async (t) =>
   }
 });
 
-t.test("parseClusterSpec() takes a spec with every field", async (t) => {
+t.test("parseClusterSpec() accepts a spec with every field", async (t) => {
   t.strictSame(parseClusterSpec(fullSpec), { ok: true, spec: fullSpec });
   t.strictSame(parseClusterSpec(standbySpec), { ok: true, spec: standbySpec });
   const fields = Object.keys(specSchema.properties ?? {});
@@ -40,13 +40,13 @@ t.test("parseClusterSpec() takes a spec with every field", async (t) => {
   t.strictSame(missing, ["imagePullSecret", "multiMaster"], "the full spec is full");
 });
 
-t.test("parseClusterSpec() takes the original operator's names", async (t) => {
+t.test("parseClusterSpec() accepts the original operator's field names", async (t) => {
   const result = parseClusterSpec({ multiMaster: true, imagePullSecret: [{ name: "a" }] });
   t.match(result, { ok: true, spec: { multiPrimary: true, imagePullSecrets: [{ name: "a" }] } });
   t.notOk("spec" in result && "multiMaster" in result.spec);
 });
 
-t.test("parseClusterSpec() takes null for absent, also deep inside", async (t) => {
+t.test("parseClusterSpec() treats null as absent, also in nested fields", async (t) => {
   t.match(parseClusterSpec({ members: null, affinity: null, resources: { server: null } }), {
     ok: true,
     spec: { members: 3, resources: { server: undefined } },
@@ -83,7 +83,7 @@ t.test("parseClusterSpec() names all problems at once, each with a remedy", asyn
   );
 });
 
-t.test("clusterNameIssues() refuses what cannot name all derived objects", async (t) => {
+t.test("clusterNameIssues() refuses names that make a derived object's name invalid", async (t) => {
   for (const { name, why } of badNames) {
     t.match(clusterNameIssues(name), [{ path: "metadata.name", remedy: /.+/ }], why);
   }
@@ -117,7 +117,7 @@ t.test("parseClusterSpec() survives any JSON", async (t) => {
   t.pass("no exception");
 });
 
-t.test("tolerations compare as those of Kubernetes do", async (t) => {
+t.test("parseClusterSpec() accepts every toleration operator of Kubernetes", async (t) => {
   for (const operator of ["Exists", "Equal", "Lt", "Gt"]) {
     const tolerations = [{ key: "speed", operator, ...(operator !== "Exists" && { value: "5" }) }];
     t.ok(parseClusterSpec({ tolerations }).ok, operator);

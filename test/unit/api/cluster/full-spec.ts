@@ -1,6 +1,6 @@
-// A valid Cluster.spec with every field set: the ground from which the tables of bad input start, so that
-// each row is wrong in one place only. `imagePullSecret` and `multiMaster` are other names of fields that
-// are here, and a Cluster starts from one source: `initFrom.backup` and `initFrom.clone` are others.
+// A valid Cluster.spec with every field set. The tables of invalid input start from it, so that
+// each row is wrong in one place only. It omits the aliases `imagePullSecret` and `multiMaster`,
+// and `initFrom.backup` and `initFrom.clone`, because a Cluster has only one initial source.
 
 import type { ClusterSpecInput } from "../../../../src/api/cluster/cluster.ts";
 

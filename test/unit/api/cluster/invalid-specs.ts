@@ -174,8 +174,8 @@ const combinations: BadSpec[] = [
   row("a reserved annotation", ["podMetadata", "annotations"], {
     "mysql.oracle.com/instance": "x",
   }),
-  row("a variable that we decide", ["mysqld"], { server_id: 5 }),
-  row("a variable that we decide, made optional", ["mysqld"], { loose_super_read_only: 0 }),
+  row("a variable that the operator enforces", ["mysqld"], { server_id: 5 }),
+  row("an enforced variable with the loose prefix", ["mysqld"], { loose_super_read_only: 0 }),
   row("a variable with a dash", ["mysqld"], { "max-connections": 5 }),
   row("a variable in capitals", ["mysqld"], { Max_connections: 5 }),
   row("a variable of Group Replication", ["mysqld"], { group_replication_member_weight: 5 }),
@@ -188,7 +188,7 @@ const combinations: BadSpec[] = [
     { ...row(time, ["initFrom", "until", "time"], time), onlyApiServer: true }
   )),
   ...["volumeClaimTemplate", "backupVolumeClaimTemplate"].flatMap((template) => [
-    row("a volume name of ours", [template, "metadata", "name"], "tmp"),
+    row("a reserved volume name", [template, "metadata", "name"], "tmp"),
     row("a read-only volume", [template, "spec", "accessModes"], ["ReadOnlyMany"]),
     row("no size", [template, "spec", "resources", "requests"], { cpu: "1" }),
     row("size zero", [template, "spec", "resources", "requests"], { storage: "0Gi" }),
@@ -200,9 +200,9 @@ const combinations: BadSpec[] = [
     "data",
     "spec.backupVolumeClaimTemplate",
   ),
-  row("a sidecar with our name", ["sidecars", 0, "name"], "agent"),
-  row("a sidecar on our port", ["sidecars", 0, "ports", 0, "containerPort"], 3306),
-  row("a volume with our name", ["volumes", 0, "name"], "operator-storage"),
+  row("a sidecar with a reserved name", ["sidecars", 0, "name"], "agent"),
+  row("a sidecar on a reserved port", ["sidecars", 0, "ports", 0, "containerPort"], 3306),
+  row("a volume with a reserved name", ["volumes", 0, "name"], "operator-storage"),
   row("a volume with the data volume's name", ["volumes", 0, "name"], "data", "spec.volumes"),
   ...["/", "/tmp/", "/var/lib", "/var/lib/mysql/data", "/run/mysql-operator"].map((path) =>
     row(`a mount at ${path}`, ["server", "volumeMounts", 0, "mountPath"], path)
@@ -210,13 +210,13 @@ const combinations: BadSpec[] = [
   row("root", ["securityContext", "runAsUser"], 0),
   row("a backup without a volume for it", ["volumeClaimTemplate"], undefined, "spec.initFrom"),
   row(
-    "two places for one backup",
+    "two storage providers for one backup",
     ["initFrom", "location", "storageProvider", "persistentVolumeClaim"],
     { claimName: "backups" },
     "spec.initFrom.location.storageProvider",
   ),
   row(
-    "a path that leads elsewhere",
+    "a path with parent segments",
     ["initFrom", "location", "path"],
     "db/../other",
   ),

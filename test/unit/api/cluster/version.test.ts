@@ -6,7 +6,7 @@ import {
   seriesOf,
 } from "../../../../src/api/cluster/version.ts";
 
-t.test("isSupportedVersion() takes what MySQL publishes of the supported series", async (t) => {
+t.test("isSupportedVersion() accepts the published versions of the supported series", async (t) => {
   for (
     const text of [
       "8.0",
@@ -41,7 +41,7 @@ t.test("isSupportedVersion() takes what MySQL publishes of the supported series"
   }
 });
 
-t.test("parseVersion() gives the parts", async (t) => {
+t.test("parseVersion() splits a version into its parts", async (t) => {
   t.strictSame(parseVersion("9.7.4-2"), { major: 9, minor: 7, patch: 4, revision: "2" });
   t.strictSame(parseVersion("8.4"), { major: 8, minor: 4 });
   t.strictSame(parseVersion("9.7.4-log"), { major: 9, minor: 7, patch: 4, revision: "log" });
@@ -50,7 +50,7 @@ t.test("parseVersion() gives the parts", async (t) => {
   }
 });
 
-t.test("compareVersions() orders", async (t) => {
+t.test("compareVersions() orders versions numerically", async (t) => {
   const rows: [string, string, number][] = [
     ["8.0.34", "8.4.0", -1],
     ["9.7.4", "8.4.6", 1],

@@ -1,7 +1,7 @@
 import t from "tap";
 import { areInterchangeableVersions } from "../../../../../src/agent/act/switchover/redirect.ts";
 
-t.test("clients are not moved for a switchover that the versions forbid", async (t) => {
+t.test("clients are not redirected for a switchover between incompatible versions", async (t) => {
   for (
     const [target, primary, expected] of [
       ["9.7.4-2", "9.7.4", true],

@@ -10,12 +10,12 @@ const plan = (received: string) =>
     `${SOURCE}:10`,
   );
 
-t.test("an approval holds while the server only forgets what it had received and executed", (t) => {
+t.test("a plan is unchanged when the server forgets received transactions that it has executed", (t) => {
   t.same(plan(`${SOURCE}:1-8:mysqlsh:1-2`), plan(""));
   t.end();
 });
 
-t.test("it does not when there is more", (t) => {
+t.test("a plan's hash changes when the server has received more transactions", (t) => {
   t.not(plan(`${SOURCE}:11`).hash, plan("").hash);
   t.end();
 });

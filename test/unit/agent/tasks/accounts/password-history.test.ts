@@ -1,4 +1,4 @@
-// What the next Pod on a volume knows of the passwords before, with real files.
+// The encrypted history of earlier passwords that a Pod leaves on its volume, with real files.
 
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +23,7 @@ function pod(volume: string, secrets = { root: "today's", agents: "the agents'" 
 
 const BEFORE = ["the first one", 'it\'s "zwölf"'];
 
-t.test("the next Pod knows the passwords before, and the volume does not show them", async (t) => {
+t.test("the next Pod can read the password history, which is encrypted on the volume", async (t) => {
   const volume = t.testdir({});
   t.strictSame(await pod(volume).read(), [], "a new volume, or one of an earlier version");
   await pod(volume).write(BEFORE);
@@ -32,7 +32,7 @@ t.test("the next Pod knows the passwords before, and the volume does not show th
   t.equal(statSync(join(volume, "kept")).mode & 0o777, 0o600);
 });
 
-t.test("kept passwords follow another password of the agents", async (t) => {
+t.test("the history is re-encrypted when the agents' password changes", async (t) => {
   const [volume, secrets] = [t.testdir({}), { root: "today's", agents: "old" }];
   const first = pod(volume, secrets);
   await first.write(BEFORE);
@@ -41,7 +41,7 @@ t.test("kept passwords follow another password of the agents", async (t) => {
   t.strictSame(await pod(volume, secrets).read(), BEFORE);
 });
 
-t.test("kept passwords that cannot be read: the group is to be told today's", async (t) => {
+t.test("an unreadable history falls back to the current password", async (t) => {
   const volume = t.testdir({});
   await pod(volume, { root: "", agents: "another" }).write(BEFORE);
   t.strictSame(await pod(volume).read(), ["today's", "today's"]);
@@ -50,7 +50,7 @@ t.test("kept passwords that cannot be read: the group is to be told today's", as
   t.strictSame(await pod(volume).read(), ["today's", "today's"], "empty after a power cut");
 });
 
-t.test("passwords are kept once the volume takes writes", async (t) => {
+t.test("the history is saved once the volume is writable", async (t) => {
   const volume = join(t.testdir({}), "later");
   const first = pod(volume);
   await first.write(BEFORE);

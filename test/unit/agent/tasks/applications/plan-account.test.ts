@@ -26,7 +26,7 @@ const FOUND: FoundAccount = {
 };
 const rules = { isLowerCase: false, hasWildcards: true };
 
-t.test("when a password is replaced, kept and discarded", async (t) => {
+t.test("planAccount() replaces, retains or discards a password as the account requires", async (t) => {
   const [SET, KEEP] = ["set the password", "set the password and keep the old one"];
   const rows: [Partial<FoundAccount>, string | undefined, string[]][] = [
     [{}, undefined, []],

@@ -1,4 +1,4 @@
-// What the archiving agent stores and reports, with a scripted server and a storage that can stop answering.
+// What the archiving agent stores and reports, with a scripted server and fake backup storage.
 
 import t, { type Test } from "tap";
 import { BinlogArchiver } from "../../../../../src/agent/tasks/archive/archive.ts";
@@ -97,7 +97,7 @@ t.test("a primary with a backlog stores no checkpoint", async (t) => {
   t.equal(archive.failure, "");
 });
 
-t.test("a storage that does not answer is reported", async (t) => {
+t.test("unresponsive backup storage is reported", async (t) => {
   const { archive, run, world } = start(t);
   await run(10);
   world.hangs = true;
@@ -121,7 +121,7 @@ t.test("a failure lasts until a checkpoint is stored, and only on the primary", 
   t.match(archive, { failure: /^$/, lacksBackup: false, window: undefined });
 });
 
-t.test("a failing storage replaces an earlier cause, and is not replaced", async (t) => {
+t.test("a storage error replaces an earlier cause, and a later cause does not replace it", async (t) => {
   const { archive, run, world } = start(t);
   await run(10);
   const causes = [];

@@ -60,7 +60,7 @@ t.test("lag and replicated DDL neither cause a difference nor hide one", async (
   t.strictSame(wrong, []);
 });
 
-t.test("which objects are named", async (t) => {
+t.test("differing objects are listed until they are repaired", async (t) => {
   const pair = busyPair(1, 0, {
     own: [[database("shop"), "1"], [table("shop", "orders"), "1"], [table("app", "a"), "1"]],
     peer: [[table("app", "a"), "2"], [table("app", "b"), "1"]],

@@ -21,11 +21,11 @@ const GIB = 2 ** 30;
 const POOL = "innodb_buffer_pool_size";
 const REDO_LOG = "innodb_redo_log_capacity";
 
-t.test("buffer pool, redo log, connections, message cache, applier queue, temporary tables", (t) => {
+t.test("decideServerSizes() sizes the buffer pool, redo log, connections and caches", (t) => {
   const sizes = (memory: ContainerMemory, fixed: Partial<ServerSizes> = {}, volume = 100) =>
     Object.entries(decideServerSizes({ memory, fixed, volumeBytes: volume * GIB }))
       .map(([name, value]) => name === "max_connections" ? value : value / MIB);
-  t.strictSame(sizes({ limit: 0 }), [128, 100, 100, 128, 16, 16], "the least");
+  t.strictSame(sizes({ limit: 0 }), [128, 100, 100, 128, 16, 16], "the minimum");
   t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 100, 100, 128, 48, 16]);
   t.strictSame(sizes({ limit: 1.25 * GIB }), [128, 100, 151, 128, 80, 16]);
   t.strictSame(sizes({ limit: 2 * GIB }), [384, 256, 151, 144, 128, 144]);
@@ -39,9 +39,13 @@ t.test("buffer pool, redo log, connections, message cache, applier queue, tempor
   t.strictSame(
     sizes({ limit: 16 * GIB }, { [POOL]: 14 * GIB }),
     [14_336, 8192, 160, 160, 128, 160],
-    "beside the user's buffer pool",
+    "with the user's buffer pool size",
   );
-  t.equal(sizes({ limit: 4 * GIB }, { max_connections: 600 })[0], 640, "room for connections");
+  t.equal(
+    sizes({ limit: 4 * GIB }, { max_connections: 600 })[0],
+    640,
+    "memory is reserved for connections",
+  );
   t.end();
 });
 
@@ -59,7 +63,7 @@ t.test("from 1 GiB on, the automatic sizes fit and never shrink as the memory gr
 
 const options = (settings: Record<string, string> = {}) => new Map(Object.entries(settings));
 
-t.test("the options for mysqld's start", (t) => {
+t.test("planStartOptions() derives mysqld's start options from the memory limit", (t) => {
   const start = (gib: number, settings?: Record<string, string>) => [
     ...planStartOptions({
       memory: { limit: gib * GIB },
@@ -237,7 +241,7 @@ for (const { bySql, expected, has, name, needsRestart = false, reason, ...facts 
   });
 }
 
-t.test("the size that a volume needs, in GiB", (t) => {
+t.test("decideVolumeSize() expands a volume by its usage and growth rate", (t) => {
   const size = (capacity: number, used: number, hourly: number) =>
     (decideVolumeSize({ capacity: capacity * GIB, used: used * GIB, hourlyGrowth: hourly * GIB }) ??
       0) / GIB;
@@ -251,7 +255,7 @@ t.test("the size that a volume needs, in GiB", (t) => {
   t.end();
 });
 
-t.test("what InnoDB is doing with its buffer pool", (t) => {
+t.test("parseBufferPoolActivity() detects resizing and warm-up", (t) => {
   const activity = (load: string, stage = "0", uptime = "20") =>
     Object.values(parseBufferPoolActivity(
       new Map([
