@@ -57,8 +57,11 @@ t.test("a server bound to :: answers on IPv6 and IPv4", async (t) => {
   const handle = () => ({ status: 200, body: "here" });
   const server = await startHealthServer({ address: "::", port: 0, handle });
   t.teardown(() => server.close());
-  const hosts = networkInterfaces()["lo"]?.map(({ address }) => address) ?? ["127.0.0.1"];
-  for (const host of hosts) t.equal((await ask(server.port, "/", { host })).body, "here", host);
+  const addresses = Object.values(networkInterfaces()).flat().map((one) => one?.address);
+  for (const host of ["127.0.0.1", "::1"]) {
+    if (!addresses.includes(host)) t.pass(host, { skip: "this machine lacks the address" });
+    else t.equal((await ask(server.port, "/", { host })).body, "here", host);
+  }
 });
 
 for (const method of ["POST", "PUT", "DELETE", "PATCH", "OPTIONS"]) {

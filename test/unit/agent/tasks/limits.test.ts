@@ -1,6 +1,6 @@
 // What the agent reads about memory and volume, and what it reports about them.
 
-import { linkSync, mkdirSync } from "node:fs";
+import { linkSync, mkdirSync, statSync } from "node:fs";
 import t from "tap";
 import { diskProblemWaitAction } from "../../../../src/agent/decide/disk.ts";
 import {
@@ -138,6 +138,10 @@ t.test("DiskFull says what fills the volume, and what frees it", async (t) => {
     number: 10,
     bytes: MIB,
   }]);
+  if (statSync(`${root}/data/binlog.000009`).blocks * 512 < 4 * MIB) {
+    t.pass("disk usage", { skip: "this file system compresses files or counts their blocks late" });
+    return;
+  }
   const contents = { ...await volume.contents(), other: 0 };
   const { message } = diskProblemWaitAction({
     type: "full",
