@@ -40,8 +40,8 @@ up() {
   kind create cluster --name $NAME --wait 5m
   kind load docker-image --name $NAME "mysql-operator:$version" "mysql-operator-minimal:$version"
   say "3/3  the operator: kubectl apply -k deploy/install"
+  kubectl apply -f deploy/crds/mysqlbackups.yaml >/dev/null
   kubectl apply -k deploy/install >/dev/null
-  kubectl create -f deploy/crds/mysqlbackups.yaml >/dev/null
   kubectl wait --for=condition=Established crd --all --timeout=60s >/dev/null
   kubectl -n mysql-cluster-operator rollout status deployment/mysql-operator --timeout=180s
 }

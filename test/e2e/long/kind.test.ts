@@ -9,8 +9,10 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
 import { DEFAULT_IMAGE_REPOSITORY } from "../../../src/api/cluster/repositories.ts";
+import { DEFAULT_MYSQL_VERSION } from "../../../src/api/cluster/version.ts";
 import { apply, cluster, kubectl, kubectlArgv, run } from "../kubectl.ts";
 import { manualBlocks, scriptOf } from "../manual.ts";
+import { builtMysqlVersion } from "../testbed.ts";
 
 process.env["PREFIX"] = "kind";
 const LONG = { limitMs: 660_000 };
@@ -93,15 +95,19 @@ t.teardown(async () => {
 t.before(async () => {
   symlinkSync(program, join(home, "kubectl"));
   await outputOf(["git", "clone", "-q", ".", clone]);
-  const built = await outputOf(["fixtures/images/build.sh", "pause", "mysql-server", "operator"]);
+  const images = ["pause", "mysql-server", "operator", "operator-minimal"];
+  const built = await outputOf(["fixtures/images/build.sh", ...images]);
   await cluster(["up", "1", ...built.trim().split("\n")], LONG);
   await kubectl(["apply", "-f", "fixtures/kubernetes/nodes.yaml"]);
   await makeHostFolders();
-  const loaded = /^kind load docker-image (\S+)/m
-    .exec(manualBlocks().map(({ text }) => text).join("\n"))?.[1];
+  const [, loaded = ""] = /^kind load docker-image ([^#]+?) +#/m
+    .exec(manualBlocks().map(({ text }) => text).join("\n")) ?? [];
   const tag = ["on", "node1", "ctr", "-n", "k8s.io", "images", "tag"];
-  await cluster([...tag, "localhost/mysql-operator:dev", `docker.io/library/${loaded}`]);
-  await cluster([...tag, "localhost/mysql-server:9.7.4", `${DEFAULT_IMAGE_REPOSITORY}:9.7.4`]);
+  for (const image of loaded.split(" ")) {
+    await cluster([...tag, `localhost/${image.split(":")[0]}:dev`, `docker.io/library/${image}`]);
+  }
+  const official = `${DEFAULT_IMAGE_REPOSITORY}:${DEFAULT_MYSQL_VERSION}`;
+  await cluster([...tag, `localhost/mysql-server:${builtMysqlVersion()}`, official]);
 });
 
 t.test("the operator in the cluster", async (t) => {
@@ -117,7 +123,7 @@ t.test("the operator in the cluster", async (t) => {
 
   await kubectl(["delete", "mysqlcluster/main"], LONG);
   await kubectl(["delete", "persistentvolumeclaims", "--all"], LONG);
-  await kubectl(["delete", "-k", "deploy"], LONG);
+  await kubectl(["delete", "-k", "deploy/install"], LONG);
 });
 
 t.test("the operator as a process", async (t) => {
