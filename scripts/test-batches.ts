@@ -15,7 +15,7 @@ import {
   runTogether,
 } from "./test-files.ts";
 import { type Batch, type FileStep, LOCAL_CLUSTER_ONLY, type Step } from "./test-plan.ts";
-import { filesOf } from "./test-selection.ts";
+import { filesOf, pathOf } from "./test-selection.ts";
 
 const { E2E, E2E_KUBECONFIG, HISTORY_SEEDS = "1", KEEP_CLUSTER, PREFIX = "e2e" } = process.env;
 const DEFAULT_LIMIT_SECONDS = 900;
@@ -94,5 +94,6 @@ function runFileStep(step: FileStep, batchEnv: Environment): Promise<Count> {
   if (options.files.length === 0) {
     return Promise.resolve(failed([], `no test file matches ${step.files.join(" ") || E2E}`));
   }
-  return jobs === "one process" ? runTogether(options) : runFiles({ ...options, jobs });
+  if (jobs !== "one process") return runFiles({ ...options, jobs });
+  return runTogether({ ...options, files: step.files.map(pathOf) });
 }

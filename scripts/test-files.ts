@@ -89,10 +89,13 @@ export async function runFiles(files: Files): Promise<Count> {
   return total;
 }
 
-/** Runs the files in one process, which takes a tenth of the time. There is no second try. */
+/**
+ * Runs the files in one process, which takes a tenth of the time. There is no second try. Pass
+ * globs, because tap names a test's temporary folder after the whole command line.
+ */
 export async function runTogether(files: Omit<Files, "jobs">): Promise<Count> {
   const argv = [join(import.meta.dirname, "test-together.ts"), ...files.files];
-  const together = await attempt(argv, `${files.files.length} files`, files);
+  const together = await attempt(argv, files.files.join(" "), files);
   // The output has tens of thousands of lines, and the closing lines repeat each failed assertion.
   if (!together.isGood) process.stdout.write(`${together.output.slice(-LAST_CHARACTERS)}\n`);
   return countOf(together);

@@ -45,10 +45,12 @@ function splitIntoShards(batches: readonly Batch[], count: number): Batch[][] {
   return shards.map((shard) => batches.filter((batch) => shard.includes(batch)));
 }
 
+export const pathOf = (glob: string): string => `test/${glob}.test.ts`;
+
 /** A file that matches several globs stands once, at the position of the first. */
 export function filesOf({ files, except = [] }: Pick<FileStep, "files" | "except">): string[] {
   const matching = (globs: readonly string[]): string[] =>
-    globs.flatMap((glob) => globSync(`test/${glob}.test.ts`, { cwd: ROOT }).sort());
+    globs.flatMap((glob) => globSync(pathOf(glob), { cwd: ROOT }).sort());
   const excluded = new Set(matching(except));
   return [...new Set(matching(files))].filter((file) => !excluded.has(file));
 }
