@@ -1,7 +1,11 @@
-# One image for the operator and the agent. It contains the runtime, src, the production packages
-# and the MySQL client programs. It is built from scratch and has no shell and no package manager.
+# Two images, both built from scratch, without a shell or a package manager:
 #
-#   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:0.4.0 .
+#   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:VERSION .
+#     The full image, for agents and Jobs: the runtime, src, the production packages, MySQL Shell
+#     and the MySQL client programs. It can also run the operator.
+#   docker build -f deploy/Dockerfile --target operator -t REGISTRY/mysql-operator-minimal:VERSION .
+#     The minimal image: the runtime, and only the code that the operator loads.
+#
 #   --build-arg MYSQL_IMAGE=...   source of the MySQL clients: the newest server series in use, 9.0 or newer
 #   --platform linux/amd64        builds for another architecture; linux/arm64 works too
 #   --build-arg RUNTIME=deno      uses Deno instead of Node.js
@@ -19,9 +23,12 @@ RUN npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund \
 
 FROM ${NODE_IMAGE} AS runtime-node
 # Copies libatomic too: MySQL images may lack it, and it depends only on the C library.
-RUN mkdir -p /runtime/usr/local/bin /runtime/usr/local/lib \
+RUN mkdir -p /runtime/usr/local/bin /runtime/usr/local/lib /runtime/usr/share/sbom \
  && cp "$(command -v node)" /runtime/usr/local/bin/node \
- && ldd /runtime/usr/local/bin/node | awk '/libatomic/ { print $3 }' | xargs -r cp -L -t /runtime/usr/local/lib
+ && ldd /runtime/usr/local/bin/node | awk '/libatomic/ { print $3 }' | xargs -r cp -L -t /runtime/usr/local/lib \
+ && if [ -e /runtime/usr/local/lib/libatomic.so.1 ]; then \
+      dpkg-query -W libatomic1 | sed 's/:[a-z0-9]*//' | grep . || echo libatomic; \
+    fi >/runtime/usr/share/sbom/packages
 
 FROM ${DENO_IMAGE} AS deno
 
@@ -39,9 +46,8 @@ RUN sh /collect-files.sh /files
 
 FROM ${NODE_IMAGE} AS bill
 COPY --from=packages /app /app
-COPY --from=files /files/usr/share/sbom/packages /packages
-COPY scripts/image/bill.ts /
-RUN node /bill.ts /app /packages >/bill.json
+COPY scripts/image /app/scripts/image
+RUN --mount=from=files,source=/files,target=/files node /app/scripts/image/bill.ts mysql-operator /app /files >/bill.json
 
 FROM scratch AS program
 COPY --from=files /files /
@@ -76,6 +82,56 @@ ENV DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1
 COPY deno.json /app/
 ENTRYPOINT ["/usr/local/bin/deno", "run", "-A", "--quiet", "/app/src/main.ts"]
 
+# The minimal image. Its libraries come from NODE_IMAGE, so it needs no MySQL image.
+FROM ${NODE_IMAGE} AS operator-runtime
+COPY --from=runtime /runtime/usr/local/bin /files/usr/local/bin
+COPY deploy/collect-files.sh /collect-files.sh
+RUN sh /collect-files.sh --runtime-only /files
+
+FROM packages AS operator-code
+COPY LICENSE /app/
+COPY scripts/image /app/scripts/image
+COPY src /app/src
+RUN --mount=from=operator-runtime,source=/files,target=/files node scripts/image/operator-code.ts /code \
+ && node scripts/image/bill.ts mysql-operator-minimal /code /files >/bill.json
+
+# Node.js names the cache's folder after the user, so uid 27 fills it. It then belongs to root.
+FROM ${NODE_IMAGE} AS operator-cache
+COPY --from=operator-code /code /app
+RUN install -d -o 27 -g 27 /var/cache/node
+USER 27:27
+RUN NODE_COMPILE_CACHE=/var/cache/node node --max-semi-space-size=1 --memory-saver-mode --no-opt --import=/app/src/run-operator.ts /app/src/main.ts --version
+USER 0
+RUN chown -R 0:0 /var/cache/node && chmod -R u=rwX,go=rX /var/cache/node
+
+FROM scratch AS operator-program
+COPY --from=operator-runtime /files /
+COPY --from=operator-code /bill.json /usr/share/sbom/mysql-operator.spdx.json
+COPY --from=operator-code /code /app
+USER 27:27
+# With OPERATOR_ONLY, the program refuses the other commands, and never gives this image to agents.
+ENV PATH=/usr/local/bin HOME=/tmp OPERATOR_ONLY=true
+
+# The operator may use the network and read files: a kubeconfig and its certificates can be mounted
+# anywhere. Node.js reads the compile cache only if it may also write there, which the files' owner
+# and mode prevent. --allow-net prints an ExperimentalWarning, which would break the JSON log.
+FROM operator-program AS operator-node
+COPY --from=operator-cache /var/cache/node /var/cache/node
+ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
+ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--permission", "--allow-net", "--allow-fs-read=*", "--allow-fs-write=/var/cache/node", "--disable-warning=ExperimentalWarning", "/app/src/main.ts"]
+
+# DENO_DIR cannot be created, so Deno keeps its caches in memory.
+FROM operator-program AS operator-deno
+ENV DENO_DIR=/var/cache/deno DENO_NO_UPDATE_CHECK=1
+COPY deno.json /app/
+ENTRYPOINT ["/usr/local/bin/deno", "run", "--no-prompt", "--no-remote", "--allow-net", "--allow-read", "--allow-env", "--allow-sys=hostname,homedir", "--quiet", "/app/src/main.ts"]
+
+FROM operator-${RUNTIME} AS operator
+LABEL org.opencontainers.image.title="mysql-operator-minimal" \
+      org.opencontainers.image.description="Operator for MySQL InnoDB Clusters, without the agent" \
+      org.opencontainers.image.licenses="Apache-2.0"
+
+# The full image comes last, which makes it the default target.
 FROM program-${RUNTIME}
 LABEL org.opencontainers.image.title="mysql-operator" \
       org.opencontainers.image.description="Operator and agent for MySQL InnoDB Clusters" \

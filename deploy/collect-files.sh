@@ -3,7 +3,10 @@
 # already holds the runtime, mysqladmin, MySQL Shell, a client plugin, every shared library that they need, the
 # certificate authorities and an account for uid 27. Nothing else gets into the image. FROM is where the
 # image's files are, if not at /. Works in slim images: no find, no awk.
+# collect-files.sh --runtime-only OUT [FROM]: for the minimal image. Adds only the runtime's libraries and the account.
 set -eu
+with_mysql=true
+if [ "$1" = --runtime-only ]; then with_mysql=false; shift; fi
 out=$1
 from=${2:-}
 
@@ -95,24 +98,33 @@ needs() {
   esac
 }
 
-command -v ldd >/dev/null || die "the MySQL image has no ldd, which tells what its programs need: use another MYSQL_IMAGE"
-take_program /usr/bin/mysqladmin
-take_program /usr/bin/mysqlsh
-for program in node deno; do
-  if [ -e "$out/usr/local/bin/$program" ]; then check_runtime "$program"; fi
-done
-check_shell
-# For Backups with executor.mysqldump, and for Restores.
-for program in /usr/bin/mysqldump /usr/bin/mysql; do
-  if [ -e "$from$program" ]; then take_program "$program"; else say "left out: $program, which the MySQL image does not have: no dumps"; fi
-done
-for folder in /usr/lib/mysqlsh /usr/lib64/mysqlsh /usr/libexec/mysqlsh /usr/share/mysqlsh; do
-  if [ -d "$from$folder" ]; then take "$folder"; fi
-done
-# Since 9.0 the client library loads this authentication plugin from a file, which ldd does not show. The Shell has its own copy.
-for folder in /usr/lib/mysql/plugins /usr/lib64/mysql/plugin /usr/lib/mysql/plugin; do
-  if [ -e "$from$folder/mysql_native_password.so" ]; then take_program "$folder/mysql_native_password.so"; fi
-done
+take_mysql() {
+  command -v ldd >/dev/null || die "the MySQL image has no ldd, which tells what its programs need: use another MYSQL_IMAGE"
+  take_program /usr/bin/mysqladmin
+  take_program /usr/bin/mysqlsh
+  for program in node deno; do
+    if [ -e "$out/usr/local/bin/$program" ]; then check_runtime "$program"; fi
+  done
+  check_shell
+  # For Backups with executor.mysqldump, and for Restores.
+  for program in /usr/bin/mysqldump /usr/bin/mysql; do
+    if [ -e "$from$program" ]; then take_program "$program"; else say "left out: $program, which the MySQL image does not have: no dumps"; fi
+  done
+  for folder in /usr/lib/mysqlsh /usr/lib64/mysqlsh /usr/libexec/mysqlsh /usr/share/mysqlsh; do
+    if [ -d "$from$folder" ]; then take "$folder"; fi
+  done
+  # Since 9.0 the client library loads this authentication plugin from a file, which ldd does not show. The Shell has its own copy.
+  for folder in /usr/lib/mysql/plugins /usr/lib64/mysql/plugin /usr/lib/mysql/plugin; do
+    if [ -e "$from$folder/mysql_native_password.so" ]; then take_program "$folder/mysql_native_password.so"; fi
+  done
+  for bundle in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt; do
+    if [ -e "$from$bundle" ]; then mkdir -p "$out$(dirname "$bundle")"; cp -L "$from$bundle" "$out$bundle"; fi
+  done
+  mkdir -p "$out/var/cache/node"
+  chown 27:27 "$out/var/cache/node"
+}
+
+if $with_mysql; then take_mysql; fi
 
 # A program that lacks a library is an error. A module that lacks one cannot be loaded in the MySQL image
 # either (Python's windows, logins by LDAP): nobody needs it here.
@@ -141,10 +153,6 @@ while read -r library; do
   cp -L "$from$library" "$out$library"
 done <"$lists/unique"
 
-for bundle in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt; do
-  if [ -e "$from$bundle" ]; then mkdir -p "$out$(dirname "$bundle")"; cp -L "$from$bundle" "$out$bundle"; fi
-done
-
 mkdir -p "$out/usr/share/sbom"
 {
   for program in node deno; do
@@ -153,16 +161,21 @@ mkdir -p "$out/usr/share/sbom"
       printf '%s\t%s\tMIT\n' "$program" "$version"
     fi
   done
-  for program in mysqladmin mysqlsh mysqldump mysql; do
-    if [ -e "$from/usr/bin/$program" ]; then owner_of "/usr/bin/$program"; fi
+  for file in "$out"/usr/bin/* "$out"/usr/lib*/mysql/plugin*/*.so; do
+    if [ -e "$file" ] || [ -L "$file" ]; then owner_of "${file#"$out"}"; fi
   done
+  # The bundle is generated, so its package is found by the program that generates it.
+  if [ -d "$out/etc/ssl" ] || [ -d "$out/etc/pki" ]; then
+    for program in /usr/sbin/update-ca-certificates /usr/bin/update-ca-trust; do
+      if [ -e "$from$program" ]; then owner_of "$program"; fi
+    done
+  fi
   while read -r library; do
     case $library in "$out"/*) ;; *) owner_of "$library" ;; esac
   done <"$lists/unique"
-} | sort -u >"$out/usr/share/sbom/packages"
+} | sort -u >>"$out/usr/share/sbom/packages"
 
-mkdir -p "$out/etc" "$out/tmp" "$out/var/cache/node"
+mkdir -p "$out/etc" "$out/tmp"
 chmod 1777 "$out/tmp"
-chown 27:27 "$out/var/cache/node"
 echo 'mysql:x:27:27::/tmp:/sbin/nologin' >"$out/etc/passwd"
 echo 'mysql:x:27:' >"$out/etc/group"

@@ -31,7 +31,10 @@ export const backupFlags: readonly Flag[] = Object.values(backupFlagDefinitions)
 
 export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
   readonly clusterDomain: string;
-  /** The operator's own Pod. If --mysql-agent-image is not set, the agents run this Pod's image. */
+  /**
+   * The operator's own Pod, if its image matters. Without --mysql-agent-image, the agents run this
+   * Pod's image. With that flag, it is the minimal image, which the agents must not run.
+   */
   readonly ownPod?: { readonly name: string; readonly namespace: string };
 };
 export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
@@ -81,9 +84,21 @@ export const USAGE_TEXT = `Usage:
   version              print the version
 Run a command with --help to list its flags.`;
 
+/** Says what the agents and Jobs need instead of the minimal image. */
+export const FULL_IMAGE_REMEDY =
+  `set --mysql-agent-image or OPERATOR_IMAGE to the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`;
+
+/** The minimal image sets this variable. It has only the code of the `operator` command. */
+const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATOR_ONLY"] === "true";
+
 /** Parses a command line. @throws UsageError, for which the program exits with code 2 */
 export function parseCommandLine(line: CommandLine): ParsedCommand {
   const [role, ...rest] = line.args;
+  if ((role === "agent" || role === "backup") && isMinimalImage(line.env)) {
+    throw new UsageError(
+      `The minimal image runs only the operator: run "${role}" from the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`,
+    );
+  }
   switch (role) {
     case "operator":
     case "run":
@@ -129,10 +144,18 @@ function operatorCommand(line: CommandLine, args: readonly string[]): ParsedComm
 
 function agentImage(
   image: string | undefined,
-  { MYSQL_AGENT_VERSION: tag, POD_NAME: name, POD_NAMESPACE: namespace }: CommandLine["env"],
+  variables: CommandLine["env"],
 ): Pick<OperatorConfig, "mysqlAgentImage" | "ownPod"> {
-  if (image !== undefined) return { mysqlAgentImage: withTag(image, tag) };
-  if (name && namespace) return { mysqlAgentImage: undefined, ownPod: { name, namespace } };
+  const { MYSQL_AGENT_VERSION: tag, POD_NAME: name, POD_NAMESPACE: namespace } = variables;
+  const own = name && namespace ? { ownPod: { name, namespace } } : undefined;
+  const isMinimal = isMinimalImage(variables);
+  if (image !== undefined) return { mysqlAgentImage: withTag(image, tag), ...(isMinimal && own) };
+  if (isMinimal) {
+    throw new UsageError(
+      `The agents' image is not set, and the minimal image cannot run agents: ${FULL_IMAGE_REMEDY}`,
+    );
+  }
+  if (own) return { mysqlAgentImage: undefined, ...own };
   const { type, env } = operatorFlagDefinitions.mysqlAgentImage;
   throw new UsageError(
     `Flag --mysql-agent-image is required when the operator runs outside a Pod: pass the ${type} in this flag or in ${env}`,

@@ -46,7 +46,8 @@ export const operatorFlagDefinitions = {
     type: "image",
     env: "OPERATOR_IMAGE",
     file: "images.mysqlAgent",
-    description: "Image of the agent. In a Pod it defaults to the operator's image.",
+    description: "Image of the agents and Jobs. The minimal image requires it. In a Pod, the " +
+      "full image defaults to itself.",
     schema: nonEmptyStringSchema.optional(),
   },
   imagePullPolicy: {
