@@ -1,5 +1,5 @@
-// The alerts and the dashboard of deploy/monitoring: Prometheus takes the rules, each fires for its fault, each metric exists,
-// and each alert has its part of the page.
+// The alerts and the dashboard of deploy/monitoring: Prometheus accepts the rules, each alert fires
+// for its fault and has a section in the manual, and each queried metric exists.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -38,7 +38,11 @@ t.test("each alert fires for its fault", (t) => {
   type Played = { alert_rule_test: { alertname: string; exp_alerts: object[] }[] };
   const fired = (played as Played[]).flatMap(({ alert_rule_test }) => alert_rule_test)
     .filter(({ exp_alerts }) => exp_alerts.length > 0).map(({ alertname }) => alertname);
-  t.strictSame(fired.sort(), rules.map(({ alert }) => alert).sort(), "each is played");
+  t.strictSame(
+    fired.sort(),
+    rules.map(({ alert }) => alert).sort(),
+    "every alert has a case in which it fires",
+  );
   t.end();
 });
 
@@ -74,7 +78,7 @@ t.test("the dashboard leaves out a standby operator and a member that catches up
   t.end();
 });
 
-t.test("kubectl renders the folder", (t) => {
+t.test("kubectl kustomize renders deploy/monitoring", (t) => {
   const folder = join(ROOT, "deploy/monitoring");
   const { kubectl } = kubernetesBinaries();
   const text = execFileSync(kubectl, ["kustomize", folder], { encoding: "utf8" });
@@ -83,14 +87,14 @@ t.test("kubectl renders the folder", (t) => {
   t.end();
 });
 
-t.test("each alert is explained", (t) => {
+t.test("each alert has a section in the manual", (t) => {
   const headings = [...read("deploy/docs/monitoring.md").matchAll(/^### (MySQL\w+)$/gm)]
     .map(([, name]) => name);
   t.strictSame(headings, rules.map(({ alert }) => alert));
   t.end();
 });
 
-t.test("alerts and dashboard ask for metrics that exist", (t) => {
+t.test("the alerts and the dashboard query only documented metrics", (t) => {
   const known = new Set(
     [...read("deploy/docs/reference/metrics.md").matchAll(/`(\w+)`(?=,| \|)/g)]
       .map(([, name]) => name),

@@ -1,5 +1,5 @@
-// Databases and Users on a real mysqld: what the agent's pass changes, what it refuses, and that a
-// second pass writes nothing. The Secrets and ConfigMaps are plain maps here.
+// Databases and Users on a real mysqld: what the agent's reconcile changes, what it refuses, and
+// that a second reconcile writes nothing. The Secrets and ConfigMaps are plain maps here.
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
@@ -73,7 +73,7 @@ const owner = (database: string) => ({ grants: [{ database, access: "Owner" as c
 const grantsOf = async (name: string) =>
   (await root.query("SHOW GRANTS FOR ?", [name])).map((row) => Object.values(row)[0]);
 
-await t.test("names and passwords stay text, and a grant opens only its database", async (t) => {
+await t.test("special characters in names and passwords are quoted, and a grant covers only its database", async (t) => {
   await asRoot("CREATE DATABASE shopXa", "CREATE TABLE shopXa.t (id INT PRIMARY KEY)");
   for (const name of ["shop_a", "sho%", "a`b'c\"?;--", "größe 日本"]) {
     const password = `${name}\\ ' ; \n x`;
@@ -119,7 +119,7 @@ await t.test("every privilege that the spec lacks is revoked", async (t) => {
   t.equal(await valueOf("SELECT max_user_connections FROM mysql.user WHERE User = 'exact'"), "0");
 });
 
-await t.test("limits, tables, change capture and partial_revokes", async (t) => {
+await t.test("resource limits, table grants and ChangeCapture are applied, also with partial_revokes", async (t) => {
   const user = wantedUser("mixed", "p", {
     maxConnections: 7,
     maxQueriesPerHour: 9_000,
@@ -287,7 +287,7 @@ await t.test("init SQL runs once, with the account's own privileges", async (t) 
   t.equal(await valueOf("SELECT GROUP_CONCAT(s ORDER BY id) FROM app.t"), "ü;?,last");
 });
 
-await t.test("a changed User is applied first, and the same pass repairs the others", async (t) => {
+await t.test("a changed User is applied first, and the same reconcile repairs the others", async (t) => {
   const drifted = wantedUser("drifted", "p", owner("app"));
   await sync([drifted, wantedUser("deleted", "p"), wantedUser("reduced", "p", owner("app"))]);
   await asRoot("REVOKE SELECT ON app.* FROM drifted");

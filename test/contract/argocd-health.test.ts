@@ -25,7 +25,7 @@ function health(observedGeneration: number | undefined, ...conditions: string[])
   return execFileSync(lua, ["-"], { input, encoding: "utf8" });
 }
 
-t.test("the health check tells in progress, done and refused apart", async (t) => {
+t.test("the health check distinguishes Progressing, Healthy, Degraded and Suspended", async (t) => {
   const ready = "Ready True AllMembersOnline";
   t.equal(health(-1), "Progressing");
   t.equal(health(1, ready), "Progressing");

@@ -1,4 +1,4 @@
-// A Backup has everything that the server has, or it fails and names what it would lack.
+// A Backup contains all of the server's data, or it fails and names what would be missing.
 
 import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import t from "tap";
@@ -47,19 +47,22 @@ t.test("a Backup is complete or fails", async (t) => {
   const scratch = await startMysqld({ port: 13_890, serverId: 99, options: SCRATCH });
   t.teardown(() => scratch.destroy());
 
-  await t.test(safety("tablespaces outside the data directory are named"), async (t) => {
-    await primary.query(
-      `CREATE TABLE shop.far (id INT PRIMARY KEY) DATA DIRECTORY = '${elsewhere}'`,
-    );
-    await primary.query(`CREATE TABLESPACE far ADD DATAFILE '${elsewhere}/general.ibd'`);
-    const message = await backUp(scratch).then(() => "stored", String);
-    t.match(message, `${elsewhere}/shop/far.ibd (tablespace)`);
-    t.match(message, `${elsewhere}/general.ibd (tablespace)`);
-    await primary.query("DROP TABLE shop.far");
-    await primary.query("DROP TABLESPACE far");
-  });
+  await t.test(
+    safety("a backup fails and names tablespaces outside the data directory"),
+    async (t) => {
+      await primary.query(
+        `CREATE TABLE shop.far (id INT PRIMARY KEY) DATA DIRECTORY = '${elsewhere}'`,
+      );
+      await primary.query(`CREATE TABLESPACE far ADD DATAFILE '${elsewhere}/general.ibd'`);
+      const message = await backUp(scratch).then(() => "stored", String);
+      t.match(message, `${elsewhere}/shop/far.ibd (tablespace)`);
+      t.match(message, `${elsewhere}/general.ibd (tablespace)`);
+      await primary.query("DROP TABLE shop.far");
+      await primary.query("DROP TABLESPACE far");
+    },
+  );
 
-  await t.test(safety("tables that CLONE does not copy are named"), async (t) => {
+  await t.test(safety("a backup fails and names tables that CLONE does not copy"), async (t) => {
     const engines = ["ARCHIVE", "CSV", "MyISAM"];
     const create = (engine: string) =>
       `CREATE TABLE shop.${engine} (id INT NOT NULL) ENGINE = ${engine}`;
@@ -78,31 +81,34 @@ t.test("a Backup is complete or fails", async (t) => {
     await primary.query("DROP TABLE shop.ARCHIVE, shop.CSV, shop.MyISAM");
   });
 
-  await t.test(safety("settings that put InnoDB's own files elsewhere are named"), async (t) => {
-    const own = `${folder}/own`;
-    mkdirSync(own);
-    const settings = {
-      "innodb-undo-directory": own,
-      "innodb-data-home-dir": own,
-      "innodb-log-group-home-dir": own,
-    };
-    const moved = await createMysqld({
-      port: 13_891,
-      serverId: 98,
-      options: { ...SCRATCH, ...settings },
-    });
-    t.teardown(() => moved.destroy());
-    // The directory for tests may be on another file system than the server's.
-    for (const name of ["undo_001", "undo_002", "ibdata1", "#innodb_redo"]) {
-      cpSync(`${moved.directory}/data/${name}`, `${own}/${name}`, { recursive: true });
-      rmSync(`${moved.directory}/data/${name}`, { recursive: true });
-    }
-    await moved.start();
-    const message = await backUp(moved).then(() => "stored", String);
-    t.match(message, `${own}/ibdata1 (system tablespace)`);
-    t.match(message, `${own}/undo_001 (undo tablespace)`);
-    t.match(message, `${own} (redo log)`);
-  });
+  await t.test(
+    safety("a backup fails and names InnoDB system files outside the data directory"),
+    async (t) => {
+      const own = `${folder}/own`;
+      mkdirSync(own);
+      const settings = {
+        "innodb-undo-directory": own,
+        "innodb-data-home-dir": own,
+        "innodb-log-group-home-dir": own,
+      };
+      const moved = await createMysqld({
+        port: 13_891,
+        serverId: 98,
+        options: { ...SCRATCH, ...settings },
+      });
+      t.teardown(() => moved.destroy());
+      // The directory for tests may be on another file system than the server's.
+      for (const name of ["undo_001", "undo_002", "ibdata1", "#innodb_redo"]) {
+        cpSync(`${moved.directory}/data/${name}`, `${own}/${name}`, { recursive: true });
+        rmSync(`${moved.directory}/data/${name}`, { recursive: true });
+      }
+      await moved.start();
+      const message = await backUp(moved).then(() => "stored", String);
+      t.match(message, `${own}/ibdata1 (system tablespace)`);
+      t.match(message, `${own}/undo_001 (undo tablespace)`);
+      t.match(message, `${own} (redo log)`);
+    },
+  );
 
   await t.test(safety("unusual files are accepted, and a lost chunk is noticed"), async (t) => {
     for (

@@ -1,6 +1,6 @@
-// Whoever is killed while a backup is made, at whatever moment: the program, its throw-away server, the member that is copied.
-// Or the storage is away, for a minute from the fourth seed on. A later try makes one that restores, and nothing else is left.
-// BACKUP_SEEDS=50 draws as many.
+// Kills the backup process, its temporary server or the donor at a random moment, or stops the
+// storage (for a minute from the fourth seed on). A later attempt must store a restorable backup,
+// and leave no other objects. BACKUP_SEEDS sets the number of seeds.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -37,7 +37,7 @@ const LOOK =
 const STATES =
   "SELECT GROUP_CONCAT(MEMBER_STATE) states FROM performance_schema.replication_group_members";
 
-t.test("a backup comes to its end whoever dies", async (t) => {
+t.test("a backup completes after any of its processes is killed", async (t) => {
   const s3 = await startS3Server({ port: 13_794, buckets: ["backups"] });
   t.teardown(() => s3.destroy());
   const stage = await openStage(t, 13_795);
@@ -142,7 +142,7 @@ t.test("a backup comes to its end whoever dies", async (t) => {
     return text === "" ? undefined : JSON.parse(text).result;
   }
 
-  await t.test("a donor that dies while it is copied is given up soon", async (t) => {
+  await t.test("a clone fails promptly when its donor is killed", async (t) => {
     const slow = (mibPerSecond: number) =>
       Promise.all(
         members.map((one) => one.query(`SET GLOBAL clone_max_data_bandwidth = ${mibPerSecond}`)),
@@ -188,7 +188,7 @@ t.test("a backup comes to its end whoever dies", async (t) => {
         result = await tryOnce(path, attempt, chance, tries);
       }
       for (const one of tries) t.comment(one);
-      if (result === undefined) throw new Error(`no try has stored one:\n${tries.join("\n")}`);
+      if (result === undefined) throw new Error(`no attempt stored a backup:\n${tries.join("\n")}`);
       const volume = `${folder}/volume-${seed}`;
       const options = { ...place, clock, log, env: {}, until: "" };
       await restoreBackup({ ...options, path: result.location, volumeDirectory: volume }, signal);
@@ -197,14 +197,18 @@ t.test("a backup comes to its end whoever dies", async (t) => {
       await rm(`${server.directory}/data`, { recursive: true });
       await rename(`${volume}/data.restored`, `${server.directory}/data`);
       await server.start();
-      t.strictSame(await server.query(LOOK), await primary.query(LOOK), "it has everything");
+      t.strictSame(
+        await server.query(LOOK),
+        await primary.query(LOOK),
+        "the restored server has all rows and GTIDs",
+      );
       const store = openBackupStore({ ...place, clock, env: {} }, 10_000);
       const others: string[] = [];
       for await (const { key } of store.list(`${path}-`, signal)) {
         if (!key.startsWith(`${result.location}/`)) others.push(key);
       }
       await store.close();
-      t.strictSame(others, [], "nothing of other tries is left");
+      t.strictSame(others, [], "no object of a failed attempt is left");
     });
   }
 });

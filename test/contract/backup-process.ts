@@ -1,5 +1,5 @@
-// One try of a backup, or a restore, as a process of its own that can be killed or measured. Its arguments are `create` or
-// `restore` and the options; its output is the result, and how much memory it needed.
+// Runs one backup or restore attempt in a separate process, which a test can kill or measure. The
+// arguments are `create` or `restore` and the options. It prints the result and its memory use.
 
 import { readFile } from "node:fs/promises";
 import process from "node:process";

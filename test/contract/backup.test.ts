@@ -1,4 +1,5 @@
-// A group is copied, stored in a real S3 server and restored to a bare server: nothing is missing, nothing of the group is left.
+// Backs up a group to a real S3 server and restores it to a standalone server. All data is
+// restored, and the group's metadata and accounts are removed.
 
 import { execFileSync } from "node:child_process";
 import { mkdir, rename, rm } from "node:fs/promises";
@@ -58,7 +59,7 @@ async function changeEventsDuringCopy(
   return gtids;
 }
 
-t.test("a member's copy is stored and restored", async (t) => {
+t.test("a physical backup is stored in S3 and restored completely", async (t) => {
   const s3 = await startS3Server({ port: 13_710, buckets: ["backups"] });
   t.teardown(() => s3.destroy());
   const stage = await openStage(t, 13_720);
@@ -115,7 +116,11 @@ t.test("a member's copy is stored and restored", async (t) => {
   ]);
   t.match(result, { location: `${PATH}-aaaaaaaa`, version: /^9\./, gtidExecuted: gtids });
   t.ok(result.bytes > 40_000_000 && result.storedBytes < result.bytes / 5, "compressed");
-  t.strictSame(await createBackup({ ...create, attempt: "bbbbbbbb" }, signal), result, "found");
+  t.strictSame(
+    await createBackup({ ...create, attempt: "bbbbbbbb" }, signal),
+    result,
+    "a second attempt finds the stored backup",
+  );
 
   const volume = `${folder}/volume`;
   const restore = { ...place, path: result.location, volumeDirectory: volume, until: "" };
@@ -153,5 +158,5 @@ t.test("a member's copy is stored and restored", async (t) => {
   );
   const ofTheGroup = "SELECT user FROM mysql.user WHERE user LIKE 'mysql_innodb%' " +
     "UNION ALL SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME LIKE 'mysql_innodb%'";
-  t.equal(await seenBy(server, ofTheGroup), "", "nothing of the group");
+  t.equal(await seenBy(server, ofTheGroup), "", "the group's metadata and accounts are removed");
 });

@@ -1,5 +1,5 @@
-// Binary logs: what a server says of them and what our own reading of their bytes finds, and that an archive of them goes on
-// over a change of primary, an agent that starts anew, and a storage that is away.
+// Compares our binary log parser with the server's own listing, and checks that archiving continues
+// after a switchover, an agent restart and a storage outage.
 
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -39,7 +39,7 @@ function transactionsOf(bytes: Buffer): BinlogTransaction[] {
   return found;
 }
 
-t.test("an archive of the primary's logs has every byte, whoever the primary is", async (t) => {
+t.test("the archive has every byte of the binary logs across switchovers, restarts and storage outages", async (t) => {
   const stage = await openStage(t, 13_740);
   await stage.formCluster([4101, 4102]);
   const [first, second] = [stage.server(4101), stage.server(4102)];
@@ -77,7 +77,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   await first.query("FLUSH BINARY LOGS");
   await one.until(await write(first, "CREATE TABLE app.t (id INT PRIMARY KEY)"));
   one.archive.close();
-  const again = archiveOf(first); // an agent that has started anew goes on in the same log
+  const again = archiveOf(first); // a restarted agent continues the same log
   await again.until(await write(first, "INSERT INTO app.t VALUES (1)"));
 
   isAway = true;
@@ -146,17 +146,21 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   };
   const three = archiveOf(second, later);
   await three.until(await write(second, "INSERT INTO app.t VALUES (10)"));
-  t.equal(three.archive.lacksBackup, true, "the backups of before are of no use for it");
+  t.equal(three.archive.lacksBackup, true, "earlier backups do not apply to the new history");
   const gap = await read("gap");
   await write(second, "INSERT INTO app.t VALUES (11)");
   await first.query("FLUSH BINARY LOGS");
   await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
-  // As release 696730c announces a backup.
+  // As release 0.2.0 announces a backup.
   const backup = Buffer.from(JSON.stringify({ until: gap }));
   await store.put("c/logs/bbbbbbbb-0/backup", toUploadBody(backup), signal);
   const four = archiveOf(first, later);
   await four.until(await write(first, "INSERT INTO app.t VALUES (12)"));
-  t.equal(await read("gap"), gap, "it goes on where a log ends that its primary never closed");
+  t.equal(
+    await read("gap"),
+    gap,
+    "archiving continues without a gap after a log that was never closed",
+  );
   t.equal(four.archive.lacksBackup, false);
   await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
 
@@ -170,5 +174,5 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   for await (const { key } of store.list(`${last?.folder}/`)) kept.push(key);
   const end = groupObjectKeysByBinlog(folder, kept).at(-1)?.chunks.at(-1)?.to;
   const file = `${second.directory}/data/binlog.${String(last?.number).padStart(6, "0")}`;
-  t.equal(end, readFileSync(file).length, "what a server wrote before it ended is there");
+  t.equal(end, readFileSync(file).length, "the last writes before a shutdown are archived");
 });

@@ -1,5 +1,5 @@
-// Changes of a Cluster that exists: those that the API server must refuse, with the path that it must name,
-// and those that it must let through.
+// Updates of an existing Cluster: those that the API server must reject, with the path that it must
+// name, and those that it must accept.
 
 import { fullSpec } from "../unit/api/cluster/full-spec.ts";
 import { specWith } from "../unit/api/cluster/invalid-specs.ts";
@@ -53,9 +53,9 @@ export const changes: readonly Change[] = [
     before: { multiPrimary: true },
     after: { multiMaster: true },
   },
-  { name: "one primary, said and unsaid", before: {}, after: { multiPrimary: false } },
+  { name: "multiPrimary from unset to false", before: {}, after: { multiPrimary: false } },
   {
-    name: "one primary to many",
+    name: "single-primary to multi-primary",
     before: {},
     after: { multiMaster: true },
     path: "spec.multiPrimary",

@@ -114,7 +114,7 @@ export async function assertFollowsExactly(
   t.not(await readExecutedGtids(copy), gtids, "the source was written during the copy");
   await copy.query("START REPLICA USER = ? PASSWORD = ?", [MOVER.user, MOVER.password.reveal()]);
   t.ok(await waitForExecutedGtids(copy, gtids, 55), "the copy catches up");
-  t.equal(await readExecutedGtids(copy), gtids, "it has no transaction of its own");
+  t.equal(await readExecutedGtids(copy), gtids, "it has no errant transaction");
   for (const sql of COMPARED) {
     t.strictSame(await copy.query(sql), await runSql(source, sql), sql.trim().slice(0, 40));
   }

@@ -18,38 +18,42 @@ const source = { clock, login, server };
 const request = requestFor(server);
 await runSql(source, ...SOURCE_DATA);
 
-t.test("the check's statements remove the obstacles, and the dump is exact", LIMIT, async (t) => {
-  const pod = await CopyPod.start(t, { port: 14_871 });
-  const wrong = { sourceLogin: { ...MOVER, password: new Secret("wrong") } };
-  await t.rejects(pod.copy(request, wrong), /Access denied.*Correct credentialsSecret/);
-  const ca = await readFile(`${pod.root}/volume/data.replaying/ca.pem`, "utf8");
-  await t.rejects(pod.copy(request, { sourceLogin: { ...MOVER, ca } }), /Correct caBundle/);
+t.test(
+  "the preflight check's statements remove the obstacles, and the dump is exact",
+  LIMIT,
+  async (t) => {
+    const pod = await CopyPod.start(t, { port: 14_871 });
+    const wrong = { sourceLogin: { ...MOVER, password: new Secret("wrong") } };
+    await t.rejects(pod.copy(request, wrong), /Access denied.*Correct credentialsSecret/);
+    const ca = await readFile(`${pod.root}/volume/data.replaying/ca.pem`, "utf8");
+    await t.rejects(pod.copy(request, { sourceLogin: { ...MOVER, ca } }), /Correct caBundle/);
 
-  await runSql(
-    source,
-    "CREATE TABLE shop.old (n INT) ENGINE = MyISAM",
-    "CREATE TABLE shop.counted (n INT AUTO_INCREMENT, KEY (n))",
-    "CREATE TABLE shop.dropped (n INT)",
-    "CREATE VIEW shop.broken AS SELECT n FROM shop.dropped",
-    "DROP TABLE shop.dropped",
-    "CREATE DEFINER = nobody PROCEDURE shop.orphan () DO 1",
-    "REVOKE LOCK TABLES ON *.* FROM mover",
-    "SET GLOBAL binlog_format = 'MIXED', binlog_expire_logs_seconds = 600",
-  );
-  await t.rejects(pod.copy(request), { code: "TERMINAL", message: /lists 9 obstacles/ });
-  for (const obstacle of pod.report?.obstacles ?? []) {
-    await runSql(source, ...obstacle.replace(/^.*Run: /, "").split("; "));
-  }
+    await runSql(
+      source,
+      "CREATE TABLE shop.old (n INT) ENGINE = MyISAM",
+      "CREATE TABLE shop.counted (n INT AUTO_INCREMENT, KEY (n))",
+      "CREATE TABLE shop.dropped (n INT)",
+      "CREATE VIEW shop.broken AS SELECT n FROM shop.dropped",
+      "DROP TABLE shop.dropped",
+      "CREATE DEFINER = nobody PROCEDURE shop.orphan () DO 1",
+      "REVOKE LOCK TABLES ON *.* FROM mover",
+      "SET GLOBAL binlog_format = 'MIXED', binlog_expire_logs_seconds = 600",
+    );
+    await t.rejects(pod.copy(request), { code: "TERMINAL", message: /lists 9 obstacles/ });
+    for (const obstacle of pod.report?.obstacles ?? []) {
+      await runSql(source, ...obstacle.replace(/^.*Run: /, "").split("; "));
+    }
 
-  const point = await underLoad(source, () => pod.copy(request));
-  t.hasStrict(pod.report, { method: "Dump", copiedBytes: pod.report?.totalBytes });
-  t.strictSame([pod.report?.obstacles, pod.report?.warnings], [[], []]);
-  t.strictSame(await pod.copy(request), point, "a repeated Job finds the complete copy");
-  const copy = await pod.takeOver(t);
-  t.equal(await readExecutedGtids(copy), point.gtidExecuted, "the agent will recognise the data");
-  await assertFollowsExactly(t, copy, source);
-  await t.rejects(pod.copy(request), /nothing is overwritten/);
-});
+    const point = await underLoad(source, () => pod.copy(request));
+    t.hasStrict(pod.report, { method: "Dump", copiedBytes: pod.report?.totalBytes });
+    t.strictSame([pod.report?.obstacles, pod.report?.warnings], [[], []]);
+    t.strictSame(await pod.copy(request), point, "a repeated Job finds the complete copy");
+    const copy = await pod.takeOver(t);
+    t.equal(await readExecutedGtids(copy), point.gtidExecuted, "the agent will recognise the data");
+    await assertFollowsExactly(t, copy, source);
+    await t.rejects(pod.copy(request), /nothing is overwritten/);
+  },
+);
 
 t.test("a clone keeps nothing that ties it to its source", LIMIT, async (t) => {
   await runSql(

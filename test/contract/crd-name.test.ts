@@ -1,6 +1,7 @@
-// Where the limit on a Cluster's name comes from, on the real StatefulSet controller: it labels each Pod with
-// the name of its revision, which is the StatefulSet's name, a dash and a hash. Names as long as we allow get
-// their Pods; a name that leaves no room for the hash gets none, with nothing but an Event to say why.
+// Shows the reason for the limit on a Cluster's name, on the real StatefulSet controller. It labels
+// each Pod with its revision: the StatefulSet's name, a dash and a hash. The longest allowed name
+// gets its Pods. A name that is too long for the hash gets none, and only an Event gives the
+// reason.
 
 import t from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
@@ -47,7 +48,7 @@ t.test("a StatefulSet with the longest name that a Cluster may have gets its Pod
   t.ok(label.startsWith(`${name}-`) && label.length <= 63, label);
 });
 
-t.test("a StatefulSet with a name that only Pods and Services could have gets none", async (t) => {
+t.test("a StatefulSet whose name is too long for the revision label gets no Pod", async (t) => {
   const name = "b".repeat(61);
   await makeStatefulSet(name);
   const fieldSelector = `involvedObject.name=${name},reason=FailedCreate`;

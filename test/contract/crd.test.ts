@@ -1,6 +1,6 @@
-// The generated CustomResourceDefinition on a real API server: it is accepted, it refuses the whole table of
-// bad input with a message that names the path, it fills in the same defaults as the schema, it knows what
-// may not change, and kubectl's columns and the scale subresource work.
+// The generated CustomResourceDefinition on a real API server: invalid specs are rejected with the
+// field's path, the defaults equal the schema's, immutable fields are enforced, and kubectl's
+// columns and the scale subresource work.
 
 import { readFile } from "node:fs/promises";
 import t from "tap";
@@ -115,7 +115,7 @@ t.test("the API server fills in the same defaults as the schema", async (t) => {
 
 const storage = (size: string): Json => ({ resources: { requests: { storage: size } } });
 
-t.test("the API server takes null for absent", async (t) => {
+t.test("the API server treats null as an absent field", async (t) => {
   const spec = Object.fromEntries(
     Object.keys(specSchema.properties ?? {}).map((key) => [key, null]),
   );
@@ -125,7 +125,7 @@ t.test("the API server takes null for absent", async (t) => {
   t.match(parseClusterSpec(made["spec"]), { ok: true, spec: { members: 3 } });
 });
 
-t.test("the API server refuses every row of the table and names the path", async (t) => {
+t.test("the API server rejects every invalid spec and names the field", async (t) => {
   const messages: string[] = [];
   for (const { name, spec, path, onlyOperator } of badSpecs) {
     const message = await refusal(
@@ -140,7 +140,7 @@ t.test("the API server refuses every row of the table and names the path", async
   t.strictSame(never, [], "every rule is in the table");
 });
 
-t.test("a Backup is accepted as the original operator took it, and refused where it says too little", async (t) => {
+t.test("a Backup in the original operator's format is accepted, and invalid Backups are rejected", async (t) => {
   const path = resourcePath(backups, { namespace: NAMESPACE });
   const s3 = {
     bucket: "b",
@@ -186,7 +186,7 @@ t.test("a Backup is accepted as the original operator took it, and refused where
   t.match(await refusal(send("PUT", `${path}/nightly`, { body: changed })), /spec is immutable/);
 });
 
-t.test("the API server refuses names that cannot name all derived objects", async (t) => {
+t.test("the API server rejects Cluster names that are invalid for derived objects", async (t) => {
   for (const { name, why } of badNames) {
     const message = await refusal(send("POST", collection, { ...dryRun, body: object(name, {}) }));
     t.match(message, /metadata\.name .*; (choose|start)/, why);
@@ -202,7 +202,7 @@ async function tryChange({ before, after }: Change, name: string): Promise<strin
   return await refusal(send("PUT", pathOf(name), { ...dryRun, body: changed }));
 }
 
-t.test("the API server refuses changes that MySQL or Kubernetes cannot follow", async (t) => {
+t.test("the API server rejects changes that MySQL or Kubernetes cannot apply", async (t) => {
   const messages: string[] = [];
   for (const [index, change] of changes.entries()) {
     const message = await tryChange(change, `change-${index}`);
@@ -234,7 +234,7 @@ t.test("initFrom cannot change once the Cluster has data, and can be removed", a
   }
 });
 
-t.test("the scale subresource moves spec.members within its limits", async (t) => {
+t.test("the scale subresource changes spec.members within its limits", async (t) => {
   await send("POST", collection, { body: object("scaled", {}) });
   const status = { status: { members: 3, labelSelector: "a=b" } };
   const merge = { "content-type": "application/merge-patch+json" };
@@ -251,7 +251,7 @@ t.test("the scale subresource moves spec.members within its limits", async (t) =
   t.match(await refusal(to(0)), /to stop all members and keep their data, set spec\.stopped/);
 });
 
-t.test("status is written through its subresource only, by two writers side by side", async (t) => {
+t.test("two writers of the status subresource keep each other's fields", async (t) => {
   const made = await client.of(clusters).create(object("two", {}) as never, signal);
   const bootstrap = { instance: "two-0", serverUuid: "u", intentAt: "2026-01-02T03:04:05Z" };
   const { resourceVersion } = made.metadata;
@@ -281,7 +281,7 @@ async function apply(client: KubeClient, part: Pick<Cluster, "status">): Promise
   );
 }
 
-t.test("kubectl's columns say members, status, primary, version and age", async (t) => {
+t.test("kubectl's columns show members, status, primary, version and age", async (t) => {
   await send("POST", collection, { body: object("columns", {}) });
   const condition = {
     type: "Ready",

@@ -1,5 +1,6 @@
-// SQL of some databases, by the real mysqldump, goes back into the group by the real mysql: with rows, routines, triggers and
-// events that run. So does a dump of the original operator's time, and one that would tell the group about foreign GTIDs.
+// Dumps databases with the real mysqldump and loads them into a group with the real mysql,
+// including routines, triggers and enabled events. Also loads a dump that sets another server's
+// GTIDs.
 
 import {
   chmodSync,
@@ -31,7 +32,7 @@ const PATH = "main-nightly.20260102030405.sql.gz";
 const EVENTS =
   "SELECT EVENT_NAME name, STATUS = 'ENABLED' runs FROM information_schema.EVENTS ORDER BY 1";
 
-t.test("a dump brings databases back", async (t) => {
+t.test("a dump restores its databases", async (t) => {
   const stage = await openStage(t, 13_780);
   await stage.formCluster([4101, 4102]);
   const primary = stage.server(4101);
@@ -96,7 +97,7 @@ t.test("a dump brings databases back", async (t) => {
   t.strictSame(kept(await look()), kept(before), "everything is back");
   await stage.eventuallySome(4102, "`gröbe-Näme`.`a ``table```");
 
-  await t.test(safety("a secondary that stays behind is not backed up"), async (t) => {
+  await t.test(safety("a dump is not taken from a secondary that keeps lagging"), async (t) => {
     const impatient = { ...options, path: "late.sql.gz", catchUpSeconds: 1 };
     const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
     t.teardown(endLag);
@@ -169,7 +170,7 @@ t.test("a dump brings databases back", async (t) => {
     },
   );
 
-  await t.test("a dump with GTIDs of another server", async (t) => {
+  await t.test("a dump with another server's GTIDs is loaded and replicated", async (t) => {
     const old = [
       "SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN;",
       "SET @@SESSION.SQL_LOG_BIN= 0;",
@@ -187,7 +188,7 @@ t.test("a dump brings databases back", async (t) => {
     await t.resolves(stage.eventuallySome(4102, "old.t"), "its rows are replicated");
   });
 
-  await t.test("what cannot be done is told in the programs' own words", async (t) => {
+  await t.test("a failed dump or load quotes the client program's error", async (t) => {
     const unknown = dumpDatabases({ ...options, path: "x.sql.gz", databases: ["nope"] }, signal);
     await t.rejects(unknown, { message: /Unknown database 'nope'/ });
     t.notOk(existsSync(`${folder}/store/x.sql.gz`), "nothing is stored");

@@ -1,4 +1,4 @@
-// The program ends also while one of V8's background threads waits for a garbage collection.
+// The process exits even while one of V8's background threads waits for a garbage collection.
 
 import { spawnSync } from "node:child_process";
 import process from "node:process";
@@ -16,7 +16,7 @@ const STRESS = [
 
 t.setTimeout(400_000);
 
-t.test("the exit does not deadlock", async (t) => {
+t.test("the process does not deadlock on exit", async (t) => {
   const limit = { timeout: 60_000, killSignal: "SIGKILL" } as const;
   const codes = Array.from(
     { length: 3 },

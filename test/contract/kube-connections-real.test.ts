@@ -1,5 +1,5 @@
-// Connections to a real API server that are cut, go silent or lead to another server: watches and requests
-// notice it, come back and have missed nothing.
+// Connections to a real API server that are cut, go silent or fail over to another server. Watches
+// and requests detect that, reconnect and miss nothing.
 
 import dns from "node:dns";
 import t from "tap";
@@ -26,14 +26,14 @@ const FAULTS: { name: string; happen: (proxy: TcpProxy) => void; why: RegExp }[]
   { name: "cut", happen: (proxy) => proxy.cut(), why: /closed|failed|busy/ },
   { name: "stalled", happen: (proxy) => proxy.stall(), why: /did not answer a ping/ },
   {
-    name: "swallowed",
+    name: "blackholed",
     happen: (proxy) => proxy.blackHole(),
     why: /did not answer a ping/,
   },
 ];
 
 for (const { name, happen, why } of FAULTS) {
-  t.test(`connections that are ${name} are left, by watches and requests`, async (t) => {
+  t.test(`watches and requests reconnect after their connections are ${name}`, async (t) => {
     const namespace = await newNamespace(admin, `conn-${name}`);
     const proxy = await startProxy(t, { upstreams: [server.port] });
     const client = server.client({ ...QUICK, port: proxy.port });
@@ -46,16 +46,16 @@ for (const { name, happen, why } of FAULTS) {
     await create(namespace, "meanwhile"); // not through the proxy
     for (const { restarted } of all) t.match(await restarted, why);
     proxy.restore();
-    t.ok(await reading, "a read that was under way is repeated");
+    t.ok(await reading, "a read in flight is retried");
     await Promise.all(
       all.map(({ until }) => until((store) => names(store) === "before,meanwhile")),
     );
-    t.strictSame(all.map(({ inits }) => inits()), [1, 1, 1], "nobody had to list again");
+    t.strictSame(all.map(({ inits }) => inits()), [1, 1, 1], "no watch had to relist");
     t.ok(await create(namespace, "after", client));
   });
 }
 
-t.test("a write into a silent connection fails in time and is not repeated", async (t) => {
+t.test("a write on a silent connection times out and is not retried", async (t) => {
   const namespace = await newNamespace(admin, "silent-write");
   const proxy = await startProxy(t, { upstreams: [server.port] });
   const client = server.client({ ...QUICK, port: proxy.port });
@@ -69,7 +69,7 @@ t.test("a write into a silent connection fails in time and is not repeated", asy
   t.equal(proxy.count.connections, 2);
 });
 
-t.test("another API server on the same etcd takes over, and the first one again", async (t) => {
+t.test("watches and requests fail over to another API server and back", async (t) => {
   const namespace = await newNamespace(admin, "replaced");
   const replica = await server.startReplica();
   const beside = server.client({ port: replica.port });
@@ -104,7 +104,7 @@ function nameResolvesTo(t: Test, addresses: readonly string[]): void {
 // Deno resolves names by itself, where no test can answer.
 const skip = "Deno" in globalThis && "Deno cannot be told what a name resolves to";
 
-t.test("of two addresses behind one name the dead one is passed over", { skip }, async (t) => {
+t.test("the client skips the dead one of a host name's two addresses", { skip }, async (t) => {
   const [first, second] = ["127.0.0.2", "127.0.0.3"];
   const one = await startProxy(t, { upstreams: [server.port], host: first });
   const two = await startProxy(t, { upstreams: [server.port], host: second, port: one.port });

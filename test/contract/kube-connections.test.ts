@@ -1,5 +1,5 @@
-// How connections come about: HTTP/1.1 where a server knows nothing else, tunnels through proxies, and
-// certificates that are exchanged while the client runs.
+// How the client connects: the fallback to HTTP/1.1, proxy tunnels, and certificate rotation at run
+// time.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -63,7 +63,7 @@ async function until(fact: () => boolean): Promise<void> {
   }
 }
 
-t.test("a server without HTTP/2 gets a connection for every watch, and requests beside them", async (t) => {
+t.test("without HTTP/2, each watch has its own connection and blocks no request", async (t) => {
   const watches = new Set<Parameters<Handler>[1]>();
   const server = await startTlsServer(t, { http1: true }, (request, response) => {
     response.setHeader("content-type", "application/json");
@@ -95,13 +95,13 @@ t.test("a server without HTTP/2 gets a connection for every watch, and requests 
   });
   t.same(new Set(await Promise.all(read)), new Set(["first\nsecond\n"]));
   await until(() => watches.size === 20);
-  stop.abort(); // nobody reads these
+  stop.abort(); // these streams have no reader
   await until(() => watches.size === 0);
   t.ok(await client.of(configMaps).get(ref, limit()), "aborts harm nothing else");
   t.ok(server.open <= 3, `${server.open} connections are left`);
 });
 
-t.test("watches, requests and the Lease have connections of their own", async (t) => {
+t.test("watches, requests and the Lease use separate connections", async (t) => {
   const server = await startTlsServer(t, { maxStreams: 10 }, (request, response) => {
     response.setHeader("content-type", "application/json");
     if (request.url?.includes("watch=1")) response.write("first\n");
@@ -122,7 +122,7 @@ t.test("watches, requests and the Lease have connections of their own", async (t
   t.ok(server.made >= 6, "35 watches of 10 on a connection: all are open");
   const made = server.made;
   await Promise.all(Array.from({ length: 10 }, () => client.of(configMaps).get(ref, limit())));
-  t.equal(server.made, made, "and are in nobody's way");
+  t.equal(server.made, made, "requests need no further connection");
 });
 
 t.test("a read is repeated when an HTTP/1.1 connection breaks, a write is not", async (t) => {
@@ -140,7 +140,7 @@ t.test("a read is repeated when an HTTP/1.1 connection breaks, a write is not", 
   t.equal(asked, 3);
 });
 
-t.test("what could not be sent is sent when the server is there, a write as well", async (t) => {
+t.test("a write that could not be sent is retried once the server is up", async (t) => {
   const certificates = newCertificates("client");
   const port = await freePort();
   const clock = eagerClock();
@@ -195,10 +195,10 @@ t.test("HTTP/2 goes through a proxy's tunnel", async (t) => {
 
   const direct = await clientOf(t, cluster, { env: { HTTPS_PROXY: plain.url } });
   t.ok(await direct.of(configMaps).get(ref, limit()));
-  t.same(seen, [], "none to this machine");
+  t.same(seen, [], "HTTPS_PROXY is ignored for loopback addresses");
 });
 
-t.test("a proxy that refuses is named, its password is not", async (t) => {
+t.test("a proxy's refusal names the proxy and hides its password", async (t) => {
   const proxy = await startConnectProxy(t, () => 407);
   const login = proxy.url.replace("://", "://user:pw-secret@");
   const client = await clientOf(t, { server: "https://api.example:6443", "proxy-url": login }, {
@@ -212,7 +212,7 @@ t.test("a proxy that refuses is named, its password is not", async (t) => {
   t.notMatch(describeError(error), /pw-secret/);
 });
 
-t.test("a proxy that says nothing is given up", async (t) => {
+t.test("a tunnel through a silent proxy times out", async (t) => {
   const clock = new FakeClock();
   const reached = Promise.withResolvers<void>();
   const silent = createServer((socket) => {
@@ -233,7 +233,7 @@ t.test("a proxy that says nothing is given up", async (t) => {
   t.equal(clock.pending, 0);
 });
 
-t.test("certificates of both ends may be exchanged while the client runs", async (t) => {
+t.test("client and server certificates can rotate while the client runs", async (t) => {
   const [first, second] = [newCertificates("first"), newCertificates("second")];
   const names: string[] = [];
   let expired = "nobody";
@@ -280,7 +280,7 @@ t.test("certificates of both ends may be exchanged while the client runs", async
   for (const response of watches) response.end("second\n");
   let text = "";
   for await (const chunk of stream) text += Buffer.from(chunk).toString();
-  t.equal(text, "first\nsecond\n", "and a watch from before goes on");
+  t.equal(text, "first\nsecond\n", "an open watch continues");
 
   expired = "second";
   server.use(first);

@@ -1,5 +1,5 @@
-// Service account tokens against a real API server: they run out, are rotated in their file and become
-// invalid while watches run and requests come and go.
+// Service account tokens on a real API server: they expire, are rotated in their file or become
+// invalid while watches and requests run.
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -91,7 +91,7 @@ async function refused(client: KubeClient, namespace: string): Promise<unknown> 
 }
 
 t.test(
-  "a token that ran out is read again, and running watches do not notice",
+  "an expired token is reloaded, and open watches are unaffected",
   { buffered },
   async (t) => {
     const { namespace, file, write, sign, request } = await account("expiring");
@@ -109,7 +109,7 @@ t.test(
 );
 
 t.test(
-  "a watch that is refused for its token goes on when there is another",
+  "a watch that gets 401 resumes once the token is replaced",
   { buffered },
   async (t) => {
     const { namespace, file, write, sign, request } = await account("refused");
@@ -131,26 +131,33 @@ t.test(
   },
 );
 
-t.test("a file that is gone or empty while it is rotated does no harm", { buffered }, async (t) => {
-  const { namespace, file, write, request } = await account("rotating");
-  write(await request());
-  // Any two looks at this clock are further apart than the age at which a token is read again (10 s), and the
-  // two that a request's limit of 30 s is made of are not too far apart.
-  let looks = 0;
-  const aging = { ...clock, monotonic: () => clock.monotonic() + 11_000 * looks++ };
-  const client = await server.tokenClient(file, { clock: aging, deadMs: Number.MAX_SAFE_INTEGER });
-  await list(client, namespace);
-  for (const damage of [() => rmSync(file), () => write(""), () => write(" ")]) {
-    damage();
+t.test(
+  "the last token stays in use while its file is missing or empty",
+  { buffered },
+  async (t) => {
+    const { namespace, file, write, request } = await account("rotating");
+    write(await request());
+    // Any two looks at this clock are further apart than the age at which a token is read again (10 s), and the
+    // two that a request's limit of 30 s is made of are not too far apart.
+    let looks = 0;
+    const aging = { ...clock, monotonic: () => clock.monotonic() + 11_000 * looks++ };
+    const client = await server.tokenClient(file, {
+      clock: aging,
+      deadMs: Number.MAX_SAFE_INTEGER,
+    });
+    await list(client, namespace);
+    for (const damage of [() => rmSync(file), () => write(""), () => write(" ")]) {
+      damage();
+      t.ok(await list(client, namespace));
+    }
+    write("not a token");
+    t.match(await refused(client, namespace), { httpStatus: 401 });
+    write(await request());
     t.ok(await list(client, namespace));
-  }
-  write("not a token");
-  t.match(await refused(client, namespace), { httpStatus: 401 });
-  write(await request());
-  t.ok(await list(client, namespace));
-});
+  },
+);
 
-t.test("many requests that are refused at once are all repeated", { buffered }, async (t) => {
+t.test("concurrent requests that get 401 are all retried", { buffered }, async (t) => {
   const { namespace, file, write, request } = await account("storm");
   write("not a token");
   const client = await server.tokenClient(file);

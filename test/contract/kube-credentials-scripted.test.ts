@@ -1,4 +1,4 @@
-// Credentials that the server refuses, and credentials that do not come. Like kube-scripted.test.ts.
+// Credentials that the server rejects, and credentials that never load, on the scripted API server.
 
 import t from "tap";
 import { playScript, type Step } from "../../fixtures/apiserver/scripted-apiserver.ts";
@@ -15,7 +15,7 @@ const one = { namespace, name: "a" };
 const GET_ONE = `GET ${PATH}/a`;
 const POST = `POST ${PATH}`;
 
-/** The connection with a token that is read as src/access does it. */
+/** Adds a token to the connection, cached and renewed as in src/access. */
 const withToken = (read: () => string) => (connection: Connection): Connection => {
   let last: Credentials | undefined;
   const source = new RenewableCredential<Credentials>(async () => {
@@ -32,7 +32,7 @@ const withToken = (read: () => string) => (connection: Connection): Connection =
   };
 };
 
-t.test("a refused token is read again and the request sent once more", async (t) => {
+t.test("after a 401 the token is reloaded and the request is retried once", async (t) => {
   let token = "old";
   const server = await playScript(t, [
     {
@@ -59,7 +59,7 @@ t.test("a refused token is read again and the request sent once more", async (t)
   );
 });
 
-t.test("many refused requests read the token once", async (t) => {
+t.test("concurrent requests that get 401 reload the token only once", async (t) => {
   let reads = 0;
   const refused = Array.from({ length: 20 }, (): Step => ({
     expect: GET_ONE,
@@ -83,7 +83,7 @@ t.test("many refused requests read the token once", async (t) => {
   t.equal(reads, 2);
 });
 
-t.test("credentials that never come are not waited for longer than a request may take", async (t) => {
+t.test("the request timeout covers credentials that never load", async (t) => {
   const clock = new FakeClock();
   const adapt = (connection: Connection): Connection => ({
     ...connection,

@@ -1,5 +1,5 @@
-// What a real API server no longer knows, and what it holds a lot of: etcd compacted while nobody was
-// connected, pages that expire, ten thousand objects over a slow line, objects of a megabyte, a slow reader.
+// Expired history and large data on a real API server: compaction while the client is disconnected,
+// expired pages, 10,000 objects over a slow link, 1 MB objects and a slow reader.
 
 import t from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
@@ -45,7 +45,7 @@ const CARRIERS: { type: ResourceType<ConfigMap | Secret>; from: string; forget: 
   ];
 
 for (const { type, from, forget } of CARRIERS) {
-  t.test(`what ${from} forgot while nobody was connected is listed once again`, async (t) => {
+  t.test(`a watch relists once after its version expired in ${from}`, async (t) => {
     const namespace = await newNamespace(admin, `compacted-${type.plural}`);
     const one = (name: string, value: string) => ({
       apiVersion: "v1",
@@ -78,7 +78,7 @@ for (const { type, from, forget } of CARRIERS) {
   });
 }
 
-t.test("ten thousand objects arrive over a line of 20 ms each way", async (t) => {
+t.test("10,000 objects are synced over a link with 20 ms of latency each way", async (t) => {
   const namespace = await newNamespace(admin, "many");
   const many = Array.from(
     { length: 10_000 },
@@ -113,7 +113,7 @@ t.test("a server without streaming lists is listed in pages, also when they expi
   await admin.of(secrets).delete({ namespace, name: "secret-7" }, {}, limit());
   await following.until((store) => store.list().length === 1200);
   t.strictSame(followed, ["500 of more", "410", "1201"]);
-  t.equal(following.changes.length, 1202, "nothing of the half list was told");
+  t.equal(following.changes.length, 1202, "no change is emitted for the partial list");
 });
 
 /** Notes what each page brought, and lets the history be forgotten after the first. */
@@ -135,7 +135,7 @@ function expireAfterFirstPage(client: KubeClient, forget: () => Promise<void>): 
   return pages;
 }
 
-t.test("objects of a megabyte come whole", async (t) => {
+t.test("objects of 1 MB arrive intact", async (t) => {
   const namespace = await newNamespace(admin, "huge");
   const text = "päßt €𝄞 ".repeat(66_000); // 990,000 bytes of UTF-8
   const following = follow(t, server.client(), configMaps, namespace);
@@ -151,13 +151,13 @@ t.test("objects of a megabyte come whole", async (t) => {
   t.equal(again.store.list().length, 3);
 });
 
-t.test("a slow reader slows its server down, loses nothing and holds up nobody", async (t) => {
+t.test("a slow reader applies backpressure, loses nothing and blocks no other watch", async (t) => {
   const namespace = await newNamespace(admin, "slow");
   const proxy = await startProxy(t, { upstreams: [server.port] });
   const client = server.client({ port: proxy.port });
   const beside = follow(t, client, secrets, namespace);
   await beside.until((store) => store.synced);
-  // What a watch reads from: it takes the next portion when everybody has seen the last one.
+  // A watch reads from this stream, and takes the next chunk only after handling the last one.
   const start = { resourceVersion: undefined, timeoutSeconds: 300 };
   const chunks = await client.openStream(
     buildWatchRequest(configMaps, { namespace }, start),

@@ -1,4 +1,4 @@
-// Requests against the real API server: what they mean, and how refusals come out.
+// Requests against the real API server: their effects, and the errors for rejected ones.
 
 import { copyFileSync } from "node:fs";
 import t from "tap";
@@ -17,7 +17,7 @@ import { limit, map, newNamespace } from "./kube-support.ts";
 const server = await startApiServer(t);
 const client = server.client();
 
-t.test("objects live from create to delete", async (t) => {
+t.test("an object can be created, patched, replaced and deleted", async (t) => {
   const ref = { namespace: "default", name: "life" };
   t.equal(await client.of(configMaps).get(ref, limit()), undefined);
   const made = await client.of(configMaps).create(map("life", { a: "1" }), limit());
@@ -94,7 +94,7 @@ t.test("refusals name the object and the reason", async (t) => {
   );
 });
 
-t.test("a token with few rights is enough and refused beyond them", async (t) => {
+t.test("an in-cluster token authenticates, and gets 403 without permissions", async (t) => {
   const namespace = await newNamespace(client, "rights");
   await client.of(serviceAccounts).apply(
     { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "agent", namespace } },
@@ -121,7 +121,7 @@ t.test("a token with few rights is enough and refused beyond them", async (t) =>
   );
 });
 
-t.test("a list comes in pages of one state", async (t) => {
+t.test("a paginated list returns every object", async (t) => {
   const namespace = await newNamespace(client, "pages");
   const all = Array.from({ length: 1203 }, (_, i) => `m${String(i).padStart(4, "0")}`);
   for (let i = 0; i < all.length; i += 100) {
@@ -145,7 +145,7 @@ t.test("a list comes in pages of one state", async (t) => {
   t.equal(some.items.length, 1);
 });
 
-t.test("what is told of an object is there as Events", async (t) => {
+t.test("recorded Events are stored with their involved object", async (t) => {
   const namespace = await newNamespace(client, "told");
   const about = await client.of(configMaps).create(map("about", {}, namespace), limit());
   const recorder = new EventRecorder({ client, component: "test", instance: "test-0", clock, log });
@@ -164,7 +164,7 @@ t.test("what is told of an object is there as Events", async (t) => {
   });
 });
 
-t.test("recording an event never fails", async (t) => {
+t.test("a rejected Event is logged and does not throw", async (t) => {
   const lines: string[] = [];
   const noted = createLogger({
     level: "debug",

@@ -1,5 +1,5 @@
-// What only the real API server can say of requests: validation, dry runs, whose fields are whose, parts of
-// objects, preconditions, warnings, and whom a request is from.
+// Request behaviour that only the real API server shows: validation, dry runs, field ownership,
+// subresources, preconditions, warnings and authentication.
 
 import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -42,7 +42,7 @@ t.test("a field that the server does not know is refused by every write", async 
   t.same((await client.of(configMaps).get(ref, limit()))?.data, { a: "1" });
 });
 
-t.test("a dry run is checked, answered and not done", async (t) => {
+t.test("a dry run is validated and answered, but not stored", async (t) => {
   const ref = { namespace: "default", name: "dry" };
   const dryRun = true;
   const options = { fieldManager: "us", dryRun };
@@ -63,7 +63,7 @@ t.test("a dry run is checked, answered and not done", async (t) => {
   t.match(await refusalOf(bad), { reason: "Invalid" });
 });
 
-t.test("a conflict of managers says who owns what", async (t) => {
+t.test("an apply conflict names the manager of each field", async (t) => {
   const apply = (data: Record<string, string>, fieldManager: string, force?: boolean) => {
     const options = { fieldManager, ...(force === undefined ? {} : { force }) };
     return client.of(configMaps).apply(map("owned", data), options, limit());
@@ -84,7 +84,7 @@ t.test("a conflict of managers says who owns what", async (t) => {
 type Scale = KubeObject & { spec?: { replicas?: number }; status?: { replicas: number } };
 const scales = resourceType<Scale>("apps/v1", "Scale", "statefulsets");
 
-t.test("status and scale are parts of their own", async (t) => {
+t.test("the status and scale subresources are updated separately", async (t) => {
   const metadata = { namespace: "default", name: "scaled" };
   const labels = { app: "scaled" };
   const template = {
@@ -113,7 +113,7 @@ t.test("status and scale are parts of their own", async (t) => {
   t.equal(await client.of(scales).get(missing, limit()), undefined);
 });
 
-t.test("a delete hits only what it was meant for", async (t) => {
+t.test("a delete honours its UID and resourceVersion preconditions", async (t) => {
   const ref = { namespace: "default", name: "doomed" };
   const first = await client.of(configMaps).create(map("doomed", {}), limit());
   const { uid = "", resourceVersion = "" } = first.metadata;
@@ -141,7 +141,7 @@ t.test("the server's warnings are logged once", async (t) => {
   );
 });
 
-t.test("requests are made for somebody else", async (t) => {
+t.test("the kubeconfig's impersonation settings are sent", async (t) => {
   const config = JSON.parse(readFileSync(server.kubeconfig, "utf8"));
   Object.assign(config.users[0].user, {
     as: "jane",
@@ -171,7 +171,7 @@ t.test("requests are made for somebody else", async (t) => {
   );
 });
 
-t.test("a token that ends is replaced, from a file and by a plugin", async (t) => {
+t.test("a rejected token is reloaded from its file or from an exec plugin", async (t) => {
   const namespace = await newNamespace(client, "tokens");
   const account = { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "us", namespace } };
   await client.of(serviceAccounts).create(account, limit());
@@ -187,7 +187,7 @@ t.test("a token that ends is replaced, from a file and by a plugin", async (t) =
   const inside = await clientOf(t, { env, serviceAccountDir: dir });
   t.match(await ask(inside), { reason: "Unauthorized" });
   writeFileSync(`${dir}/token`, await request());
-  t.match(await ask(inside), forbidden, "known again, and without this right");
+  t.match(await ask(inside), forbidden, "the new token authenticates, but lacks this permission");
 
   writeFileSync(
     `${dir}/credential`,

@@ -1,5 +1,5 @@
-// Requests against a server that does what a real one will not do on demand. Every script fails the test
-// when a request comes that it does not expect, or when a step is left over.
+// Requests against a scripted API server, for faults that a real one cannot produce on demand. A
+// script fails the test on an unexpected request or an unused step.
 
 import assert from "node:assert/strict";
 import { setImmediate as turn } from "node:timers/promises";
@@ -29,7 +29,7 @@ const refusalOf = (request: Promise<unknown>): Promise<ApiError> =>
 const tooMany: Step["reply"] = (reply) =>
   reply.json(429, status(429, "TooManyRequests"), { "retry-after": "1" });
 
-t.test("requests wait as long as the server says", async (t) => {
+t.test("requests honour Retry-After", async (t) => {
   const clock = eagerClock();
   const server = await playScript(t, [
     { expect: GET_ONE, reply: tooMany },
@@ -49,7 +49,7 @@ t.test("requests wait as long as the server says", async (t) => {
   t.same(clock.slept, [1000, 1000, 1000, 2000]);
 });
 
-t.test("the time of day when to come back is understood", async (t) => {
+t.test("Retry-After may be an HTTP date", async (t) => {
   const clock = eagerClock();
   const noon = Date.parse("2026-01-02T12:00:00Z");
   const date = { "retry-after": "Fri, 02 Jan 2026 12:00:07 GMT" };
@@ -62,7 +62,7 @@ t.test("the time of day when to come back is understood", async (t) => {
   t.same(clock.slept, [7000]);
 });
 
-t.test("a delay that is too long for the request is left to the caller", async (t) => {
+t.test("a Retry-After beyond the request's timeout is returned to the caller", async (t) => {
   const clock = eagerClock();
   const wait = (value: string): Step["reply"] => (reply) =>
     reply.json(429, status(429, "TooManyRequests"), { "retry-after": value });
@@ -74,10 +74,10 @@ t.test("a delay that is too long for the request is left to the caller", async (
   for (const retryAfterMs of [30_000, 300_000]) {
     await t.rejects(client.of(configMaps).get(one, limit()), { code: "KUBE_API", retryAfterMs });
   }
-  t.same(clock.slept, [], "the refusal says more than a deadline that passes");
+  t.same(clock.slept, [], "the request fails at once instead of timing out");
 });
 
-t.test("requests give up on a server that only says wait", async (t) => {
+t.test("a request fails after repeated 429 responses", async (t) => {
   const server = await playScript(
     t,
     Array.from({ length: 4 }, () => ({ expect: GET_ONE, reply: tooMany })),
@@ -88,7 +88,7 @@ t.test("requests give up on a server that only says wait", async (t) => {
   );
 });
 
-t.test("an error without an invitation to repeat comes out at once", async (t) => {
+t.test("an error without Retry-After is not retried", async (t) => {
   const server = await playScript(t, [
     { expect: GET_ONE, reply: (reply) => reply.json(500, status(500, "InternalError")) },
     { expect: GET_ONE, reply: (reply) => reply.json(429, status(429, "TooManyRequests")) },
@@ -100,7 +100,7 @@ t.test("an error without an invitation to repeat comes out at once", async (t) =
   await t.rejects(client.of(configMaps).get(one, limit()), /429 TooManyRequests/);
 });
 
-t.test("a read is repeated when its answer breaks off, however it does", async (t) => {
+t.test("a read is retried after any kind of truncated response", async (t) => {
   const broken = (end: (reply: Reply) => void): Step => ({
     expect: GET_ONE,
     reply: (reply) => {
@@ -120,7 +120,7 @@ t.test("a read is repeated when its answer breaks off, however it does", async (
   });
 });
 
-t.test("a list whose page was cut off is asked for again", async (t) => {
+t.test("a truncated list page is requested again", async (t) => {
   const server = await playScript(t, [
     {
       expect: WATCH,
@@ -139,7 +139,7 @@ t.test("a list whose page was cut off is asked for again", async (t) => {
   );
 });
 
-t.test("a write whose fate is unknown is not repeated", async (t) => {
+t.test("a write with an unknown outcome is not retried", async (t) => {
   const server = await playScript(t, [{ expect: POST, reply: (reply) => reply.drop() }]);
   await t.rejects(server.client().of(configMaps).create(mapOf("a", ""), limit()), {
     code: "KUBE_TRANSPORT",
@@ -165,7 +165,7 @@ t.test("a warning is logged once", async (t) => {
   t.match(lines[1], 'warning="has \\"quotes\\", and a comma"');
 });
 
-t.test("a redirect is an error: credentials go nowhere else", async (t) => {
+t.test("a redirect is an error, so credentials reach no other address", async (t) => {
   const server = await playScript(t, [{
     expect: GET_ONE,
     reply: (reply) => reply.json(302, "", { location: `${PATH}/b` }),
@@ -173,7 +173,7 @@ t.test("a redirect is an error: credentials go nowhere else", async (t) => {
   t.match(await refusalOf(server.client().of(configMaps).get(one, limit())), { httpStatus: 302 });
 });
 
-t.test("a refusal keeps its Status, or the beginning of what a proxy said", async (t) => {
+t.test("an error keeps the server's Status, or the start of a proxy's response", async (t) => {
   const whole = status(422, "Invalid", {
     details: { name: "a", kind: "ConfigMap", causes: [{ field: "data", message: "no" }] },
     metadata: {},
@@ -194,7 +194,7 @@ t.test("a refusal keeps its Status, or the beginning of what a proxy said", asyn
   t.ok(error.message.length < 2200, `${error.message.length} characters`);
 });
 
-t.test("what the server says it did not look at is sent again, a write as well", async (t) => {
+t.test("a write is retried after REFUSED_STREAM", async (t) => {
   const REFUSED_STREAM = 7;
   const server = await playScript(t, [
     { expect: POST, reply: (reply) => reply.stream.close(REFUSED_STREAM) },
@@ -203,7 +203,7 @@ t.test("what the server says it did not look at is sent again, a write as well",
   t.ok(await server.client().of(configMaps).create(mapOf("a", ""), limit()));
 });
 
-t.test("every exchange is counted under client-go's names", async (t) => {
+t.test("every request is counted under client-go's metric names", async (t) => {
   const metrics = new MetricRegistry();
   const server = await playScript(t, [
     { expect: POST, reply: tooMany },
@@ -240,7 +240,7 @@ t.test("a request without an answer ends at its deadline", async (t) => {
   }
 });
 
-t.test("aborts around the dispatch neither leak streams nor end the process", async (t) => {
+t.test("aborting a request around its dispatch leaks no stream and crashes no process", async (t) => {
   const late: Reply[] = [];
   const server = await playScript(t, [
     { expect: GET_ONE, reply: (reply) => reply.json(200, mapOf("a", "1")) },
@@ -267,15 +267,15 @@ t.test("aborts around the dispatch neither leak streams nor end the process", as
   await client.of(configMaps).get(one, limit());
   // Its answer comes after all that was sent before.
   const open = () => late.filter(({ stream }) => !stream.closed && !stream.destroyed);
-  t.equal(open().length, 0, "the server was told of every abort");
+  t.equal(open().length, 0, "the server saw every abort");
   for (const reply of late) if (!reply.stream.closed) reply.json(200, mapOf("stray", "1"));
   await client.of(configMaps).get(one, limit());
-  t.equal(open().length, 0, "and answers that come all the same are turned down");
+  t.equal(open().length, 0, "late responses are discarded");
   late[0]?.drop();
   await t.rejects(client.of(configMaps).get(one, AbortSignal.abort()), { name: "AbortError" });
 });
 
-t.test("a stream that nobody reads may be aborted", async (t) => {
+t.test("an unread stream can be aborted", async (t) => {
   const opened = Promise.withResolvers<Reply>();
   const server = await playScript(t, [{
     expect: WATCH,
@@ -291,5 +291,5 @@ t.test("a stream that nobody reads may be aborted", async (t) => {
   controller.abort();
   const { stream } = await opened.promise;
   if (!stream.closed) await new Promise((resolve) => stream.once("close", resolve));
-  t.ok(stream.closed, "and the server is told");
+  t.ok(stream.closed, "the server sees the abort");
 });

@@ -1,12 +1,12 @@
-// A short soak: thousands of watch restarts and a hundred reloads of credentials leave nothing behind.
-// scripts/soak.ts is the long one.
+// A short soak test: thousands of watch restarts and repeated credential reloads leak nothing.
+// scripts/soak.ts is the long version.
 
 import t from "tap";
 import { growth, type Sample, soak } from "./soak.ts";
 
 t.setTimeout(800_000);
 
-t.test("watch restarts and new credentials leave nothing behind", async (t) => {
+t.test("watch restarts and credential reloads leak nothing", async (t) => {
   const samples = await soak({
     warmUp: 4000,
     restarts: 1500,
@@ -29,16 +29,20 @@ const FLAT: Sample = {
 };
 
 const ROWS: [name: string, change: Partial<Sample>, said: RegExp | undefined][] = [
-  ["a heap that breathes", { heap: FLAT.heap + 700_000 }, undefined],
-  ["a heap that grows", { heap: FLAT.heap + 3_000_000 }, /^heap grew from 20971520 to 23971520$/],
-  ["one listener that was left", { listeners: 9 }, /^listeners grew/],
-  ["one stream that was left", { streams: 9 }, /^streams grew/],
+  ["a small heap fluctuation", { heap: FLAT.heap + 700_000 }, undefined],
+  [
+    "a heap that is 3 MB larger",
+    { heap: FLAT.heap + 3_000_000 },
+    /^heap grew from 20971520 to 23971520$/,
+  ],
+  ["one leaked listener", { listeners: 9 }, /^listeners grew/],
+  ["one leaked stream", { streams: 9 }, /^streams grew/],
   ["a second connection", { sessions: 3, handles: 14 }, undefined],
-  ["timers that were left", { handles: 50 }, /^handles grew/],
+  ["a rise in open handles", { handles: 50 }, /^handles grew/],
 ];
 
 for (const [name, change, said] of ROWS) {
-  t.test(`${name} is ${said ? "growth" : "flat"}`, async (t) => {
+  t.test(`${name} ${said ? "counts" : "does not count"} as growth`, async (t) => {
     const found = growth([FLAT, { ...FLAT, ...change }]);
     if (said) t.match(found, [said]);
     t.equal(found.length, said ? 1 : 0);

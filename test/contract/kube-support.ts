@@ -1,4 +1,4 @@
-// What the contract tests of the client share: objects, limits, and a store that follows a watch.
+// Helpers for the client's contract tests: objects, timeouts, and a cache that follows a watch.
 
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";

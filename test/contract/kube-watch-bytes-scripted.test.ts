@@ -1,4 +1,4 @@
-// What a watch makes of the bytes it gets: in portions of any kind, too many of them, or of no use.
+// How a watch decodes its stream: arbitrary chunk boundaries, oversized lines and invalid content.
 
 import { gzipSync } from "node:zlib";
 import t from "tap";
@@ -33,7 +33,7 @@ const withText = (name: string, version: string, text: string) => ({
 const ODD_TEXT = "é€😀\u2028\\u0000\r";
 
 for (const sizes of [[1], [2, 3, 5, 7, 11, 13], [100, 1, 16_384]]) {
-  t.test(`a stream in portions of ${sizes} bytes is the same stream`, async (t) => {
+  t.test(`a stream is decoded correctly in chunks of ${sizes} bytes`, async (t) => {
     const bytes = lines(
       added("a", "5"),
       withText("b", "6", ODD_TEXT),
@@ -53,7 +53,7 @@ for (const sizes of [[1], [2, 3, 5, 7, 11, 13], [100, 1, 16_384]]) {
   });
 }
 
-t.test("an object of one and a half megabytes is an object", async (t) => {
+t.test("an object of 1.6 MB is decoded", async (t) => {
   const text = "😀".repeat(400_000);
   const server = await playScript(t, [
     initial(t, (reply) => reply.write(lines(withText("a", "10", text), modified("b", "11")))),
@@ -62,7 +62,7 @@ t.test("an object of one and a half megabytes is an object", async (t) => {
   t.equal(writer.get("db/a")?.data?.text, text);
 });
 
-t.test("a line that never ends is given up, and the rest of it is not read", async (t) => {
+t.test("a watch abandons an endless line without reading the rest", async (t) => {
   const megabyte = new Uint8Array(1 << 20).fill(120);
   let sent = 0;
   const endless = (reply: Reply): void => {
@@ -90,14 +90,14 @@ t.test("a line that never ends is given up, and the rest of it is not read", asy
 
 const USELESS: Record<string, (reply: Reply) => void> = {
   "a line that is not JSON": (reply) => reply.write("<html>\n"),
-  "an answer that is compressed unasked": (reply) =>
+  "a compressed response that was not requested": (reply) =>
     reply.write(gzipSync(lines(modified("a", "10")))),
   "a Table": (reply) =>
     reply.events({ type: "ADDED", object: { ...map("a", "10"), kind: "Table" } }),
 };
 
 for (const [name, says] of Object.entries(USELESS)) {
-  t.test(`${name} leads to a new list, slowly`, async (t) => {
+  t.test(`${name} causes a relist with backoff`, async (t) => {
     const clock = eagerClock();
     const bad = (reply: Reply) => {
       reply.head(200);
@@ -126,7 +126,7 @@ for (const [name, says] of Object.entries(USELESS)) {
   });
 }
 
-t.test("one malformed object does not stop its kind, wherever it comes", async (t) => {
+t.test("a malformed object does not stop its watch, in the initial list or later", async (t) => {
   const bad = (version: string) => {
     const one = map("bad", version);
     return { ...one, metadata: { ...one.metadata, labels: "no" } };
@@ -153,10 +153,10 @@ t.test("one malformed object does not stop its kind, wherever it comes", async (
   );
   t.equal(unreadable.length, 4);
   t.same(restarts, []);
-  t.equal(writer.unreadable("db/bad"), undefined, "it is well again");
+  t.equal(writer.unreadable("db/bad"), undefined, "a valid version clears the error");
 });
 
-t.test("a reader that is slow holds the server up, and gets everything", async (t) => {
+t.test("a slow reader applies backpressure and receives every event", async (t) => {
   const count = 400;
   const text = "x".repeat(100_000);
   let sent = 0;
@@ -168,7 +168,7 @@ t.test("a reader that is slow holds the server up, and gets everything", async (
       more();
     }),
   ]);
-  // What a watch reads from: it takes the next portion when everybody has seen the last one.
+  // A watch reads from this stream, and takes the next chunk only after handling the last one.
   const request = buildWatchRequest(configMaps, { namespace }, {
     resourceVersion: undefined,
     timeoutSeconds: 300,
@@ -178,7 +178,7 @@ t.test("a reader that is slow holds the server up, and gets everything", async (
   for await (const chunk of await server.client().openStream(request, limit())) {
     if (read.length === 0) {
       const held = await standstill(() => sent);
-      t.ok(held > 1 && held < count / 2, `${held} of ${count} were sent before anybody read them`);
+      t.ok(held > 1 && held < count / 2, `${held} of ${count} were sent before the first read`);
     }
     read.push(...decoder.push(chunk));
     if (read.length === count + 3) break;
@@ -196,7 +196,7 @@ async function standstill(count: () => number): Promise<number> {
   return count();
 }
 
-t.test("a watch goes on from the last whole line, also in the middle of a letter", async (t) => {
+t.test("a watch resumes from the last complete line after a cut inside a UTF-8 character", async (t) => {
   const bytes = lines(withText("a", "10", "€"), withText("a", "11", "€"));
   const cut = bytes.lastIndexOf(0x82); // € is e2 82 ac
   const server = await playScript(t, [

@@ -1,4 +1,4 @@
-// How a running watch ends and goes on, against a server that does what a real one will not do on demand.
+// How a watch resumes after its stream ends, on the scripted API server.
 
 import t from "tap";
 import { playScript, type Reply, type Step } from "../../fixtures/apiserver/scripted-apiserver.ts";
@@ -25,15 +25,15 @@ import {
   WATCH,
 } from "./scripted-support.ts";
 
-// Every way in which a stream may end in the middle; what came before counts, half a line does not.
+// The ways in which a stream can end. Complete lines are applied, and a partial line is ignored.
 const half = JSON.stringify(modified("a", "11")).slice(0, 60);
 const ENDS: Record<string, (reply: Reply) => void> = {
   "the end of the stream": (reply) => reply.end(),
-  "the end in the middle of a line": (reply) => {
+  "a stream that ends in the middle of a line": (reply) => {
     reply.write(half);
     reply.end();
   },
-  "the end of a line without a line end": (reply) => {
+  "a last line without a newline": (reply) => {
     reply.write(JSON.stringify(modified("a", "11")));
     reply.end();
   },
@@ -50,7 +50,7 @@ const ENDS: Record<string, (reply: Reply) => void> = {
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
-  t.test(`a watch goes on where it was after ${name}`, async (t) => {
+  t.test(`a watch resumes from its last version after ${name}`, async (t) => {
     let running: Reply | undefined;
     const server = await playScript(t, [
       initial(t, (reply) => {
@@ -71,7 +71,7 @@ for (const [name, end] of Object.entries(ENDS)) {
   });
 }
 
-t.test("half an initial state is thrown away", async (t) => {
+t.test("a partial initial list is discarded", async (t) => {
   const server = await playScript(t, [
     { expect: WATCH, check: fromNothing(t), reply: answerAndEnd(added("phantom", "5")) },
     initial(t),
@@ -80,7 +80,7 @@ t.test("half an initial state is thrown away", async (t) => {
   t.same(seen, ["init", "apply", "init", "apply", "apply", "initDone"]);
 });
 
-t.test("bookmarks move a quiet watch on: the next one begins there", async (t) => {
+t.test("a watch resumes from the newest bookmark", async (t) => {
   const server = await playScript(t, [
     initial(t, (reply) => {
       reply.events(bookmark("40"), bookmark("41"), bookmark("39"));
@@ -91,7 +91,7 @@ t.test("bookmarks move a quiet watch on: the next one begins there", async (t) =
   await followUntil(server.client(), "a50,b3", eagerClock());
 });
 
-t.test("what is sent again is not taken in again, and brings nothing back", async (t) => {
+t.test("repeated events are ignored and revive no deleted object", async (t) => {
   const again = [modified("a", "10"), added("b", "3"), deleted("a", "8"), bookmark("7")];
   const server = await playScript(t, [
     initial(t, (reply) => {
@@ -104,7 +104,7 @@ t.test("what is sent again is not taken in again, and brings nothing back", asyn
   t.same(seen, ["init", "apply", "apply", "initDone", "apply", "delete", "apply"]);
 });
 
-t.test("after a graceful GOAWAY a stream goes on and new ones take a new connection", async (t) => {
+t.test("after a graceful GOAWAY, open streams continue and new ones use a new connection", async (t) => {
   let running: Reply | undefined;
   const ready = Promise.withResolvers<void>();
   const server = await playScript(t, [
@@ -125,7 +125,7 @@ t.test("after a graceful GOAWAY a stream goes on and new ones take a new connect
   t.same((await following).restarts, []);
 });
 
-t.test("a peer that is silent is given up, and the watch goes on elsewhere", async (t) => {
+t.test("a watch abandons a silent connection and resumes on a new one", async (t) => {
   const server = await playScript(t, [
     initial(t),
     { expect: WATCH, check: from(t, "9"), reply: answer(modified("a", "10")) },
@@ -139,14 +139,14 @@ t.test("a peer that is silent is given up, and the watch goes on elsewhere", asy
 
 for (
   const row of [
-    { name: "and says nothing", says: [] },
+    { name: "without events", says: [] },
     {
-      name: "and only repeats itself",
+      name: "after only old events",
       says: [bookmark("9"), modified("a", "8"), { type: "SURPRISE" }],
     },
   ]
 ) {
-  t.test(`a server that closes at once ${row.name} is not asked in a loop`, async (t) => {
+  t.test(`a watch backs off when the server closes at once ${row.name}`, async (t) => {
     const clock = eagerClock();
     const closing: Step = { expect: WATCH, check: from(t, "9"), reply: answerAndEnd(...row.says) };
     const server = await playScript(t, [
@@ -156,7 +156,7 @@ for (
     ]);
     await followUntil(server.client(), "a10,b3", clock);
     const want = [500, 1000, 2000, 4000, 8000, 15_000];
-    t.same(clock.slept, want, "the first close was of a used watch and costs nothing");
+    t.same(clock.slept, want, "the first close ends a healthy watch and causes no delay");
   });
 }
 
@@ -191,7 +191,7 @@ const ERRORS: Record<string, { says: (reply: Reply) => void; then: typeof BUSY |
   };
 
 for (const [name, { says, then }] of Object.entries(ERRORS)) {
-  t.test(`after ${name} a watch ${then === BUSY ? "goes on" : "begins again"}`, async (t) => {
+  t.test(`after ${name} a watch ${then === BUSY ? "resumes" : "relists"}`, async (t) => {
     const clock = eagerClock();
     const server = await playScript(t, [
       initial(t, (reply) => reply.end()),
@@ -203,7 +203,7 @@ for (const [name, { says, then }] of Object.entries(ERRORS)) {
   });
 }
 
-t.test("a busy server is asked no earlier than it says", async (t) => {
+t.test("a watch honours Retry-After", async (t) => {
   const clock = eagerClock();
   const server = await playScript(t, [
     initial(t, (reply) => reply.end()),
@@ -216,7 +216,7 @@ t.test("a busy server is asked no earlier than it says", async (t) => {
   t.same(clock.slept, [7000, 9000, 2000]);
 });
 
-t.test("150 watches find their place where a connection takes 100 streams", async (t) => {
+t.test("150 watches sync although a connection allows only 100 streams", async (t) => {
   const one: Step = { expect: WATCH, reply: answer(added("a", "5"), bookmark("9", "true")) };
   const server = await playScript(t, Array.from({ length: 150 }, () => one));
   const client = server.client();

@@ -1,4 +1,4 @@
-// A whole state in gzip, as the API server sends it: a member for each time that it flushes.
+// A gzip-compressed initial list, as the API server sends it: one gzip member for each flush.
 
 import { gzipSync } from "node:zlib";
 import t from "tap";
@@ -20,7 +20,7 @@ const inGzip = (send: (reply: Reply) => void | Promise<void>): Step => ({
   },
 });
 
-t.test("after the whole state the changes come by a plain watch", async (t) => {
+t.test("changes after a compressed initial list arrive on an uncompressed watch", async (t) => {
   let ended: Promise<unknown> | undefined;
   const server = await playScript(t, [{
     ...inGzip((reply) => {
@@ -43,7 +43,7 @@ t.test("after the whole state the changes come by a plain watch", async (t) => {
 });
 
 for (const ahead of [0, 1, 2, 11]) {
-  t.test(`a portion ends ${ahead} bytes after a member`, async (t) => {
+  t.test(`a list is decoded when a chunk ends ${ahead} bytes after a gzip member`, async (t) => {
     const second = member(added("b", "6"), END);
     const taken = Promise.withResolvers<void>();
     const server = await playScript(t, [inGzip(async (reply) => {
@@ -58,7 +58,7 @@ for (const ahead of [0, 1, 2, 11]) {
   });
 }
 
-t.test("objects that are larger than a chunk, or lie across two, stay whole", async (t) => {
+t.test("objects that span several chunks arrive intact", async (t) => {
   const texts = [70_000, 10, 300_000, 1, 33_333, 65_536].map((size, n) => `${n}é.`.repeat(size));
   const events = texts.map((text, n) => ({
     type: "ADDED",
@@ -73,8 +73,8 @@ t.test("objects that are larger than a chunk, or lie across two, stay whole", as
 
 const HALF = Buffer.concat([member(added("gone", "2")), member(END).subarray(0, 30)]);
 const BROKEN: Record<string, (reply: Reply) => void> = {
-  "that is no gzip": (reply) => reply.events(added("gone", "2"), END),
-  "that ends within a member": (reply) => void reply.stream.end(HALF),
+  "that is not valid gzip": (reply) => reply.events(added("gone", "2"), END),
+  "that ends inside a gzip member": (reply) => void reply.stream.end(HALF),
   "whose stream is reset": (reply) => {
     reply.write(HALF);
     reply.reset(2);
@@ -83,14 +83,14 @@ const BROKEN: Record<string, (reply: Reply) => void> = {
 };
 
 for (const [name, send] of Object.entries(BROKEN)) {
-  t.test(`a state ${name} is asked for again`, async (t) => {
+  t.test(`an initial list ${name} is requested again`, async (t) => {
     const server = await playScript(t, [{ ...inGzip(send), check: fromNothing(t) }, initial(t)]);
     const { restarts } = await followUntil(server.client(), "a5,b3", eagerClock(), COMPRESSED);
     t.equal(restarts.length, 1, restarts.join());
   });
 }
 
-t.test("a connection that forbids compression asks for none", async (t) => {
+t.test("a connection with compression disabled does not request gzip", async (t) => {
   const server = await playScript(t, [{
     ...initial(t),
     check: ({ headers }) => t.equal(headers["accept-encoding"], "identity"),

@@ -1,4 +1,4 @@
-// Watches against the real API server: nothing is lost, whatever happens to it.
+// Watches against the real API server lose no change, even if the server is killed or frozen.
 
 import t from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
@@ -17,7 +17,7 @@ const names = (store: Store<ConfigMap>) =>
   store.list().map(({ metadata }) => metadata.name).filter((name) => name !== "kube-root-ca.crt")
     .sort().join();
 
-t.test("a watch begins with the whole state and follows it", async (t) => {
+t.test("a watch delivers the initial list and then each change", async (t) => {
   const namespace = await newNamespace(client, "watched");
   await client.of(configMaps).create(map("before", {}, namespace), limit());
   const following = follow(t, client, configMaps, namespace);
@@ -34,7 +34,7 @@ t.test("a watch begins with the whole state and follows it", async (t) => {
   t.equal(following.inits(), 1);
 });
 
-t.test("what is deferred is what the server holds", async (t) => {
+t.test("a lazily parsed object equals the server's", async (t) => {
   const namespace = await newNamespace(client, "deferred");
   const named = (name: string) => ({ name, namespace, annotations: { odd: '"},"spec":{"é' } });
   const ports = [{ name: "a", port: 80, targetPort: 80 }];
@@ -54,7 +54,7 @@ t.test("what is deferred is what the server holds", async (t) => {
   t.equal(deferred, 1, "it was not parsed before");
 });
 
-t.test("a whole state in gzip is what the server holds, and changes follow it", async (t) => {
+t.test("a compressed initial list matches the server's objects, and changes follow it", async (t) => {
   const namespace = await newNamespace(client, "compressed");
   const text = (name: string) => `${name}é`.repeat(100_000);
   const make = (name: string) =>
@@ -72,7 +72,7 @@ t.test("a whole state in gzip is what the server holds, and changes follow it", 
   for (const name of "abcd") t.ok(writer.get(`${namespace}/${name}`)?.data?.text === text(name));
 });
 
-t.test("a watch goes on after the server was killed and started again", async (t) => {
+t.test("a watch resumes after the API server is killed and restarted", async (t) => {
   const namespace = await newNamespace(client, "restarted");
   const following = follow(t, client, configMaps, namespace);
   await following.until((store) => store.synced);
@@ -85,7 +85,7 @@ t.test("a watch goes on after the server was killed and started again", async (t
   t.ok(following.restarts.length > 0);
 });
 
-t.test("a version from before the server's start is gone for a watch", async (t) => {
+t.test("a watch from a version older than the server's start gets 410", async (t) => {
   const query = { watch: "1", resourceVersion: "1", timeoutSeconds: "30" };
   const request = { method: "GET", path: "/api/v1/configmaps", query, headers: {} } as const;
   // The server may say so at once or as the stream's first event: two carriers of one fact.
@@ -97,7 +97,7 @@ t.test("a version from before the server's start is gone for a watch", async (t)
   t.match(said, /410|Expired/);
 });
 
-t.test("a server that stands still is noticed and left", async (t) => {
+t.test("a watch detects a frozen API server and reconnects", async (t) => {
   const namespace = await newNamespace(client, "frozen");
   const quick = server.client({ pingMs: 200, deadMs: 1000 });
   const following = follow(t, quick, configMaps, namespace);
@@ -110,7 +110,7 @@ t.test("a server that stands still is noticed and left", async (t) => {
   await following.until((store) => names(store) === "thawed");
 });
 
-t.test("150 watches at once do not hold up a request", async (t) => {
+t.test("150 concurrent watches do not block a request", async (t) => {
   const many = server.client();
   const stop = new AbortController();
   let synced = 0;
@@ -126,7 +126,7 @@ t.test("150 watches at once do not hold up a request", async (t) => {
   t.ok((await Promise.allSettled(watches)).every(({ status }) => status === "rejected"));
 });
 
-t.test("a closed client ends its watches and refuses work", async (t) => {
+t.test("a closed client ends its watches and rejects requests", async (t) => {
   const one = server.client();
   const following = follow(t, one, pods, "default");
   await following.until((store) => store.synced);

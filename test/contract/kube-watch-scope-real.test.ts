@@ -1,4 +1,4 @@
-// What a watch may be limited to, against the real API server: metadata, a selection, single namespaces.
+// Restricted watches on the real API server: metadata only, selectors and single namespaces.
 
 import t from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
@@ -16,7 +16,7 @@ import { follow, limit, map, newNamespace, watchUntil } from "./kube-support.ts"
 const server = await startApiServer(t);
 const client = server.client();
 
-t.test("a watch of metadata only gets no data, streamed or listed", async (t) => {
+t.test("a metadata-only watch or list gets no data", async (t) => {
   const namespace = await newNamespace(client, "metadata");
   await client.of(configMaps).create(map("one", { text: "x" }, namespace), limit());
   const type = metadataOnly(configMaps);
@@ -80,7 +80,7 @@ t.test("a server that refuses streaming lists is listed in pages, then watched",
   });
 });
 
-t.test("one store holds several namespaces, each from a watch of its own", async (t) => {
+t.test("one cache holds several namespaces, each with its own watch", async (t) => {
   const namespaces = ["first", "second"];
   const writer = new WritableObjectCache<ConfigMap>({}, namespaces);
   for (const namespace of [...namespaces, "third"]) {

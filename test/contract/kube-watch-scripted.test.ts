@@ -1,5 +1,5 @@
-// How a watch gets its whole state, against a server that does what a real one will not do on demand. Every
-// script fails the test when a request comes that it does not expect, or when a step is left over.
+// How a watch gets its initial list, on the scripted API server. A script fails the test on an
+// unexpected request or an unused step.
 
 import t from "tap";
 import { playScript, type Step } from "../../fixtures/apiserver/scripted-apiserver.ts";
@@ -31,7 +31,7 @@ import {
 type Check = NonNullable<Step["check"]>;
 const refusesStreams: Step = { expect: WATCH, reply: refuse(422, "Invalid") };
 
-t.test("a streaming list ends with the marked bookmark only", async (t) => {
+t.test("only the initial-events-end bookmark ends a streaming list", async (t) => {
   const server = await playScript(t, [{
     expect: WATCH,
     check: fromNothing(t),
@@ -50,7 +50,7 @@ t.test("a streaming list ends with the marked bookmark only", async (t) => {
   t.same(seen, ["init", "apply", "apply", "apply", "delete", "initDone", "apply"]);
 });
 
-t.test("initial objects come in any order, and their versions are no place to go on from", async (t) => {
+t.test("initial objects may arrive in any order, and a watch never resumes from their versions", async (t) => {
   const server = await playScript(t, [
     {
       expect: WATCH,
@@ -68,7 +68,7 @@ t.test("initial objects come in any order, and their versions are no place to go
   t.same(seen, ["init", "apply", "apply", "init", "apply", "apply", "initDone", "apply"]);
 });
 
-t.test("a server without bookmarks in its streams is listed, once it is silent", async (t) => {
+t.test("a streaming list that never gets its bookmark times out and falls back to pages", async (t) => {
   // The real limit is half a minute: here the clock's timers run a hundred times as fast.
   const fast = { setTimer: (ms: number, run: () => void) => systemClock.setTimer(ms / 100, run) };
   const clock = { ...eagerClock(), ...fast, monotonic: () => systemClock.monotonic() * 100 };
@@ -112,7 +112,7 @@ for (const [code, reason] of [[400, "BadRequest"], [422, "Invalid"]] as const) {
   });
 }
 
-t.test("pages that have expired are asked for at once, without a phantom of the first try", async (t) => {
+t.test("after a page expires, the list is fetched unpaginated and the earlier pages are discarded", async (t) => {
   const clock = eagerClock();
   const server = await playScript(t, [
     refusesStreams,
@@ -125,7 +125,7 @@ t.test("pages that have expired are asked for at once, without a phantom of the 
   t.same(clock.slept, []);
 });
 
-t.test("a list that is gone as a whole, too, is begun again, but not in a loop", async (t) => {
+t.test("a list that keeps getting 410 is retried with backoff", async (t) => {
   const clock = eagerClock();
   const gone: Step = { expect: WATCH, reply: refuse(410, "Expired") };
   const server = await playScript(t, [
@@ -137,7 +137,7 @@ t.test("a list that is gone as a whole, too, is begun again, but not in a loop",
   t.same(clock.slept, [500, 1000], "one pause for each pair");
 });
 
-t.test("an answer that is no list is no empty list", async (t) => {
+t.test("a response that is not a list is not treated as an empty list", async (t) => {
   const clock = eagerClock();
   const server = await playScript(t, [
     refusesStreams,
@@ -156,7 +156,7 @@ for (
     { name: "as the first event of a watch", then: [], steps: [answer(failure(410, "Expired"))] },
   ]
 ) {
-  t.test(`410 ${row.name} leads to one new list, and what it lacks is gone`, async (t) => {
+  t.test(`410 ${row.name} causes one relist, which removes missing objects`, async (t) => {
     const clock = eagerClock();
     const server = await playScript(t, [
       initial(t, (reply) => {
@@ -177,7 +177,7 @@ for (
   });
 }
 
-t.test("a version from the future leads to a new list", async (t) => {
+t.test("ResourceVersionTooLarge causes a relist", async (t) => {
   const more = {
     details: { retryAfterSeconds: 1, causes: [{ reason: "ResourceVersionTooLarge" }] },
   };
@@ -193,7 +193,7 @@ t.test("a version from the future leads to a new list", async (t) => {
   await followUntil(server.client(), "a4", eagerClock());
 });
 
-t.test("a kind that is no longer there keeps its last state until it is back", async (t) => {
+t.test("the cache keeps its objects while the resource returns 404", async (t) => {
   const states: string[] = [];
   const server = await playScript(t, [
     initial(t, (reply) => reply.end()),
@@ -210,7 +210,7 @@ t.test("a kind that is no longer there keeps its last state until it is back", a
   t.same([...new Set(states)], ["", "a5,b3", "a50"]);
 });
 
-t.test("selectors go with every request", async (t) => {
+t.test("selectors are sent with every request", async (t) => {
   const selectors = { labelSelector: "app=db,tier!=x", fieldSelector: "metadata.name=a" };
   const selects: Check = ({ query }) => t.match(Object.fromEntries(query), selectors);
   const server = await playScript(t, [
@@ -222,7 +222,7 @@ t.test("selectors go with every request", async (t) => {
   await followUntil(server.client(), "a21", eagerClock(), selectors);
 });
 
-t.test("a watch of metadata only asks for nothing else, and takes nothing else", async (t) => {
+t.test("a metadata-only watch requests and accepts only PartialObjectMetadata", async (t) => {
   const AS = "application/json;as=PartialObjectMetadata";
   const accepts = (accept: string): Check => ({ headers }) => t.equal(headers.accept, accept);
   const partial = (name: string, version: string) => ({

@@ -193,7 +193,7 @@ await t.test("the relay log of a server without max_relay_log_size is rotated", 
   t.equal(primary.archive.failure, "");
 });
 
-await t.test("every member keeps what the archive needs", async (t) => {
+await t.test("every member keeps the binary logs that the archive needs", async (t) => {
   storage.isAway = true;
   await churn(24);
   await caughtUp(stage, 4102);
@@ -217,7 +217,7 @@ await t.test("a volume that other files have filled is reported", async (t) => {
   await until("no finding", () => secondary.said() === "");
 });
 
-await t.test("a backup lock is named", async (t) => {
+await t.test("a backup lock that blocks purging is reported", async (t) => {
   await withSession(first, async (session) => {
     await session.query("LOCK INSTANCE FOR BACKUP");
     await churn(3);
@@ -241,14 +241,14 @@ await t.test("an absent member's logs stay until the volume is at risk", async (
   t.notMatch(primary.said(), "the archive");
 });
 
-await t.test("the user's retention wins, also if the agent has applied it", async (t) => {
+await t.test("the user's binary log retention takes precedence, even if set without a restart", async (t) => {
   world.options[0] += "\nbinlog_expire_logs_seconds = 86400";
   await churn(36);
   await says(primary, /BinaryLogsRetained: .*binlog_expire_logs_seconds is set/);
   t.ok(await primary.logMebibytes() > 48);
 });
 
-await t.test("the transaction size limit follows the spec, and back", async (t) => {
+await t.test("the transaction size limit follows the spec, and is reset when the field is removed", async (t) => {
   const set = (transactionSizeLimit?: number) =>
     secondary.local.withSession((session) =>
       setGroupSettings(session, { ...groupReplication, transactionSizeLimit })

@@ -1,4 +1,4 @@
-// What the manual gives people to apply: a real API server takes every manifest as it stands, and every part of one in a
+// A real API server accepts every manifest in the manual. A fragment of a spec is applied inside a
 // Cluster.
 
 import { execFileSync } from "node:child_process";
@@ -33,7 +33,7 @@ function manifestsOf(block: string): object[] {
   });
 }
 
-t.test("the API server takes what the manual shows", async (t) => {
+t.test("the API server accepts every manifest in the manual", async (t) => {
   const server = await startApiServer(t, { controllers: false });
   const { kubectl } = kubernetesBinaries();
   const run = (...args: string[]) => (input = "") =>

@@ -1,5 +1,5 @@
-// An object that is longer than anybody's memory goes to two real S3 servers and to a folder in parts, and comes back so; what
-// was not sent to its end is no object.
+// Multipart uploads and ranged reads, on two real S3 servers and a folder. An interrupted upload
+// leaves no object.
 
 import t from "tap";
 import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
@@ -26,7 +26,7 @@ async function listKeys(store: ObjectStore): Promise<string[]> {
   return keys;
 }
 
-t.test("a long object is stored whole or not at all", async (t) => {
+t.test("a multipart upload is stored completely or not at all", async (t) => {
   const buckets = ["backups"];
   const servers = {
     rclone: await startS3Server({ port: 13_775, buckets }),
@@ -63,7 +63,7 @@ t.test("a long object is stored whole or not at all", async (t) => {
       t.equal(
         (await store.getPart(KEY, 3 * MULTIPART_PART_BYTES, signal))?.length,
         0,
-        "behind its end",
+        "a read beyond the end is empty",
       );
     });
   }

@@ -1,5 +1,6 @@
 // The Cluster's accounts on a real group of two: damage is reported and repaired without errant
-// transactions, root stays as an administrator left it, and every start lets the agent in.
+// transactions, an administrator's changes to root are kept, and the agent can log in after every
+// start.
 
 import { execFileSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -99,7 +100,7 @@ function client(program: string, { host, port }: Mysqld, args: string[], input =
   return execFileSync(file, [...first, ...login, ...args], options).toString("latin1");
 }
 
-t.test("the accounts of a group", async (t) => {
+t.test("damaged accounts are reported and repaired", async (t) => {
   const stage = await openStage(t, 13_670, true);
   await stage.formCluster([4101, 4102]);
   const [primary, secondary] = [stage.server(4101), stage.server(4102)];
@@ -144,7 +145,7 @@ t.test("the accounts of a group", async (t) => {
   const switchover = (to: number) =>
     stage.shell(4101, "cluster", "set-primary-instance", `127.0.0.1:${to}`);
 
-  await t.test("data from MySQL 8.0 or an earlier operator gets its privileges", async (t) => {
+  await t.test("an agent account from MySQL 8.0 or an earlier release gets its missing privileges", async (t) => {
     await sql(`REVOKE TRANSACTION_GTID_TAG ON *.* FROM ${AGENT_USER}`);
     await t.rejects(switchover(4102), {
       message:
@@ -161,7 +162,7 @@ t.test("the accounts of a group", async (t) => {
     await switchover(4101);
   });
 
-  await t.test("a secondary asks for what only the primary has", async (t) => {
+  await t.test("a privilege that only the primary has is also granted on the secondary", async (t) => {
     await sql(`REVOKE SYSTEM_USER ON *.* FROM ${AGENT_USER}`);
     const grant = `GRANT SYSTEM_USER ON *.* TO ${AGENT_USER} WITH GRANT OPTION`;
     (await primary.hold("SET sql_log_bin = 0", grant))();
@@ -189,7 +190,7 @@ t.test("the accounts of a group", async (t) => {
     "DROP USER mysql_innodb_cluster_3001, mysql_innodb_cluster_3002": /_3002'@'%' is missing/,
   };
   for (const [statement, message] of Object.entries(damages)) {
-    await t.test(statement, async (t) => {
+    await t.test(`accounts are repaired after ${statement}`, async (t) => {
       await sql(statement);
       await settle();
       t.match(reported(), /^AccountsDamaged: /);
@@ -210,7 +211,7 @@ t.test("the accounts of a group", async (t) => {
     );
   };
 
-  await t.test("a dump without our accounts; nothing is repaired while paused", async (t) => {
+  await t.test("accounts that a loaded dump removed are repaired, but not while paused", async (t) => {
     load("User = 'admin' OR User LIKE 'mysql.%'");
     for (const member of members) member.paused = true;
     const before = await executed(primary);
@@ -224,7 +225,7 @@ t.test("the accounts of a group", async (t) => {
     await switchover(4101);
   });
 
-  await t.test("a dump with other passwords", async (t) => {
+  await t.test("passwords that a loaded dump changed are repaired", async (t) => {
     // The last character of the hash, in the rows of mysql.user. The salt before it is random.
     const hash = /(\('%','(?:mysqlagent|root)','[YN]',.*?\$A\$00.\$.{20,40}?[\w./]{42})[\w./]'/gs;
     load("TRUE", (dump) => dump.replace(hash, "$1-'"));
@@ -243,7 +244,7 @@ t.test("the accounts of a group", async (t) => {
     ["ALTER USER root IDENTIFIED BY 'mine'", "RootPasswordDiffers"],
   ] as const;
   for (const [statement, reason] of roots) {
-    await t.test(`${statement} stays, and the advice works`, async (t) => {
+    await t.test(`${statement} is reported but not undone, and the suggested SQL repairs it`, async (t) => {
       await sql(statement);
       const before = await executed(primary);
       await settle([reason]);

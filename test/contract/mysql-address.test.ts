@@ -1,5 +1,5 @@
-// A member comes back to its group under an address that is spelt in another way (src/mysql/statements.ts). Its Cluster goes
-// on as before, also when the majority is lost and the AdminAPI forces another one, which names members by that address.
+// A member rejoins with its address in another letter case (src/mysql/statements.ts). The Cluster
+// keeps working, including force-quorum, which names members by that address.
 
 import t from "tap";
 import {
@@ -13,7 +13,7 @@ t.setTimeout(600_000);
 
 const ADDRESS = "SELECT @@group_replication_local_address address";
 
-await t.test("a member comes back under an address that is spelt in another way", async (t) => {
+await t.test("a member rejoins and can force quorum with its address in another letter case", async (t) => {
   const stage = await openStage(t, 12_220);
   await stage.formCluster([4101, 4102, 4103]);
   const server = stage.server(4102);
@@ -32,7 +32,7 @@ await t.test("a member comes back under an address that is spelt in another way"
   await stage.eventually(4102, "MEMBER_STATE = 'ONLINE' AND MEMBER_ROLE = 'PRIMARY'");
 });
 
-t.test("only upper and lower case differ", (t) => {
+t.test("randomizeLetterCase() changes only the letter case", (t) => {
   let count = 0;
   const everySecond = () => count++ % 2 === 0;
   t.equal(randomizeLetterCase("main-0.db.svc:3306", everySecond), "MaIn-0.Db.SvC:3306");

@@ -1,5 +1,5 @@
-// The agents' own password, changed in its Secret, which reaches their Pods one after the other: no agent is ever locked out,
-// neither is MySQL Shell, and at the end only the new one works.
+// Rotates the agents' password through its Secret, which reaches the Pods at different times.
+// Neither an agent nor MySQL Shell is locked out, and finally only the new password works.
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -85,7 +85,7 @@ class Pod {
   }
 }
 
-t.test("the agents' password is changed in its Secret", async (t) => {
+t.test("rotating the agents' password locks no agent out", async (t) => {
   const stage = await openStage(t, 13_610, true);
   await stage.formCluster([4101, 4102]);
   const [primary, other] = [new Pod(stage, 4101), new Pod(stage, 4102)];
@@ -95,7 +95,7 @@ t.test("the agents' password is changed in its Secret", async (t) => {
 
   other.secret = NEW;
   for (let look = 0; look < 5; look++) await other.until("a look", () => true);
-  t.equal(other.adopted, AGENT_PASSWORD, "its Shell goes on with what the servers know");
+  t.equal(other.adopted, AGENT_PASSWORD, "its Shell keeps the password that the servers accept");
   await Promise.all([other.logIn(other), other.logIn(primary), primary.logIn(other)]);
 
   primary.secret = NEW;
@@ -103,7 +103,7 @@ t.test("the agents' password is changed in its Secret", async (t) => {
   await other.until("the other one follows", () => other.adopted === NEW);
   for (const pod of [primary, other]) {
     t.ok(await pod.takes(NEW));
-    t.ok(await pod.takes(AGENT_PASSWORD), "the one before works too");
+    t.ok(await pod.takes(AGENT_PASSWORD), "the previous password works too");
   }
   await stage.file("pw.cnf", agentFile(NEW));
   await stage.shell(4102, "cluster", "status");
@@ -117,14 +117,14 @@ t.test("the agents' password is changed in its Secret", async (t) => {
   }
   t.ok(
     await primary.takes(AGENT_PASSWORD),
-    "not while a member is away that knows no other",
+    "the previous password is kept while a member is missing",
   );
   primary.isWhole = true;
   await primary.until(
-    "the end of the one before",
+    "the previous password to be discarded",
     async () => !await primary.takes(AGENT_PASSWORD),
   );
-  await other.until("it there too", async () => !await other.takes(AGENT_PASSWORD));
+  await other.until("the same on the secondary", async () => !await other.takes(AGENT_PASSWORD));
   t.ok(await other.takes(NEW));
 
   // A Pod that is made after another change, on the volume of a member that has not heard of it.
@@ -140,5 +140,5 @@ t.test("the agents' password is changed in its Secret", async (t) => {
   const [after] = await stage.server(4102).query(
     "SELECT @@GLOBAL.gtid_executed executed, @@GLOBAL.super_read_only locked",
   );
-  t.same(after, { ...before, locked: 1 }, "it wrote nothing that the group does not know");
+  t.same(after, { ...before, locked: 1 }, "the restart causes no errant transaction");
 });

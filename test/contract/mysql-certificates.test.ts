@@ -1,4 +1,4 @@
-// Certificates are renewed while mysqld runs, by an issuer whose authority is another each time.
+// Renews certificates while mysqld runs. Each certificate comes from a different CA.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { pollTask } from "../unit/agent/poll-task.ts";
 
 const SUBJECTS = ["first", "second"];
 
-t.test("a renewed certificate", async (t) => {
+t.test("a renewed certificate is served without a restart, and both CAs are trusted", async (t) => {
   const folder = t.testdir({ first: {}, second: {}, tls: {} });
   const at = (...path: string[]) => join(folder, ...path);
   for (const name of SUBJECTS) {
@@ -79,7 +79,11 @@ t.test("a renewed certificate", async (t) => {
   put("second");
   await serves("second");
   const error = await open(at("first", "tls.crt")).catch((error: unknown) => error);
-  t.match(error, { alive: true, refused: false }, "who trusts only the old one knows that it runs");
+  t.match(
+    error,
+    { alive: true, refused: false },
+    "a client that trusts only the old CA still sees that the server is alive",
+  );
   t.ok(error instanceof SqlError);
   await waitFor("both to be trusted", 30_000, async () => {
     // The look that has the new certificate may have seen the old authority: the files change one after the other.

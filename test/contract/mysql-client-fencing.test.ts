@@ -1,5 +1,6 @@
-// Nobody reads from a member before it is ONLINE and has applied what was acknowledged before that, whatever MySQL Shell
-// does to its offline_mode: src/mysql/clients/fencing.ts, src/agent/act/guard.ts. Clients try all the time.
+// No client can read from a member until it is ONLINE and has applied all earlier acknowledged
+// writes, even if MySQL Shell clears its offline_mode. Clients try to read throughout. See
+// src/mysql/clients/fencing.ts and src/agent/act/guard.ts.
 
 import t from "tap";
 import { query } from "../../fixtures/mysqld/client.ts";
@@ -86,7 +87,7 @@ async function untilRead(stage: Stage, port: number): Promise<void> {
   );
 }
 
-await t.test("clients and a member that comes", async (t) => {
+await t.test("a joining member serves no stale reads", async (t) => {
   const stage = await openStage(t, 13_310);
   const primary = await stage.start(4101);
   const joiner = await stage.start(4102, { options });
@@ -99,7 +100,7 @@ await t.test("clients and a member that comes", async (t) => {
   const stopGuard = guard(t, joiner);
   const join = ["127.0.0.1:4102", "--recoveryMethod=incremental"];
 
-  await t.test("for the first time", async (t) => {
+  await t.test("during its first join", async (t) => {
     const use = await useAll(primary, joiner);
     await stage.shell(4101, "cluster", "add-instance", ...join);
     await untilRead(stage, 4102);
@@ -108,7 +109,7 @@ await t.test("clients and a member that comes", async (t) => {
     t.ok(seen.refused > 0);
   });
 
-  await t.test("again, and its recovery takes seconds after MySQL Shell has opened it", async (t) => {
+  await t.test("during a rejoin whose recovery continues after MySQL Shell cleared offline_mode", async (t) => {
     await stage.manualStart(4102);
     await joiner.restart({ options });
     const use = await useAll(primary, joiner);
@@ -126,7 +127,7 @@ await t.test("clients and a member that comes", async (t) => {
     t.same((await use.stop()).old, []);
   });
 
-  await t.test("ONLINE, with a queue from before", async (t) => {
+  await t.test("while it is ONLINE with an unapplied backlog", async (t) => {
     await stopGuard();
     await joiner.query("SET GLOBAL offline_mode = ON");
     const release = await joiner.hold("LOCK TABLES app.t READ");

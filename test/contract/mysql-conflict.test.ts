@@ -1,5 +1,5 @@
-// A member whose rows are not the group's although its transactions are: no comparison of sets shows it. What does is
-// an applier that fails, and the server remembers that until it applies again.
+// A member whose rows differ from the group's although its GTID set is the same. Only a failing
+// applier reveals that, and the server keeps the error until the applier runs again.
 
 import t from "tap";
 import { applyReceivedTransactions } from "../../src/agent/act/apply-received.ts";
@@ -58,7 +58,7 @@ const OTHERWISE = [
   "REVOKE SELECT ON app.t FROM u",
 ];
 
-await t.test("every error of other rows, tables or accounts is known as one", async (t) => {
+await t.test("every error caused by differing rows, tables or accounts counts as a data conflict", async (t) => {
   const stage = await openStage(t, 13_210);
   const server = await stage.start(4101);
   const there = [
@@ -81,7 +81,7 @@ await t.test("every error of other rows, tables or accounts is known as one", as
   }
 });
 
-await t.test("a member with other rows", async (t) => {
+await t.test("a member with conflicting rows reports the applier's error until it restarts", async (t) => {
   const stage = await openStage(t, 13_010);
   await stage.formCluster([4101, 4102]);
   await stage.manualStart(4102);
@@ -112,7 +112,7 @@ await t.test("a member with other rows", async (t) => {
   t.equal(
     await conflict(stage),
     "",
-    "a restart forgets it: this is how a person says that it is mended",
+    "a restart clears the error, which is how an administrator confirms a repair",
   );
   await member.query("START GROUP_REPLICATION");
   await stage.eventuallySome(4102, isIn("ONLINE"));
@@ -128,7 +128,7 @@ await t.test("a member with other rows", async (t) => {
   t.match(await conflict(stage), /^error 13146: /, "another type of a column");
 });
 
-await t.test("a member that is to start the group again, and cannot apply what it received", async (t) => {
+await t.test("a seed that cannot apply its relay log reports a conflict, and boots once the log is discarded", async (t) => {
   const stage = await openStage(t, 13_110);
   await stage.formCluster([4101, 4102]);
   await stage.manualStart(4102);

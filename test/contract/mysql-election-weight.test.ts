@@ -1,5 +1,6 @@
-// Who is elected when the primary is lost: nobody whose agent has taken its weight away (src/agent/tasks/election-weight.ts). And the
-// settings that an agent changes at a member that runs (src/agent/tasks/settings/group-settings.ts).
+// A member whose agent has lowered its weight loses the primary election
+// (src/agent/tasks/election-weight.ts). Also covers the group settings that an agent changes on a
+// running member (src/agent/tasks/settings/group-settings.ts).
 
 import t from "tap";
 import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
@@ -13,7 +14,7 @@ const WEIGHT = "SELECT @@global.group_replication_member_weight weight";
 const PRIMARY = `SELECT MEMBER_ID uuid FROM performance_schema.replication_group_members
   WHERE MEMBER_ROLE = 'PRIMARY' AND MEMBER_STATE = 'ONLINE'`;
 
-t.test("a member without weight is not elected", async (t) => {
+t.test("a member with a lowered election weight is not elected", async (t) => {
   const stage = await openStage(t, 12_510);
   await stage.formCluster([4101, 4102, 4103]);
   const others = await Promise.all([4102, 4103].map(async (port) => {
@@ -38,7 +39,7 @@ t.test("a member without weight is not elected", async (t) => {
   const settings = { expelTimeoutSeconds: 3, consistency: "BEFORE", autoRejoinTries: 2 };
   const set = () => withSession(next.server, (session) => setGroupSettings(session, settings));
   t.strictSame(await set(), Object.keys(settings), "other settings of spec.groupReplication");
-  t.strictSame(await set(), [], "which it then has");
+  t.strictSame(await set(), [], "a second call changes nothing");
 
   await withSession(next.server, lowerElectionWeight);
   await stage.server(4101).kill();
@@ -47,5 +48,9 @@ t.test("a member without weight is not elected", async (t) => {
     elected = (await last.server.query(PRIMARY))[0]?.uuid;
     return elected === next.uuid || elected === last.uuid;
   });
-  t.equal(elected, last.uuid, "not the one whose uuid comes first, and who had more weight");
+  t.equal(
+    elected,
+    last.uuid,
+    "the lowered member loses despite its lower UUID and higher persisted weight",
+  );
 });

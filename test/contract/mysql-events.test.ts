@@ -1,4 +1,4 @@
-// The users' events after a change of primary: they run at the new one, as their definers, and nowhere else.
+// Scheduled events after a switchover: they run only on the new primary, and keep their definers.
 import t from "tap";
 import { ScheduledEventEnabler } from "../../src/agent/tasks/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -19,7 +19,7 @@ async function eventsAt(stage: Stage, port: number): Promise<string[]> {
   return rows.map(({ seen }) => String(seen));
 }
 
-t.test("events follow the primary", async (t) => {
+t.test("scheduled events run only on the new primary after a switchover", async (t) => {
   const stage = await openStage(t, 12_320);
   await stage.formCluster([4101, 4102]);
   const [first, second] = [stage.server(4101), stage.server(4102)];
@@ -44,7 +44,7 @@ t.test("events follow the primary", async (t) => {
   await stage.eventuallySome(4102, tags);
   await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
   for (const event of await eventsAt(stage, 4102)) {
-    t.match(event, /SIDE_DISABLED/, "nobody runs it");
+    t.match(event, /SIDE_DISABLED/, "the new primary starts with the event disabled");
   }
 
   pollTask(keeperOf(second), { actsForGroup: true }, clock);

@@ -1,5 +1,5 @@
-// The account of a metrics exporter, on a real server: made with the agents' rights, under strict rules for passwords, and with
-// no look at anybody's tables.
+// The metrics exporter's account on a real server. The agent's privileges suffice to create it,
+// even under a strict password policy, and it cannot read application tables.
 
 import { isDeepStrictEqual } from "node:util";
 import t from "tap";
@@ -19,7 +19,7 @@ t.setTimeout(120_000);
 const TABLE_DENIED = 1142;
 const ACCESS_DENIED = 1045;
 
-t.test("a metrics exporter's account", async (t) => {
+t.test("the exporter's account follows its Secret and cannot read application tables", async (t) => {
   const server = await startMysqld({ port: 14_601, serverId: 1 });
   t.teardown(() => server.destroy());
   await server.query("INSTALL COMPONENT 'file://component_validate_password'");
@@ -56,7 +56,7 @@ t.test("a metrics exporter's account", async (t) => {
       const rows = await session.query("SHOW GLOBAL STATUS LIKE 'Uptime'");
       await session.query("SELECT * FROM performance_schema.replication_group_members");
       const look = session.query("SELECT * FROM mysql.of_somebody");
-      t.equal(await look.catch(sqlErrno), TABLE_DENIED, "it reads nobody's tables");
+      t.equal(await look.catch(sqlErrno), TABLE_DENIED, "it cannot read other tables");
       session.close();
       return rows.length;
     }).catch(sqlErrno); // it may lose its rights while it looks

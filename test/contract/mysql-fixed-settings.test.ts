@@ -1,5 +1,5 @@
-// Settings in which a server must be equal to others before it can join them, or be cloned from them: what
-// src/controllers/cluster/model/server-settings.ts says of each must be so.
+// Checks the lists in src/controllers/cluster/model/server-settings.ts against real servers: the
+// variables that must match before a server can join a group or be cloned.
 
 import t from "tap";
 import {
@@ -18,7 +18,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   default_table_encryption: "ON",
 };
 
-t.test("a member whose settings have changed", async (t) => {
+t.test("a mismatch in each listed variable prevents a join or a clone", async (t) => {
   const stage = await openStage(t, 12_500);
   await stage.formCluster([4101, 4102]);
   await stage.manualStart(4102);

@@ -1,5 +1,6 @@
-// What src/agent/observe/restarts.ts builds on: a group that was started again without a member gives out GTIDs that
-// the member has, and the seed's own transactions tell who has seen that restart.
+// The assumptions of src/agent/observe/restarts.ts: a group that was rebooted without a member
+// reuses GTIDs that this member has, and the seed's own transactions show which members have seen
+// the reboot.
 
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
@@ -16,7 +17,7 @@ const one = async (server: Mysqld, what: string): Promise<string> =>
   String((await server.query(`SELECT ${what} one`))[0]?.one);
 const executed = (server: Mysqld): Promise<string> => one(server, "@@global.gtid_executed");
 
-await t.test("a member that an enforced restart left behind", async (t) => {
+await t.test("transactions that a forced reboot discarded are found although their GTIDs were reused", async (t) => {
   const stage = await openStage(t, 12_810);
   await stage.formCluster([4101, 4102]);
   const [left, seed] = [stage.server(4101), stage.server(4102)];
@@ -54,14 +55,18 @@ await t.test("a member that an enforced restart left behind", async (t) => {
   t.equal(
     await findDiscardedGtids(session, { uuid, mine: theirs, theirs }, [restart]),
     "",
-    "who was there",
+    "none on a member that has seen the reboot",
   );
   const early = { uuid, mine: restart.gtids, theirs };
   t.equal(
     await findDiscardedGtids(session, early, [restart]),
     "",
-    "who held nothing beyond the seed",
+    "none on a member that was not ahead of the seed",
   );
   const other = { uuid: restart.serverUuid, mine, theirs };
-  t.equal(await findDiscardedGtids(session, other, [restart]), "", "who was not left out");
+  t.equal(
+    await findDiscardedGtids(session, other, [restart]),
+    "",
+    "none on a member that was not excluded",
+  );
 });

@@ -1,4 +1,5 @@
-// A union of GTID sets is the text that the server itself has for it: plans are told apart by these texts.
+// GTID sets are formatted exactly as the server formats them, because recovery plans are compared
+// by this text.
 
 import t from "tap";
 import { unionGtidSets } from "../../src/mysql/replication/gtid.ts";
@@ -20,7 +21,7 @@ const SETS: readonly string[][] = [
   [`${A}:9223372036854775800-9223372036854775805`, `${A}:9223372036854775806`],
 ];
 
-await t.test("unionGtidSets() writes as the server does", async (t) => {
+await t.test("GTID set union and subtraction give the same text as the server", async (t) => {
   const stage = await openStage(t, 13_410);
   await stage.start(4101);
   for (const sets of SETS) {

@@ -71,11 +71,11 @@ async function formGroup(t: Test): Promise<Stage> {
   return stage;
 }
 
-await t.test("a member that joins while somebody writes", async (t) => {
+await t.test("heartbeat writes keep a member that joins under load from applying a transaction twice", async (t) => {
   const stage = await formGroup(t);
   t.strictSame(await joins(stage, true), { state: "ONLINE", beyond: "" });
   const { state } = await joins(stage, false);
-  t.equal(state, "ERROR", "without the pulse: this is why there is one");
+  t.equal(state, "ERROR", "without heartbeat writes the join fails");
 });
 
 /** Polls the numbering check on one member, which records its result in a temporary folder. */
@@ -146,7 +146,7 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
   const { beyond, state } = await joins(stage, false, "UPDATE app.rows_ SET n = n + 1");
   t.equal(state, "ONLINE");
 
-  await t.test("is reported by its GTID set while nobody writes", async (t) => {
+  await t.test("is reported by its GTID set while no client writes", async (t) => {
     const task = new ErrantTransactionObserver({
       clock,
       log: silentLogger,

@@ -1,5 +1,5 @@
-// What src/agent/decide/guards.ts builds on: a server in offline_mode serves no clients and is a member like any other,
-// and nothing keeps a server from entering it.
+// The assumptions of src/agent/decide/guards.ts: a server in offline_mode refuses clients but is
+// otherwise a normal member, and nothing can block it from entering offline_mode.
 
 import t from "tap";
 import { keep, query, type Row } from "../../fixtures/mysqld/client.ts";
@@ -10,7 +10,7 @@ t.setTimeout(800_000);
 const STATE = "SELECT MEMBER_STATE state, @@global.offline_mode offline " +
   "FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid";
 
-await t.test("offline_mode", async (t) => {
+await t.test("offline_mode fences clients", async (t) => {
   const stage = await openStage(t, 12_410);
   await stage.formCluster([4101, 4102]);
   const [primary, joiner] = [stage.server(4101), stage.server(4102)];
@@ -29,7 +29,7 @@ await t.test("offline_mode", async (t) => {
   const ask = (): Promise<Row[] | number> =>
     query(login(joiner), "SELECT 1 one").catch(({ errno }: { errno: number }) => errno);
 
-  await t.test("from the start, through a join, until it is ended", async (t) => {
+  await t.test("from startup and through a join, until it is turned off", async (t) => {
     await joiner.restart({ options: { "offline-mode": "ON" } });
     const refused = await ask();
     t.ok([3032, 6400].includes(refused as number), `refused with ${refused}`);
@@ -41,7 +41,7 @@ await t.test("offline_mode", async (t) => {
     t.same(await ask(), [{ one: 1 }]);
   });
 
-  await t.test("at once, although commits wait for the majority", async (t) => {
+  await t.test("immediately, even while commits wait for a quorum", async (t) => {
     const [busy, idle] = [await keep(login(primary)), await keep(login(primary))];
     t.teardown(() => busy.end());
     await joiner.freeze();
@@ -56,7 +56,7 @@ await t.test("offline_mode", async (t) => {
     await primary.query("SET GLOBAL offline_mode = ON");
     t.ok(performance.now() - before < 3_000, "it waits for no commit");
     await idle.ended;
-    t.notOk(acknowledged, "what waits for the majority goes on waiting");
+    t.notOk(acknowledged, "the blocked commit is not acknowledged");
   });
 });
 

@@ -1,5 +1,5 @@
-// The user's my.cnf as the real mysqld reads it: what it would start with (--print-defaults) and the values that come of
-// it (--verbose --help). Nothing is started.
+// Compares our reading of a user's my.cnf with the real mysqld's: the options (--print-defaults)
+// and the resulting values (--verbose --help). No server is started.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -55,7 +55,7 @@ const GROUPS = [
   "[ mysqld]",
 ];
 
-t.test("it takes the same settings from any file", (t) => {
+t.test("the option file parser agrees with mysqld on random files", (t) => {
   for (let seed = 0; seed < FILES; seed++) {
     const chance = new Chance(seed);
     const lines = Array.from({ length: 20 }, (_, at) => {
@@ -138,7 +138,7 @@ const ENFORCED = {
   "super-read-only": "TRUE",
 };
 
-t.test("what people bring works, and what we enforce holds", (t) => {
+t.test("typical user option files work, and enforced settings take precedence", (t) => {
   for (const [what, userText, expected] of BROUGHT) {
     const { text } = renderMyCnf({ place: PLACE, userText });
     const help = mysqld(text, "--user=root", "--verbose", "--help");

@@ -1,4 +1,5 @@
-// Overridden variables on a real server: how it spells values, and whom it names as their source.
+// Overridden variables on a real server: how it formats values, and which source it reports for
+// them.
 
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
@@ -52,7 +53,7 @@ const connectAsAgent = (server: Awaited<ReturnType<typeof startMysqld>>) =>
     clock,
   });
 
-t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
+t.test("overrides by SET GLOBAL, SET PERSIST and SET PERSIST_ONLY are reported with a remedy", async (t) => {
   const server = await startMysqld({ port: 10_470, serverId: 1, options: SPEC });
   t.teardown(() => server.destroy());
   const lines = Object.entries(SPEC).map(([name, value]) => value ? `${name} = ${value}` : name);
@@ -79,7 +80,7 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
       await run(/Run on this member: (.*?)(\. |$)/.exec(message)?.[1] ?? "DO 0");
     }
   };
-  t.strictSame(await overrides(), [], "a server that nobody has touched");
+  t.strictSame(await overrides(), [], "an unmodified server");
 
   const dynamic = Object.keys(SPEC).filter((name) => name !== "innodb_read_io_threads")
     .map((name) => name.replaceAll("-", "_").replace(/^(loose|skip|default)_/, ""));
@@ -136,7 +137,7 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   t.equal((await overrides()).length, 3, "RESET PERSIST alone leaves the running values");
 });
 
-t.test("a boolean that mysqld does not recognize", async (t) => {
+t.test("a boolean value that mysqld does not recognize is reported", async (t) => {
   const options = { require_secure_transport: "yes", slow_query_log: "ONN", general_log: "no" };
   const server = await startMysqld({ port: 10_470, serverId: 1, options });
   t.teardown(() => server.destroy());

@@ -1,4 +1,4 @@
-// What the agent of a healthy primary asks and does now and then.
+// The periodic checks and repairs of a healthy primary's agent.
 import t, { type Test } from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -8,7 +8,9 @@ import { disablePasswordExpiry } from "../../src/mysql/statements.ts";
 import { readUpgradeObstacles } from "../../src/mysql/upgrade-check.ts";
 import { openTestSession } from "./mysql-session.ts";
 
-/** A server, a session as an agent has it, and SQL by somebody else. */
+/**
+ * Starts a server, and returns an agent's session and a function that runs SQL as an administrator.
+ */
 async function start(t: Test, port: number) {
   const server = await startMysqld({ port, serverId: 1 });
   t.teardown(() => server.destroy());
@@ -21,7 +23,7 @@ async function start(t: Test, port: number) {
 }
 
 // That MySQL Shell refuses to start a group again for just these: recordings N11, N12 and N19.
-t.test("readGroupRebootBlockers()", async (t) => {
+t.test("readGroupRebootBlockers() finds tables without a primary key and extra channels", async (t) => {
   const { run, session } = await start(t, 10_390);
   await run(
     "CREATE DATABASE shop",
@@ -48,7 +50,7 @@ t.test("readGroupRebootBlockers()", async (t) => {
   t.strictSame(await readGroupRebootBlockers(session), []);
 });
 
-t.test("readUpgradeObstacles()", async (t) => {
+t.test("readUpgradeObstacles() finds accounts that use mysql_native_password", async (t) => {
   const { run, session } = await start(t, 10_394);
   await run("CREATE USER 'shop keeper'@'10.%' IDENTIFIED BY 'a'");
   t.strictSame(await readUpgradeObstacles(session), []);
@@ -58,10 +60,14 @@ t.test("readUpgradeObstacles()", async (t) => {
   t.match(accounts, /9\.x removes: 'shop keeper'@'10\.%'\. .*ALTER USER 'shop keeper'@'10\.%' /);
   t.strictSame(more, []);
   await run("FLUSH PRIVILEGES", accounts.slice(accounts.indexOf("ALTER USER")));
-  t.strictSame(await readUpgradeObstacles(session), [], "what it says to do ends it");
+  t.strictSame(
+    await readUpgradeObstacles(session),
+    [],
+    "the suggested statement removes the obstacle",
+  );
 });
 
-t.test("a password that would expire, and does not any more", async (t) => {
+t.test("password expiry is detected and disabled", async (t) => {
   const { run, session } = await start(t, 10_391);
   t.equal((await readGtidsAndMetadata(session)).expires, false);
   await run("SET GLOBAL default_password_lifetime = 90");

@@ -1,5 +1,5 @@
-// What a member has received from its group may be all that is left of a transaction. After a crash it must
-// still say so: who starts the group again is chosen by that.
+// A member's relay log may hold the only copy of a transaction. The member must still report it
+// after a crash, because the seed of a reboot is chosen by the received transactions.
 
 import t from "tap";
 import { enforcedSettings } from "../../src/mysql/config/enforced-settings.ts";
@@ -15,7 +15,8 @@ async function received(stage: Stage, port: number): Promise<string> {
 }
 
 for (const mode of [String(enforced), "ON"]) {
-  await t.test(`a member that was killed, with relay_log_recovery = ${mode}`, async (t) => {
+  const fate = mode === "ON" ? "forgets" : "keeps";
+  await t.test(`with relay_log_recovery = ${mode}, a killed member ${fate} its received transactions`, async (t) => {
     const stage = await openStage(t, mode === "ON" ? 12_110 : 12_010);
     const options = { "relay-log-recovery": mode };
     await Promise.all([4101, 4102].map((port) => stage.start(port, { options })));

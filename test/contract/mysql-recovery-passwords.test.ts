@@ -1,5 +1,6 @@
-// Each join gives the group's recovery accounts new passwords. Who was down meanwhile missed them: its START would be
-// refused for a minute, and only MySQL Shell mends it. Its agent knows that beforehand, and does not try.
+// Each join gives the group's recovery accounts new passwords. A member that was down has missed
+// them: START GROUP_REPLICATION would fail after a minute, and only MySQL Shell can repair that.
+// The agent detects this in advance.
 
 import t from "tap";
 import type { ClusterResourceClient } from "../../src/agent/observe/cluster.ts";
@@ -60,20 +61,20 @@ async function decided(stage: Stage) {
   return { action: decide({ ...seen, now: clock.monotonic() }), relation: seen.relation };
 }
 
-await t.test("a member that was down", async (t) => {
+await t.test("the agent of a member that was down", async (t) => {
   const stage = await openStage(t, 12_910);
   await stage.formCluster([4101, 4102]);
   for (const port of [4101, 4102]) await stage.manualStart(port);
   await caughtUp(stage, 4102);
 
-  await t.test("while nobody joined", async (t) => {
+  await t.test("starts Group Replication if no member joined meanwhile", async (t) => {
     await stage.server(4102).restart();
     const { action, relation } = await decided(stage);
     t.match(relation, { accountsCurrent: true });
     t.match(action, { type: "start-group-replication" });
   });
 
-  await t.test("while another one joined", async (t) => {
+  await t.test("rejoins through MySQL Shell if another member joined meanwhile", async (t) => {
     await stage.server(4102).stop();
     await stage.start(4103);
     const join = ["add-instance", "127.0.0.1:4103", "--recoveryMethod=incremental"];

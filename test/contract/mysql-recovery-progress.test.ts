@@ -1,4 +1,5 @@
-// A member that takes in what it missed says how far it is. Held up by a lock, so that there is something to see.
+// A recovering member reports its progress. A table lock delays the recovery, so that the test can
+// observe it.
 
 import t from "tap";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -17,7 +18,7 @@ async function sessionOf(stage: Stage, port: number): Promise<Session> {
   return await openSession({ server: { host, port: realPort }, login, ...limits, clock });
 }
 
-t.test("incremental recovery", async (t) => {
+t.test("a member in incremental recovery reports its lag or its donor's error", async (t) => {
   const stage = await openStage(t, 12_310);
   await stage.formCluster([4101, 4102]);
   const [primary, joiner] = [stage.server(4101), stage.server(4102)];
@@ -33,7 +34,7 @@ t.test("incremental recovery", async (t) => {
 
   const reader = await sessionOf(stage, 4102);
   t.teardown(() => reader.close());
-  t.equal(await readJoinProgress(reader), undefined, "outside there is none");
+  t.equal(await readJoinProgress(reader), undefined, "no progress outside the group");
   const release = await joiner.hold("LOCK TABLES app.t READ");
   await joiner.query("START GROUP_REPLICATION");
   await waitFor("its progress", 30_000, async () => {

@@ -1,4 +1,5 @@
-// Root's password follows its Secret: the server takes the new one, and for ten minutes the one before as well.
+// Root's password follows its Secret. The server accepts the new password, and the previous one for
+// another ten minutes.
 
 import t from "tap";
 import { PasswordRotatingConnector } from "../../src/agent/tasks/accounts/secret-login.ts";
@@ -10,7 +11,7 @@ import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-t.test("another password in root's Secret", async (t) => {
+t.test("root's password follows its Secret, and the previous one works for ten minutes", async (t) => {
   const stage = await openStage(t, 13_510);
   await stage.start(4101);
   const { host, port } = stage.server(4101);
@@ -54,7 +55,7 @@ t.test("another password in root's Secret", async (t) => {
   secret = 'it\'s "new" \\ 1';
   (await primary.open()).session.close();
   t.ok(await works(secret), "the new one works");
-  t.ok(await works("rootpw"), "so does the one before");
+  t.ok(await works("rootpw"), "so does the previous one");
 
   secret = "the third";
   (await other.open()).session.close();
@@ -71,13 +72,13 @@ t.test("another password in root's Secret", async (t) => {
   };
   await tenMinutesLater();
   t.ok(await works(secret));
-  t.notOk(await works('it\'s "new" \\ 1'), "the one before has ended");
+  t.notOk(await works('it\'s "new" \\ 1'), "the previous password has expired");
 
   for (secret of ["a mistake", "the third"]) (await primary.open()).session.close();
-  t.ok(await works("a mistake"), "a change is taken back: both work");
+  t.ok(await works("a mistake"), "after a revert both work");
   await tenMinutesLater();
   t.ok(await works("the third"), "the one that the Secret has again stays");
-  t.notOk(await works("a mistake"), "and the other one ends");
+  t.notOk(await works("a mistake"), "and the other one expires");
 
   await asRoot("SET GLOBAL super_read_only = ON");
   secret = "during a hand-over";
@@ -85,14 +86,14 @@ t.test("another password in root's Secret", async (t) => {
   const session = await open("the third");
   await session.query("SET GLOBAL read_only = OFF").finally(() => session.close());
   (await primary.open()).session.close();
-  t.ok(await works(secret), "what a server could not take for a moment is tried again at once");
+  t.ok(await works(secret), "a change that failed on a read-only server is retried at once");
 
   const executed = () => asRoot("SELECT @@gtid_executed");
   const [before, untold] = [await executed(), agent([secret, secret])];
   (await untold.open()).session.close();
   const after = await executed();
   t.notSame(after, before, "a password that no binary log may have is written to it");
-  t.ok(await works("the third"), "the one before stays");
+  t.ok(await works("the third"), "the previous password stays");
   (await untold.open()).session.close();
   t.same(await executed(), after, "once");
 

@@ -1,4 +1,5 @@
-// A session that is closed under a statement: mysql2 never answers such a statement, and its limit may be a day.
+// Closing a session must reject its running statement: mysql2 never settles it, and its timeout may
+// be a day.
 
 import t from "tap";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
@@ -8,7 +9,7 @@ import { openTestSession } from "./mysql-session.ts";
 t.setTimeout(800_000);
 const DAY_MS = 24 * 60 * 60_000;
 
-await t.test("a statement ends with its session, and leaves no timer", async (t) => {
+await t.test("closing a session rejects its running statement and leaves no timer", async (t) => {
   const stage = await openStage(t, 13_120);
   await stage.start(4101);
   let timers = 0;
@@ -30,7 +31,7 @@ await t.test("a statement ends with its session, and leaves no timer", async (t)
     4101,
     "information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'",
   );
-  t.equal(timers, 1, "its limit");
+  t.equal(timers, 1, "the statement's timeout");
   session.close();
   await ended;
   t.equal(timers, 0);

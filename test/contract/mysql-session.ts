@@ -1,4 +1,4 @@
-// The agent's own reads, on the bare servers of a stage.
+// Runs the agent's queries on the servers of a stage.
 
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";

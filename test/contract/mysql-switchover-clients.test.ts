@@ -102,7 +102,7 @@ await t.test("clients that were held for seconds can write once the server is wr
   t.equal(await initConnect(), OWN_INIT);
 });
 
-await t.test("a server that stays read-only refuses them, also after the agent has died", async (t) => {
+await t.test("a server that stays read-only refuses held clients, even after the agent has died", async (t) => {
   const session = await open(t);
   await holdNewClients(session);
   const held = tryToRead();

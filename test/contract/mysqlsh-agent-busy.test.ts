@@ -7,7 +7,7 @@ import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts O, Y and Z", async (t) => {
+await t.test("transcripts O, Y and Z: member options, concurrent calls and dual passwords", async (t) => {
   const stage = await openStage(t, 10_140, true);
   await stage.file("agentpw.cnf", agentFile());
   await stage.file("second.cnf", agentFile("second"));

@@ -1,5 +1,5 @@
-// The agent's own calls against the recorded K and L series: no cluster yet, creating one, adding members by
-// binary logs and by clone, refusals, handing over, taking a member out.
+// Replays the agent's calls in series K and L: before a cluster exists, creating one, adding
+// members incrementally and by clone, refusals, switchover and removing a member.
 import t from "tap";
 import { USED } from "./mysqlsh-cases.ts";
 import { agentFile } from "./mysqlsh-account.ts";
@@ -7,7 +7,7 @@ import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts K and L", async (t) => {
+await t.test("transcripts K and L: create, add, switchover and remove", async (t) => {
   const stage = await openStage(t, 10_110, true);
   await stage.file("full.cnf", `${agentFile()}protocol=TCP\n`);
   await stage.file("wrong.cnf", agentFile("wrong"));

@@ -1,13 +1,13 @@
-// The agent's own calls against the recorded N series and L30 to L32: the majority lost, every member lost,
-// and what keeps the Shell from starting a group again or a member from coming back: tables without a
-// primary key, a replication channel of somebody else.
+// Replays the agent's calls in series N and L30 to L32: loss of quorum, complete outage, and the
+// obstacles to a reboot or a rejoin (tables without a primary key, an unmanaged replication
+// channel).
 import t from "tap";
 import { USED } from "./mysqlsh-cases.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts L30 to L32 and N", async (t) => {
+await t.test("transcripts L30 to L32 and N: loss of quorum and complete outage", async (t) => {
   const stage = await openStage(t, 10_130, true);
   const [first, second, third] = await Promise.all(
     [4101, 4102, 4103].map((port) => stage.start(port)),

@@ -1,6 +1,6 @@
-// The agent's own calls against the recorded M series and the rest of L: a member comes back in every way,
-// is lost, given up and replaced, misses new passwords; the primary and the last member are taken out.
-// The cluster is made by the recordings that verify the servers' certificates.
+// Replays the agent's calls in series M and the rest of L: every kind of rejoin, replacing a lost
+// member, missed recovery passwords, and removing the primary and the last member. The recordings
+// that verify the servers' certificates create the cluster.
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { USED } from "./mysqlsh-cases.ts";
@@ -9,7 +9,7 @@ import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts K10 to K14, M and L", async (t) => {
+await t.test("transcripts K10 to K14, M and L: TLS, rejoins and replacements", async (t) => {
   const stage = await openStage(t, 10_120, true);
   await Promise.all([4101, 4102, 4103, 4104].map((port) => stage.start(port)));
   const certificates = join(stage.server(4101).directory, "data");

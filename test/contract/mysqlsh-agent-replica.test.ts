@@ -12,7 +12,7 @@ const DISABLE_ACTION = "SELECT group_replication_disable_member_action(" +
 
 t.setTimeout(800_000);
 
-await t.test("transcripts X", async (t) => {
+await t.test("transcripts X: a primary that replicates from an external source", async (t) => {
   const stage = await openStage(t, 10_170, true);
   const [first, second, source] = await Promise.all([
     stage.start(4101),

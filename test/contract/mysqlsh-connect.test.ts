@@ -7,7 +7,7 @@ import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts A and S10", async (t) => {
+await t.test("transcripts A and S10: sessions, passwords and unreachable servers", async (t) => {
   const stage = await openStage(t, 10_000);
   await Promise.all([stage.start(4101), stage.start(4102)]);
   await stage.server(4102).query("SET GLOBAL super_read_only = ON");
@@ -18,7 +18,7 @@ await t.test("transcripts A and S10", async (t) => {
   t.strictSame(stage.replayed, USED.connect);
 });
 
-await t.test("start-up", async (t) => {
+await t.test("invalid command lines give the expected errors and exit codes", async (t) => {
   const stage = await openStage(t, 10_000);
   const cases: {
     name: string;

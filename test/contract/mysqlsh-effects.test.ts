@@ -1,5 +1,6 @@
-// What recordings cannot show: a new volume at a member's address, two rejoins at once, the stand-in's faults
-// on demand, signals, refusals by name. And the recordings of a cluster with several primaries.
+// Behaviour that recordings cannot show: a new volume at a member's address, two concurrent
+// rejoins, injected faults, signals and unsupported commands. Also replays the multi-primary
+// recordings.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
@@ -14,13 +15,17 @@ t.jobs = 2;
 
 const FAULTS = { buffered: true, ...standInOnly("its faults on demand") };
 
-t.test("one cluster", FAULTS, async (t) => {
-  const stage = await openStage(t, 10_070);
-  await stage.formCluster([4101, 4102, 4103]);
-  await replaceVolume(t, stage);
-  await faultsAndSignals(t, stage);
-  await concurrentRejoins(t, stage);
-});
+t.test(
+  "the stand-in handles a replaced volume, injected faults, SIGINT and concurrent rejoins",
+  FAULTS,
+  async (t) => {
+    const stage = await openStage(t, 10_070);
+    await stage.formCluster([4101, 4102, 4103]);
+    await replaceVolume(t, stage);
+    await faultsAndSignals(t, stage);
+    await concurrentRejoins(t, stage);
+  },
+);
 
 /** Runs a command on the first member; returns the outcome. */
 function run(stage: Stage, command: string[], faults = "") {
@@ -71,7 +76,9 @@ async function faultsAndSignals(t: Test, stage: Stage): Promise<void> {
   t.match(output, /Successfully set the value of 'memberWeight'/, "which was finished");
 }
 
-/** Two members rejoin at once: the second run gives everybody other accounts under the first. */
+/**
+ * Two members rejoin at once. The second call changes the recovery accounts while the first runs.
+ */
 async function concurrentRejoins(t: Test, stage: Stage): Promise<void> {
   for (const port of [4102, 4103]) await stage.manualStart(port);
   await Promise.all([4102, 4103].map((port) => stage.server(port).restart()));
@@ -89,7 +96,7 @@ async function concurrentRejoins(t: Test, stage: Stage): Promise<void> {
   await stage.shell(4101, ...rejoin);
 }
 
-t.test("several primaries: transcripts L40 to L44", { buffered: true }, async (t) => {
+t.test("transcripts L40 to L44: multi-primary", { buffered: true }, async (t) => {
   const stage = await openStage(t, 10_080, true);
   await Promise.all([4101, 4102].map((port) => stage.start(port)));
   const refused = await run(stage, ["dba", "create-cluster", "main", "--multiPrimary"]);

@@ -23,7 +23,7 @@ const incompatible = (reason: string): RegExp =>
       `the seed instance '127.0.0.1:4102' \\(${reason}\\)`,
   );
 
-await t.test("a reboot from 4102, which has received everything", async (t) => {
+await t.test("the Shell refuses unsafe reboots from an up-to-date seed, and a joiner with other settings", async (t) => {
   const stage = await openStage(t, 13_730, true);
   await Promise.all([4101, 4102].map((port) => stage.start(port)));
   const [other, seed] = [stage.server(4101), stage.server(4102)];

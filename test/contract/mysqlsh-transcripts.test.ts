@@ -1,6 +1,6 @@
-// The recorded transcripts and what becomes of them: each one is replayed by exactly one test file or
-// has a reason why not, and the series that the agent depends on are replayed whole. Also the reader of
-// the transcript format. Needs no server.
+// Each recorded transcript is replayed by exactly one test file, or has a reason for being skipped.
+// The series that the agent depends on are replayed completely. Also tests the transcript parser.
+// Needs no server.
 import t from "tap";
 import {
   parseTranscript,
@@ -11,7 +11,7 @@ import { NOT_USED, USED } from "./mysqlsh-cases.ts";
 
 const used = Object.values(USED).flat();
 
-t.test("every transcript is replayed once or has a reason", (t) => {
+t.test("every transcript is replayed once or has a reason for being skipped", (t) => {
   t.strictSame(
     used.filter((name, at) => used.indexOf(name) !== at),
     [],
@@ -29,7 +29,7 @@ t.test("every transcript is replayed once or has a reason", (t) => {
   t.end();
 });
 
-t.test("the series that the agent depends on are replayed whole", (t) => {
+t.test("the series that the agent depends on are replayed completely", (t) => {
   const needed = transcriptNames().filter((name) =>
     /^(?:A(?!40)|[BCDEGIJPQRSTUVW]|H0|H2[0-4]|H2[89]|H30)/.test(name)
   );
@@ -37,7 +37,7 @@ t.test("the series that the agent depends on are replayed whole", (t) => {
   t.end();
 });
 
-t.test("words of a command", (t) => {
+t.test("splitWords() follows shell quoting", (t) => {
   const cases: [string, string[]][] = [
     ["mysqlsh --version", ["mysqlsh", "--version"]],
     ["a 'b c' d", ["a", "b c", "d"]],
@@ -51,7 +51,7 @@ t.test("words of a command", (t) => {
   t.end();
 });
 
-t.test("parts of a transcript", (t) => {
+t.test("parseTranscript() returns each section", (t) => {
   const text = "# case: X\n# a note\n--- command\nmysqlsh -- cluster status\n--- stdin\npw\n" +
     "--- exit code\n-9\n--- stdout\n{}\n\\ no newline at end\n--- stderr\n";
   t.strictSame(parseTranscript("X", text), {

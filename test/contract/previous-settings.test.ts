@@ -42,7 +42,8 @@ const CASES: [string, Partial<typeof DEFAULTS>, number][] = [
 ];
 
 for (const [title, changes, expected] of CASES) {
-  t.test(title, async (t) => {
+  const used = expected === PREVIOUS ? "previous" : "current";
+  t.test(`with ${title}, a recreated Pod uses the ${used} settings`, async (t) => {
     const { after, before, damage, myCnf, names, server } = { ...DEFAULTS, ...changes };
     const instance = renderVolumeOwnerFile({ cluster: "db/main", clusterUid: "", pod: "main-0" });
     const root = t.testdir({

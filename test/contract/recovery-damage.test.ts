@@ -1,5 +1,6 @@
-// A restore is exact or refused, whatever has happened to the archive: each object deleted, truncated or swapped with each
-// other one; a gap behind a cloned primary; other keys; a history that has ended.
+// A restore is either exact or refused, whatever has happened to the archive: an object deleted,
+// truncated or swapped with another, a gap after a cloned member became primary, other keys, or an
+// ended history.
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import t from "tap";
@@ -44,7 +45,7 @@ async function withEachDamage(files: string[], check: (damage: string) => Promis
   }
 }
 
-t.test("a damaged or broken archive", async (t) => {
+t.test("a restore from a damaged archive is exact or refused", async (t) => {
   const stage = await openStage(t, 14_420);
   await stage.formCluster([4101]);
   const first = stage.server(4101);
@@ -88,48 +89,54 @@ t.test("a damaged or broken archive", async (t) => {
       (error) => `refused: ${describeError(error)}`,
     );
 
-  await t.test(safety("each object of the archive deleted, truncated or swapped"), async (t) => {
-    const targets = [one!.after, three!.after, four!.gtid, six!.after, "latest"];
-    const exact = new Map<string, string>();
-    for (const until of targets) exact.set(until, (await prepare(until)).result);
-    t.equal(new Set(exact.values()).size, 3, "the targets are after rows 1, 3 and 6");
-    const wrong: string[] = [];
-    const counts = { exact: 0, refused: 0 };
-    const limits = new Map<string, string>();
-    const files = filesBelow(store).filter((file) => !/\/backups\/.*\/data\//.test(file));
-    await withEachDamage(files, async (damage) => {
-      for (const until of targets) {
-        const seen = await outcome(until);
-        const isRefused = seen.startsWith("refused: ");
-        counts[isRefused ? "refused" : "exact"]++;
-        if (!isRefused && seen !== exact.get(until)) wrong.push(`${damage}, until ${until}`);
-        const limit = until === "latest" ? LIMIT.exec(seen)?.[1] : undefined;
-        if (limit === undefined) continue;
-        const atLimit = await outcome(limit);
-        if (atLimit !== (limits.get(limit) ?? atLimit)) wrong.push(`${damage}, until ${limit}`);
-        limits.set(limit, atLimit);
-      }
-    });
-    t.strictSame(wrong, [], `${files.length} objects: ${JSON.stringify(counts)}`);
-    t.ok(counts.refused > 100 && counts.exact > 100, "both outcomes occur");
-    t.ok(limits.size >= 6, "refusals name the last restorable time");
-    for (const [limit, seen] of limits) t.equal(seen, await outcome(limit), `${limit} is exact`);
-  });
+  await t.test(
+    safety("deleting, truncating or swapping archive objects never gives a wrong restore"),
+    async (t) => {
+      const targets = [one!.after, three!.after, four!.gtid, six!.after, "latest"];
+      const exact = new Map<string, string>();
+      for (const until of targets) exact.set(until, (await prepare(until)).result);
+      t.equal(new Set(exact.values()).size, 3, "the targets are after rows 1, 3 and 6");
+      const wrong: string[] = [];
+      const counts = { exact: 0, refused: 0 };
+      const limits = new Map<string, string>();
+      const files = filesBelow(store).filter((file) => !/\/backups\/.*\/data\//.test(file));
+      await withEachDamage(files, async (damage) => {
+        for (const until of targets) {
+          const seen = await outcome(until);
+          const isRefused = seen.startsWith("refused: ");
+          counts[isRefused ? "refused" : "exact"]++;
+          if (!isRefused && seen !== exact.get(until)) wrong.push(`${damage}, until ${until}`);
+          const limit = until === "latest" ? LIMIT.exec(seen)?.[1] : undefined;
+          if (limit === undefined) continue;
+          const atLimit = await outcome(limit);
+          if (atLimit !== (limits.get(limit) ?? atLimit)) wrong.push(`${damage}, until ${limit}`);
+          limits.set(limit, atLimit);
+        }
+      });
+      t.strictSame(wrong, [], `${files.length} objects: ${JSON.stringify(counts)}`);
+      t.ok(counts.refused > 100 && counts.exact > 100, "both outcomes occur");
+      t.ok(limits.size >= 6, "refusals name the last restorable time");
+      for (const [limit, seen] of limits) t.equal(seen, await outcome(limit), `${limit} is exact`);
+    },
+  );
 
-  await t.test(safety("each chunk of the backup deleted, truncated or swapped"), async (t) => {
-    const volumeDirectory = `${folder}/volume`;
-    const accepted: string[] = [];
-    const chunks = filesBelow(`${store}/backups`).filter((file) => /\/data\/\d+$/.test(file));
-    // The first and the last, which is shorter: each try unpacks the whole backup.
-    await withEachDamage([chunks[0]!, chunks.at(-1)!], async (damage) => {
-      rmSync(volumeDirectory, { recursive: true, force: true });
-      await restoreBackup({ ...recovery.place, path, volumeDirectory, until: "" }, signal)
-        .then(() => accepted.push(damage), () => {});
-    });
-    t.strictSame(accepted, []);
-  });
+  await t.test(
+    safety("a backup with a deleted, truncated or swapped chunk is refused"),
+    async (t) => {
+      const volumeDirectory = `${folder}/volume`;
+      const accepted: string[] = [];
+      const chunks = filesBelow(`${store}/backups`).filter((file) => /\/data\/\d+$/.test(file));
+      // The first and the last, which is shorter: each try unpacks the whole backup.
+      await withEachDamage([chunks[0]!, chunks.at(-1)!], async (damage) => {
+        rmSync(volumeDirectory, { recursive: true, force: true });
+        await restoreBackup({ ...recovery.place, path, volumeDirectory, until: "" }, signal)
+          .then(() => accepted.push(damage), () => {});
+      });
+      t.strictSame(accepted, []);
+    },
+  );
 
-  await t.test(safety("an archive of 696730c without one of its chunks"), async (t) => {
+  await t.test(safety("an archive of 0.2.0 with a missing chunk is refused"), async (t) => {
     const chunks = filesBelow(released.place.backupsDirectory).filter((f) => /\d{12}$/.test(f));
     const exact = await outcome("latest");
     t.equal(await outcome("latest", released.place), exact);
@@ -144,7 +151,7 @@ t.test("a damaged or broken archive", async (t) => {
     }
   });
 
-  await t.test("the archive's key is set, and differs from the backup's", async (t) => {
+  await t.test("an archive can be encrypted with another key than its backup", async (t) => {
     const seven = await write(first, "INSERT INTO shop.t VALUES (7)");
     await recovery.archive(first, { key: deriveEncryptionKey(ARCHIVE_KEY) });
     t.match(await outcome(seven.after), /^refused: .*until.encryptionKeySecret/);
@@ -159,21 +166,24 @@ t.test("a damaged or broken archive", async (t) => {
     t.match(await outcome(seven.after), `:1-${end}`);
   });
 
-  await t.test(safety("latest, with a backup whose history a Restore has ended"), async (t) => {
-    const { result, time } = await prepare("latest");
-    const history = { bootstrap: { ...HISTORY.bootstrap, groupName: "bbbbbbbb-1111" } };
-    await write(first, "DO 0");
-    await recovery.archive(first, { history });
-    const refusal = await outcome("latest");
-    t.match(refusal, /^refused: .*a Restore, .* ended this backup's history/);
-    const limit = LIMIT.exec(refusal)?.[1] ?? "";
-    t.equal(Date.parse(limit), time);
-    t.equal(await outcome(limit), result, "the time that it names gives all of that history");
-    rmSync(`${store}/logs/bbbbbbbb-0`, { recursive: true });
-  });
+  await t.test(
+    safety("the target latest is refused if a Restore has ended the backup's history"),
+    async (t) => {
+      const { result, time } = await prepare("latest");
+      const history = { bootstrap: { ...HISTORY.bootstrap, groupName: "bbbbbbbb-1111" } };
+      await write(first, "DO 0");
+      await recovery.archive(first, { history });
+      const refusal = await outcome("latest");
+      t.match(refusal, /^refused: .*a Restore, .* ended this backup's history/);
+      const limit = LIMIT.exec(refusal)?.[1] ?? "";
+      t.equal(Date.parse(limit), time);
+      t.equal(await outcome(limit), result, "the time that it names gives all of that history");
+      rmSync(`${store}/logs/bbbbbbbb-0`, { recursive: true });
+    },
+  );
 
   await t.test(
-    safety("latest, with a backup from before the Cluster was re-created"),
+    safety("the target latest is refused if the Cluster was recreated after the backup"),
     async (t) => {
       const { result } = await prepare("latest");
       await write(first, "DO 0");
@@ -185,23 +195,36 @@ t.test("a damaged or broken archive", async (t) => {
     },
   );
 
-  await t.test(safety("a gap behind a cloned primary"), async (t) => {
-    const idle = await write(first, "DO 0");
-    await Promise.all([recovery.archive(first), released.archive(first)]);
-    const before = await outcome(idle.after);
-    // The storage is away from here until the clone is the primary.
-    await first.query("INSERT INTO shop.t VALUES (8)");
-    const second = await stage.start(4102);
-    await stage.shell(4101, "cluster", "add-instance", "127.0.0.1:4102", "--recoveryMethod=clone");
-    await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
-    const nine = await write(second, "INSERT INTO shop.t VALUES (9)");
-    const [reported] = await Promise.all([recovery.archive(second), released.archive(second)]);
-    t.match(reported, { lacksBackup: true, window: { earliest: undefined } }, "the agent says so");
-    for (const until of [nine.after, nine.gtid, "latest"]) {
-      t.match(await outcome(until), /^refused: .*the archive has a gap.*last restorable time/);
-      t.match(await outcome(until, released.place), /^refused: .*gap/, "in the old format too");
-    }
-    t.notMatch(before, /^refused/);
-    t.equal(await outcome(idle.after), before, "a time before the gap is still restored");
-  });
+  await t.test(
+    safety("targets after an archive gap caused by a cloned primary are refused"),
+    async (t) => {
+      const idle = await write(first, "DO 0");
+      await Promise.all([recovery.archive(first), released.archive(first)]);
+      const before = await outcome(idle.after);
+      // The storage is away from here until the clone is the primary.
+      await first.query("INSERT INTO shop.t VALUES (8)");
+      const second = await stage.start(4102);
+      await stage.shell(
+        4101,
+        "cluster",
+        "add-instance",
+        "127.0.0.1:4102",
+        "--recoveryMethod=clone",
+      );
+      await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
+      const nine = await write(second, "INSERT INTO shop.t VALUES (9)");
+      const [reported] = await Promise.all([recovery.archive(second), released.archive(second)]);
+      t.match(
+        reported,
+        { lacksBackup: true, window: { earliest: undefined } },
+        "the agent reports the gap",
+      );
+      for (const until of [nine.after, nine.gtid, "latest"]) {
+        t.match(await outcome(until), /^refused: .*the archive has a gap.*last restorable time/);
+        t.match(await outcome(until, released.place), /^refused: .*gap/, "in the old format too");
+      }
+      t.notMatch(before, /^refused/);
+      t.equal(await outcome(idle.after), before, "a time before the gap is still restored");
+    },
+  );
 });

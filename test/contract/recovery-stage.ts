@@ -1,4 +1,4 @@
-// Archives, backups and restores on real servers, by this checkout's programs or by those of the released commit.
+// Archives, backs up and restores on real servers, with this checkout's programs or those of 0.2.0.
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";

@@ -1,5 +1,6 @@
-// A backup and the archive after it give any moment exactly: across a switchover and a scale-out, with events, accounts and tagged
-// GTIDs, and also when the released version wrote both. What they do not have is refused.
+// Point-in-time recovery from a backup and its archive is exact: across a switchover and a
+// scale-out, with events, accounts and tagged GTIDs, and also if release 0.2.0 wrote both. A target
+// that they do not cover is refused.
 
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
@@ -33,7 +34,7 @@ async function contentOf(server: Mysqld) {
   return { ...row, many: Number(row?.many) };
 }
 
-t.test("each moment after a backup can be restored", async (t) => {
+t.test("point-in-time recovery reaches each target after a backup", async (t) => {
   const stage = await openStage(t, 13_760);
   await stage.formCluster([4101]);
   const first = stage.server(4101);
@@ -119,13 +120,16 @@ t.test("each moment after a backup can be restored", async (t) => {
   const tagGtid = `${mistake.gtid.split(":")[0]}:batch:101`;
   const oldArchive = new Recovery(`${folder}/old`, 13_770);
   const moments: [string, Recovery, string, object][] = [
-    ["before the mistake, by its GTID", current, mistake.gtid, { ...later, ids: "1,2,3,4" }],
-    ["between two primaries", current, three.after, { ...later, ids: "1,2,3" }],
-    ["before the first row after the backup", current, two.gtid, { ...before, ids: "1" }],
-    ["before a tagged GTID", current, tagGtid, { ...last, many: MANY + 100 }],
-    ["after everything, which ends with tagged GTIDs", current, end.after, last],
-    ["written by 696730c: to a time", oldArchive, two.after, { ...before, ids: "1,2" }],
-    ["written by 696730c: to the end", oldArchive, "latest", last],
+    ["to just before an accidental DELETE, by its GTID", current, mistake.gtid, {
+      ...later,
+      ids: "1,2,3,4",
+    }],
+    ["to a time before a switchover", current, three.after, { ...later, ids: "1,2,3" }],
+    ["to just before the first row after the backup", current, two.gtid, { ...before, ids: "1" }],
+    ["to just before a tagged GTID", current, tagGtid, { ...last, many: MANY + 100 }],
+    ["to the end of an archive that ends with tagged GTIDs", current, end.after, last],
+    ["to a time, in an archive written by 0.2.0", oldArchive, two.after, { ...before, ids: "1,2" }],
+    ["to the end of an archive written by 0.2.0", oldArchive, "latest", last],
   ];
   for (const [name, recovery, until, expected] of moments) {
     await t.test(safety(name), async (t) => {
@@ -144,7 +148,7 @@ t.test("each moment after a backup can be restored", async (t) => {
   }
   // Counts rounds instead of time, which depends on the machine's load. Two rounds fit into one
   // interval (unit/agent/tasks/archive/archive.test.ts).
-  await t.test(safety("everything burns: one interval is lost at most"), async (t) => {
+  await t.test(safety("losing all members loses at most one archive interval"), async (t) => {
     let rounds = 0;
     const archiver = current.archiver(second, { intervalMs: 1_000, reached: () => rounds++ });
     t.teardown(() => archiver.close());
@@ -166,7 +170,7 @@ t.test("each moment after a backup can be restored", async (t) => {
     const lostBefore = lost.filter(({ at }) => at < Date.parse(point.time) - 1);
     t.strictSame(lostBefore, [], "none before the reported time");
   });
-  await t.test(safety("what is not there is refused"), async (t) => {
+  await t.test(safety("an invalid or uncovered target is refused"), async (t) => {
     const { replay, server } = await current.unpack(t, backup);
     const limit = "The last restorable time with this backup is 20";
     const rows: [string, string, RegExp][] = [
@@ -182,7 +186,7 @@ t.test("each moment after a backup can be restored", async (t) => {
         `${mistake.gtid.split(":")[0]}:999999`,
         RegExp(`no such transaction.*${limit}`),
       ],
-      ["no moment", "yesterday", /neither a time such as/],
+      ["neither a time nor a GTID", "yesterday", /neither a time such as/],
     ];
     for (const [name, until, message] of rows) await t.rejects(replay(until), { message }, name);
     await server.query("SET GLOBAL gtid_purged = '+bbbbbbbb-0000-0000-0000-000000000000:1'");

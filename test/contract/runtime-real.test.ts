@@ -50,7 +50,7 @@ function candidate(name: string, identity: string) {
   return { lock, led: led.promise, lost: lost.promise, ended, stop: () => stop.abort() };
 }
 
-t.test("one leads, the other takes over as soon as the Lease is given up", async (t) => {
+t.test("a standby becomes the leader as soon as the Lease is released", async (t) => {
   const first = candidate("election", "first");
   await first.led;
   const second = candidate("election", "second");
@@ -67,7 +67,7 @@ t.test("one leads, the other takes over as soon as the Lease is given up", async
   await second.led;
   t.ok(
     clock.monotonic() - releasedAt < TIMES.leaseDurationMs,
-    "nobody had to wait for it to expire",
+    "the standby did not wait for the Lease to expire",
   );
   t.match((await client.of(leases).get({ namespace, name: "election" }, limit()))?.spec, {
     holderIdentity: "second",
@@ -77,11 +77,11 @@ t.test("one leads, the other takes over as soon as the Lease is given up", async
 
 const OUTAGES = [
   { name: "is killed", begin: () => server.killApiServer(), end: () => server.startApiServer() },
-  { name: "stands still", begin: () => server.freeze(), end: () => server.thaw() },
+  { name: "is frozen", begin: () => server.freeze(), end: () => server.thaw() },
 ];
 
 for (const { name, begin, end } of OUTAGES) {
-  t.test(`a leader whose API server ${name} stops before anybody else can begin`, async (t) => {
+  t.test(`a leader whose API server ${name} stops before its Lease expires`, async (t) => {
     const first = candidate(`cut-off-${name.replaceAll(" ", "-")}`, "first");
     const signal = await first.led;
     const before = clock.monotonic();
@@ -93,7 +93,7 @@ for (const { name, begin, end } of OUTAGES) {
   });
 }
 
-t.test("a leader that failed is followed when its Lease has expired", async (t) => {
+t.test("a dead leader is replaced after its Lease expires", async (t) => {
   const spec = {
     holderIdentity: "dead",
     leaseDurationSeconds: 1,
@@ -114,7 +114,7 @@ t.test("a leader that failed is followed when its Lease has expired", async (t) 
   });
 });
 
-t.test("an action holds a Lease that exists, one at a time", async (t) => {
+t.test("an action's Lease must exist, and has one holder at a time", async (t) => {
   const name = "action";
   const [one, two] = [
     new LeaseLock(optionsOf(name, "main-0")),
@@ -141,7 +141,7 @@ t.test("an action holds a Lease that exists, one at a time", async (t) => {
   t.equal((await client.of(leases).get({ namespace, name }, limit()))?.spec?.holderIdentity, "");
 });
 
-t.test("an action is told when its Lease was taken from it", async (t) => {
+t.test("an action is notified when it loses its Lease", async (t) => {
   const name = "taken";
   await client.of(leases).create({
     apiVersion: "coordination.k8s.io/v1",
@@ -160,7 +160,7 @@ t.test("an action is told when its Lease was taken from it", async (t) => {
   t.equal(
     (await client.of(leases).get({ namespace, name }, limit()))?.spec?.holderIdentity,
     "main-1",
-    "what is somebody else's is not given up",
+    "another holder's Lease is not released",
   );
 });
 
@@ -213,7 +213,7 @@ function controllerOf(
   return { controller, stores, metrics, lines, end };
 }
 
-t.test("a controller reconciles each key once all its stores are synced", async (t) => {
+t.test("a controller reconciles each key after all its caches have synced", async (t) => {
   await client.of(configMaps).apply(map("early", { a: "1" }), { fieldManager: "t" }, limit());
   await client.of(configMaps).apply(
     map("there", { a: "3" }, OTHER),
@@ -247,7 +247,7 @@ t.test("a controller reconciles each key once all its stores are synced", async 
   );
 });
 
-t.test("a controller repeats what failed, drops what cannot succeed and survives throws", async (t) => {
+t.test("a controller retries failed reconciles, except after a terminal error", async (t) => {
   const tries = new Map<string, number>();
   const done = Promise.withResolvers<void>();
   const { controller, end, lines, metrics } = controllerOf(async (key) => {
@@ -280,7 +280,7 @@ t.test("a controller repeats what failed, drops what cannot succeed and survives
   );
 });
 
-t.test("stores are only there for what is watched", async (t) => {
+t.test("asking for the cache of an unwatched kind throws", async (t) => {
   const { stores, end } = controllerOf(() => Promise.resolve({}));
   t.throws(() => stores.of(leases), /Lease is not watched/);
   await end();

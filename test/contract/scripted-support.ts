@@ -1,5 +1,5 @@
-// What plays on the scripted API server are made of: watch events, refusals, common steps, a clock that
-// costs no time, and a store that follows a watch.
+// Building blocks for scripts of the scripted API server: watch events, errors, common steps, a
+// clock whose sleeps return at once, and a cache that follows a watch.
 
 import type { Reply, Step } from "../../fixtures/apiserver/scripted-apiserver.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";

@@ -1,5 +1,5 @@
-// Many hours of a client's life in a minute: watches that are opened again and again and credentials that
-// change, against a server in a process of its own; and what the client holds each time everything rests.
+// Compresses hours of client activity into a minute: watch restarts and credential changes, against
+// a server in a separate process. Samples the client's resources whenever it is idle.
 
 import { getEventListeners } from "node:events";
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -169,7 +169,7 @@ await t.test("a flag that is removed from optimizer_switch gets its default", as
   t.match(await valueOf("optimizer_switch"), /mrr=off.*skip_scan=on/);
 });
 
-await t.test("anything else needs a restart, and changes nothing", async (t) => {
+await t.test("any other variable needs a restart, and nothing is applied", async (t) => {
   const others = [
     "back_log = 99",
     "no_such_variable = 1",
@@ -264,7 +264,7 @@ await t.test("a variable and its cap are raised together", async (t) => {
   t.equal(await valueOf("innodb_io_capacity"), "30000");
 });
 
-await t.test("top shows who waits for whom", async (t) => {
+await t.test("top shows row and metadata lock waits with the blocking connection", async (t) => {
   await server.query("CREATE DATABASE shop");
   await server.query("CREATE TABLE shop.t (id INT PRIMARY KEY, n INT)");
   await server.query("INSERT INTO shop.t VALUES (1, 0)");

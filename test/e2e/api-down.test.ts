@@ -1,6 +1,6 @@
-// The API server away, ended and not only silent, for at least 40 s (API_DOWN_SECONDS sets another time): what is
-// written through the Service goes on, and members that crash come back. A primary that crashes is replaced in its
-// group at once; the Service follows when the API server is back.
+// The API server is killed for at least 40 s (API_DOWN_SECONDS). Writes through the Service
+// continue, and crashed members rejoin. The group replaces a crashed primary at once, and the
+// Service follows when the API server is back.
 
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
@@ -27,7 +27,7 @@ const DOWN_SECONDS = Number(process.env["API_DOWN_SECONDS"] ?? 40);
 /** Of them so many after the primary has crashed. */
 const LAST_SECONDS = Math.min(60, DOWN_SECONDS / 2);
 
-t.test("a Cluster without the API server", async (t) => {
+t.test("members serve writes, rejoin and fail over while the API server is down", async (t) => {
   const database = await standingCluster(t);
   const restarts = await restartsOf(database);
   const members = await placesOf(database);
@@ -65,14 +65,14 @@ t.test("a Cluster without the API server", async (t) => {
   });
   t.pass(`written again ${seconds(start)} s after the API server was started`);
   const whole = await wholeAt(database, 3, { healed: waitUntilRight, limitMs: 120_000 });
-  t.pass(`everything right ${seconds(start, whole)} s after the API server was started`);
+  t.pass(`healthy ${seconds(start, whole)} s after the API server was started`);
   await everyRowIsEverywhere(t, database, await writer.stop());
   const crashed = new Set([primary, secondary].map((pod) => `${pod} mysql`));
   const kept = (all: Map<string, string>) => [...all].filter(([name]) => !crashed.has(name));
   t.strictSame(
     kept(await restartsOf(database)),
     kept(restarts),
-    "no agent gave up, no Pod was replaced",
+    "no agent was restarted, and no Pod was replaced",
   );
 });
 

@@ -93,7 +93,7 @@ await t.test("a client verifies both Services with its connection Secret, across
   t.strictSame(refusals, []);
 });
 
-await t.test("the API server refuses what would reach our accounts", async (t) => {
+await t.test("Users with reserved, invalid or duplicate names or grants are refused", async (t) => {
   const refused: [object, RegExp][] = [
     [{ name: "Root" }, /belongs to MySQL or to the operator/],
     [grant("mysql", "ReadOnly"), /belongs to MySQL or to the operator/],
@@ -112,7 +112,7 @@ await t.test("the API server refuses what would reach our accounts", async (t) =
   await run("delete", "mysqlusers", "root", "twin");
 });
 
-await t.test("a User opens no other Secret", async (t) => {
+await t.test("a User gives no access to an unrelated Secret", async (t) => {
   await apply(
     secret(namespace, "private", { password: "a private password" }),
     userManifest(main, "own", { passwordSecret: { name: "private" } }),
@@ -128,7 +128,7 @@ await t.test("a User opens no other Secret", async (t) => {
   await run("delete", "mysqlusers", "own", "thief");
 });
 
-await t.test("a rotation refuses no login", async (t) => {
+await t.test("no login fails during a password rotation", async (t) => {
   const addresses = await addressesOf(main);
   let login = await credentialsOf(main, "shop");
   const old = login;
@@ -196,7 +196,7 @@ await t.test("a deleted User is locked and disconnected, and data is dropped onl
   t.strictSame(await onPrimary("SELECT 1 FROM mysql.user WHERE User = 'shop'"), []);
 });
 
-await t.test("a finalizer does not outlast its Cluster", async (t) => {
+await t.test("a Database can be deleted after its Cluster is gone", async (t) => {
   await apply(databaseManifest(main, "last", { deletionPolicy: "Delete" }));
   await untilReason(main, "mysqldatabases/last");
   await waitUntilRight(main, 3);

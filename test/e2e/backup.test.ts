@@ -1,5 +1,6 @@
-// A Cluster under writes is backed up to S3, with its binary logs after that. Another one in another namespace starts from it,
-// as it was the moment before somebody's mistake, with passwords of its own. A storage that cannot be used is named in the Backup within a minute.
+// A Cluster under write load is backed up to S3, and archives its binary logs. A new Cluster in
+// another namespace, with its own passwords, is restored to the moment before an accidental DELETE.
+// A Backup reports unusable storage within a minute.
 
 import t, { type Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
@@ -44,7 +45,7 @@ import { everyRowIsEverywhere, missingRows, startWriter } from "./writer.ts";
 
 const MEMBERS = 2;
 
-t.test("a Cluster starts from the backup of another", async (t) => {
+t.test("a new Cluster is restored from another Cluster's backup and archive", async (t) => {
   const server = await s3ForPods(t);
   const database = { namespace: await restrictedNamespace(t, "backup"), name: "main" };
   const restored = { namespace: await restrictedNamespace(t, "restored"), name: "again" };
@@ -79,7 +80,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
       const { message = "" } = findCondition(status?.conditions, "Complete") ?? {};
       return message.includes(cause ?? "") || message;
     });
-    t.pass(`${name}: ${cause} is told after ${Math.round((Date.now() - began) / 1000)} s`);
+    t.pass(`${name}: ${cause} is reported after ${Math.round((Date.now() - began) / 1000)} s`);
   }
   await kubectl(["-n", database.namespace, "delete", "mysqlbackup", "wrong-keys", "no-bucket"]);
   const leading = await leader();
@@ -138,7 +139,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
       t.strictSame(
         await sql(restored, pod, query),
         seen.get(name),
-        safety(`${name} of before the mistake`),
+        safety(`${name} is the same as before the mistake`),
       );
     }
   }
@@ -147,7 +148,11 @@ t.test("a Cluster starts from the backup of another", async (t) => {
   const reached = restoredTo?.gtidExecuted;
   const isBetween =
     `SELECT GTID_SUBSET('${status?.gtidExecuted}', '${reached}') AND GTID_SUBSET('${reached}', @@gtid_executed)`;
-  t.strictSame(await sql(restored, "again-0", isBetween), ["1"], safety("and its GTID set"));
+  t.strictSame(
+    await sql(restored, "again-0", isBetween),
+    ["1"],
+    safety("the status gives the GTID set that was reached"),
+  );
   await onlyListedConnect(t, restored, database);
   const events = "SELECT EVENT_NAME, STATUS FROM information_schema.EVENTS ORDER BY 1";
   t.match(
@@ -163,22 +168,22 @@ t.test("a Cluster starts from the backup of another", async (t) => {
   t.jobs = 3;
   await Promise.all([
     beside(
-      "a schedule tries its backups, and removes what is old",
+      "a schedule tests its backups by restoring them, and prunes old ones",
       (t) => scheduled(t, database, server),
     ),
     beside(
-      "somebody's mistake is undone in the Cluster itself",
+      "in-place point-in-time recovery undoes an accidental write",
       (t) => undoes(t, restored, server),
     ),
     beside(
-      "initFrom is corrected, and its volumes are used again",
+      "a wrong initFrom can be corrected, and the volumes are reused",
       (t) => correctsAndKeeps(t, small, "nightly"),
     ),
   ]);
   const last = await lastScheduled(database);
   await Promise.all([
     beside(
-      "the original operator's manifests dump a database and bring it back",
+      "the original operator's manifests dump and restore a database",
       (t) => dumped(t, database, server),
     ),
     beside(
@@ -190,7 +195,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
       (t) => keepsDataOfFailedRestore(t, small, { backup: last, server }),
     ),
   ]);
-  await t.test("no secret is in the storage, and nothing that is encrypted can be read", async (t) => {
+  await t.test("the storage holds no secret, and no plaintext of encrypted data", async (t) => {
     t.strictSame(await findLeakedSecrets(database.namespace, storedIn(server)), []);
     const encrypted = [...storedIn(server)].filter(({ where }) =>
       where.includes(`${status?.outcome?.location}/`) || where.includes("/logs/")
@@ -199,36 +204,38 @@ t.test("a Cluster starts from the backup of another", async (t) => {
     t.ok(encrypted.length > 10);
     t.strictSame(encrypted.filter(isReadable).map(({ where }) => where), []);
   });
-  await t.test("a backup that cannot be restored is told within a minute", async (t) => {
+  await t.test("an unrestorable backup is reported within a minute", async (t) => {
     await saysWhatIsWrong(t, server, {
       encrypted: status?.outcome?.location ?? "",
       readable: last.status?.outcome?.location ?? "",
     });
   });
-  await t.test("everybody may connect once the list of addresses is taken back", async () => {
+  await t.test("removing ipAllowlist admits all clients", async () => {
     await patchSpec(database, { ipAllowlist: null });
-    await waitFor("a server that hears whoever was not listed", 60_000, async () => {
+    await waitFor("an answer to a client that was not in the allowlist", 60_000, async () => {
       const heard = await connectTo(database, restored);
       return HEARD.test(heard) || heard;
     });
   });
 });
 
-/** An error of the server's: which one it gives to somebody unknown depends on the name and on the release. */
+/**
+ * Any error from the server. Its number for an unknown user depends on the name and the release.
+ */
 const HEARD = /ERROR 1\d\d\d/;
 
-/** All of this test goes through a list of addresses; somebody else's Pods are not in it. */
+/** This whole test runs with an ipAllowlist, which excludes the Pods of other Clusters. */
 async function onlyListedConnect(t: Test, from: Database, to: Database): Promise<void> {
   // A busy server can miss the client's short connect timeout.
   await waitFor("an answer from the server without a list", 60_000, async () => {
     const heard = await connectTo(from, from);
     return HEARD.test(heard) || heard;
   });
-  t.pass("it is heard where everybody may connect");
-  t.match(await connectTo(to, from), /ERROR 200[23]/, "and kept out where it is not listed");
+  t.pass("a Cluster without ipAllowlist admits the client");
+  t.match(await connectTo(to, from), /ERROR 200[23]/, "a Cluster with ipAllowlist blocks it");
 }
 
-/** What a client in a Pod of `from` is told. */
+/** The error that a client in a Pod of `from` gets. */
 async function connectTo(to: Database, from: Database): Promise<string> {
   const [pod] = await getPods(to);
   const login = ["--connect-timeout=3", "--user=nobody", `--host=${pod?.status.podIP}`];

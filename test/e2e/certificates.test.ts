@@ -1,5 +1,5 @@
-// Certificates that end soon and are renewed in time, as cert-manager does it, and other passwords for root and for the agents,
-// while clients write.
+// Renews certificates shortly before they expire, as cert-manager does, and rotates the passwords
+// of root and the agents, under write load.
 
 import t from "tap";
 import { DAY_MS, openAuthority, servedBy } from "./certificate-authority.ts";
@@ -21,7 +21,7 @@ import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 /** Long enough for Kubernetes to bring it, and the next one, to every Pod. */
 const SOON_MS = 90_000;
 
-t.test("a renewed certificate is served without a restart", async (t) => {
+t.test("certificates and passwords rotate without a restart", async (t) => {
   const database: Database = {
     namespace: await restrictedNamespace(t, "certificates"),
     name: "main",
@@ -60,7 +60,7 @@ t.test("a renewed certificate is served without a restart", async (t) => {
     return await served("main-0").then(() => true, String);
   });
   t.pass(`root has another password after ${Math.round((Date.now() - changed) / 1000)} s`);
-  t.equal(await served("main-0", before), third, "and the one before still works");
+  t.equal(await served("main-0", before), third, "the previous password still works");
   const both = "SELECT User_attributes->'$.additional_password' IS NOT NULL FROM mysql.user " +
     "WHERE User = 'mysqlagent'";
   await waitFor("the agents' new password", 120_000, async () => {
@@ -69,9 +69,13 @@ t.test("a renewed certificate is served without a restart", async (t) => {
     );
     return rows.flat().join() === "1,1,1" || rows.flat().join();
   });
-  await waitFor("the end of the second", SOON_MS, async () => Date.now() > secondEnds || "not yet");
+  await waitFor(
+    "the expiry of the second certificate",
+    SOON_MS,
+    async () => Date.now() > secondEnds || "not yet",
+  );
   const { failed } = await writer.report();
-  t.equal(failed, 0, "nobody was refused");
+  t.equal(failed, 0, "no write failed");
   const primary = await primaryOf(database);
   await deletePod(database, primary === "main-2" ? "main-1" : "main-2");
   await waitUntilRight(database, 3, 240_000);

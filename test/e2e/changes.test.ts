@@ -1,7 +1,7 @@
-// A Cluster that runs is changed while clients write: a typo costs no member, a setting and another version reach all of them
-// one after the other, a member leaves and comes back without a clone, another becomes the primary, and all stop and start.
-// During each of the long changes the leading operator is killed, at a moment drawn from a seed. CHANGES_SEEDS is how many
-// rounds there are (default 1), CHANGES_FIRST_SEED the first one's.
+// Changes a running Cluster under write load: an invalid setting, a switchover, a rolling restart
+// for a setting and a version, a scale-down and scale-up without a clone, and a stop and start.
+// During each long change the leading operator is killed at a seeded random moment. CHANGES_SEEDS
+// is the number of rounds (default 1), and CHANGES_FIRST_SEED the first seed.
 
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
@@ -36,7 +36,7 @@ const FIRST = Number(process.env["CHANGES_FIRST_SEED"] ?? 1);
 const SOON_MS = 25_000;
 const PODS = ["main-0", "main-1", "main-2"];
 
-t.test("a Cluster is changed under load", async (t) => {
+t.test("spec changes complete under write load although the operator is killed", async (t) => {
   const database = await standingCluster(t);
   const load = await checkedLoad(t, database);
   const { writer } = load;
@@ -51,8 +51,8 @@ t.test("a Cluster is changed under load", async (t) => {
     const ready = condition(await getCluster(database), "Ready");
     return /unknown variable 'no_such_variable/.test(ready?.message ?? "") || ready?.message || "";
   });
-  t.strictSame(await uids(database), made, "a typo costs no member");
-  await waitFor(`${next} as the primary, and the wish gone`, 90_000, async () => {
+  t.strictSame(await uids(database), made, "an invalid setting restarts no member");
+  await waitFor(`${next} as the primary, and the request cleared`, 90_000, async () => {
     const { metadata, status } = await getCluster(database);
     const { annotations = {} } = metadata as { annotations?: object };
     return status?.primary === next && !JSON.stringify(annotations).includes("set-primary") ||
@@ -110,14 +110,14 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
   });
   const here = await uids(database);
   const cpu = `${100 + chance.below(50)}m`;
-  await inTurn(t, writer, "more processor time", async () => {
+  await inTurn(t, writer, "a new CPU request", async () => {
     await patchSpec(database, { resources: { server: { requests: { cpu, memory: "640Mi" } } } });
     await waitFor("it in all Pods", RIGHT_MS, async () => {
       const found = await kubectl(["-n", database.namespace, "get", "pods", "-o", REQUESTED]);
       return found === Array(3).fill(cpu).join(" ") || found;
     });
   });
-  t.strictSame(await uids(database), here, "which restarts nobody");
+  t.strictSame(await uids(database), here, "the new CPU request restarts no member");
   await inTurn(t, writer, "all members stop", async () => {
     await patchSpec(database, { stopped: true });
     const stops = waitFor("no Pod", RIGHT_MS, async () => {
@@ -131,7 +131,7 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
     await patchSpec(database, { stopped: false });
     await waitUntilRight(database, 3, RIGHT_MS);
   }, STOPPED_PAUSE_MS);
-  t.strictSame(await sql(database, "main-2", clones), cloned, "without a clone");
+  t.strictSame(await sql(database, "main-2", clones), cloned, "no member was cloned");
 }
 
 /** Makes the change and asserts a bound on the write pause that it causes. */

@@ -1,5 +1,6 @@
-// A Cluster heals without its operator and loses nothing: kinds of faults of scripts/chaos.sh, each once under the write
-// checker, then all nodes without power. Other files make the other kinds; `./scripts/test.sh long` makes all, with the operator.
+// A Cluster heals without its operator and loses no row. Injects some of the faults of
+// scripts/chaos.sh once each under the write checker, and then powers off all nodes. Other files
+// cover the remaining faults, and `./scripts/test.sh long` injects all of them with the operator.
 
 import t, { type Test } from "tap";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
@@ -23,7 +24,7 @@ const KINDS: readonly Kind[] = [
   "freeze mysqld (SIGSTOP)",
   "cut off from another node, one way",
 ];
-/** The bar after a complete outage; mostly it is half a minute. */
+/** The target for recovery from a complete outage. It usually takes half a minute. */
 const BACK_MS = 90_000;
 
 t.test("a Cluster heals without the operator", async (t) => {
@@ -39,8 +40,8 @@ t.test("a Cluster heals without the operator", async (t) => {
   const outcomes = await eachOnce(t, database, { healed: healedByItself, kinds: KINDS });
   const killed = outcomes.find(({ round }) => round[0]?.kind === ALL_SERVERS);
   const recoveryMs = killed?.recoveryMs ?? Infinity;
-  t.ok(recoveryMs <= BACK_MS, `all servers killed: whole again after ${seconds(recoveryMs)} s`);
-  await t.test("all nodes without power", (t) => allNodesOff(t, database));
+  t.ok(recoveryMs <= BACK_MS, `all servers killed: healthy again after ${seconds(recoveryMs)} s`);
+  await t.test("the Cluster recovers after all nodes lose power", (t) => allNodesOff(t, database));
 
   const before = await lives(database);
   await operatorIs(true);
@@ -68,7 +69,9 @@ async function allNodesOff(t: Test, database: Database): Promise<void> {
   });
   const report = await writer.stop();
   const back = await wholeAt(database, 3, { healed: healedByItself, limitMs: BACK_MS });
-  const took = `all nodes off and on: whole again ${seconds(back - start)} s after they were Ready`;
+  const took = `all nodes off and on: healthy again ${
+    seconds(back - start)
+  } s after they were Ready`;
   t.ok(back - start <= BACK_MS, took);
   await everyRowIsEverywhere(t, database, report);
 }

@@ -1,5 +1,5 @@
-// A my.cnf that keeps mysqld from starting, and its correction: when the Cluster is new, and when it has data. Nobody
-// touches a Pod.
+// A my.cnf keeps mysqld from starting, first in a new Cluster and then in one with data. Correcting
+// it is enough: the operator replaces the Pod.
 
 import t from "tap";
 import { safety } from "../safety.ts";
@@ -39,10 +39,10 @@ t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   t.strictSame(
     await sql(database, "main-0", "SELECT user FROM mysql.user WHERE user = 'kept'"),
     ["kept"],
-    safety("data is there"),
+    safety("the data is kept"),
   );
   const events = await kubectl([
     ...["-n", namespace, "get", "events", "--field-selector=reason=PodReplaced", "-o", "name"],
   ]);
-  t.equal(events.trim().split("\n").length, 2, "each was told");
+  t.equal(events.trim().split("\n").length, 2, "each replacement has an Event");
 });

@@ -1,5 +1,6 @@
-// Operator and agents may die at any moment while they create a Cluster, here one with an empty spec: it is always completed,
-// and another replica of the operator leads within 30 s. The moments are drawn from a seed that the test prints. CREATION_SEEDS is how many (default 1).
+// The operator and the agents are killed at seeded random moments while they create a Cluster with
+// an empty spec. The creation always completes, and another operator replica leads within 30 s.
+// CREATION_SEEDS is the number of seeds (default 1).
 
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
@@ -18,7 +19,7 @@ const FIRST = Number(process.env["CREATION_FIRST_SEED"] ?? 1);
 const WORKED = /"msg":"(?:applied|status changed)"/;
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-  t.test(`seed ${seed}: operator and agents are killed while they create`, async (t) => {
+  t.test(`seed ${seed}: creation completes although the operator and agents are killed`, async (t) => {
     const namespace = await restrictedNamespace(t, `creation-${seed}`);
     const database: Database = { namespace, name: "main" };
     await waitFor("two operators and a leader", 90_000, async () => {
@@ -36,7 +37,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   });
 }
 
-/** Whoever leads now may have found everything done. */
+/** Gives the current leader some work, because it may have found nothing left to do. */
 async function leaderWorks(t: Test, namespace: string): Promise<void> {
   await kubectl(["-n", namespace, "delete", "service", "main-replicas"]);
   await waitFor("the re-created Service, and the leader's log of its work", 60_000, async () => {
@@ -54,7 +55,7 @@ async function killOperators(t: Test, chance: Chance): Promise<void> {
     let holder = "";
     await waitFor("a leader to kill", 60_000, async () => {
       const pod = await leader();
-      if (!pod) return "nobody leads";
+      if (!pod) return "no leader";
       const standby = (await operatorPods()).filter(({ metadata }) =>
         metadata.name !== pod.metadata.name
       );
@@ -66,7 +67,7 @@ async function killOperators(t: Test, chance: Chance): Promise<void> {
       return true;
     });
     const start = Date.now();
-    // The standby or the killed one's replacement: whoever sees first that the Lease has run out.
+    // Either the standby or the killed Pod's replacement can be the first to see the Lease expire.
     await expectWithin("another replica leads", 30_000, async () => {
       const now = await leaseHolder();
       return now !== "" && now !== holder || `leader is "${now}"`;
@@ -102,5 +103,5 @@ async function oneGroupOnly(t: Test, database: Database): Promise<void> {
   for (const pod of await getPods(database)) {
     names.add((await sql(database, pod.metadata.name, "SELECT @@group_replication_group_name"))[0]);
   }
-  t.equal(names.size, 1, safety("one group"));
+  t.equal(names.size, 1, safety("all members are in the same group"));
 }

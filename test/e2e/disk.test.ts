@@ -1,5 +1,6 @@
-// Disks that are full or frozen, one case of deploy/docs/failover.md after the other, under the write checker. Two
-// Clusters side by side: most of the time a server waits for its next look. DISK_FROZEN_SECONDS=300 is the long form.
+// Full and frozen disks under the write checker, following the cases in deploy/docs/failover.md.
+// Two Clusters run in parallel, because a server mostly waits for its next check of the free space.
+// The long form sets DISK_FROZEN_SECONDS=300.
 
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
@@ -31,20 +32,23 @@ const HEAL_MS = 600_000;
 const PAUSE_MS = 400;
 const FROZEN_SECONDS = Number(process.env["DISK_FROZEN_SECONDS"] ?? 30);
 
-t.test("disks", { jobs: 2 }, async (t) => {
-  t.test("full under one", { buffered: true }, async (t) => {
+t.test("full and frozen disks are reported and survived", { jobs: 2 }, async (t) => {
+  t.test("one member's disk is full", { buffered: true }, async (t) => {
     const { database, end, writer } = await written(t, await standingCluster(t));
-    await t.test("full under the primary", (t) => fullPrimary(t, database, writer));
+    await t.test("a primary with a full disk is replaced", (t) => fullPrimary(t, database, writer));
     // Last: its server looks for room once a minute, and until then it must not be elected.
-    await t.test("full under a secondary", (t) => fullSecondary(t, database, writer));
+    await t.test("writes continue while a secondary's disk is full", (t) =>
+      fullSecondary(t, database, writer));
     await end();
   });
-  t.test("full under all, and frozen", { buffered: true }, async (t) => {
+  t.test("the primary's disk is frozen, or all disks are full", { buffered: true }, async (t) => {
     const { database, end, writer } = await written(t, await anotherCluster(t));
-    await t.test("frozen under the primary for 5 s", (t) => frozen(t, database, writer, 5));
-    const name = `frozen under the primary for ${FROZEN_SECONDS} s`;
+    await t.test("a primary whose disk freezes for 5 s stays the primary", (t) =>
+      frozen(t, database, writer, 5));
+    const name = `the Cluster recovers after the primary's disk freezes for ${FROZEN_SECONDS} s`;
     await t.test(name, (t) => frozen(t, database, writer, FROZEN_SECONDS));
-    await t.test("full under all", (t) => fullEverywhere(t, database, writer));
+    await t.test("the Cluster reports DiskFull when all disks are full, and recovers", (t) =>
+      fullEverywhere(t, database, writer));
     const errant = (await eventsOf(database)).filter(({ reason }) =>
       reason === "ErrantTransactions"
     );
@@ -74,7 +78,7 @@ async function fullSecondary(t: Test, database: Database, writer: Writer): Promi
   t.equal(
     condition(await getCluster(database), "Available")?.status,
     "True",
-    "others are written to",
+    "the Cluster stays Available",
   );
   await free();
   await heals(t, database);
@@ -193,7 +197,7 @@ async function writesGoOn(writer: Writer, limitMs: number): Promise<void> {
 async function heals(t: Test, database: Database): Promise<void> {
   const start = Date.now();
   const whole = await wholeAt(database, 3, { healed: waitUntilRight, limitMs: HEAL_MS });
-  t.pass(`whole again ${((whole - start) / 1000).toFixed(1)} s after the disk`);
+  t.pass(`healthy again ${((whole - start) / 1000).toFixed(1)} s after the disk`);
 }
 
 async function restartsOf(database: Database): Promise<string[]> {

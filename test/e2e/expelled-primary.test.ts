@@ -1,5 +1,5 @@
-// A primary that is cut off from one other member only: the others expel it and take rows, and it does not know that for some
-// seconds. Its agent does, and lets no client read there meanwhile.
+// A primary is partitioned from only one other member. The others expel it and accept writes, while
+// it still considers itself the primary for some seconds. Its agent detects that and fences it.
 
 import t from "tap";
 import { safety } from "../safety.ts";
@@ -10,8 +10,9 @@ import { makePrimary, standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { wrongRows } from "./writer.ts";
 
-t.test("nobody reads old rows from a primary that was expelled", async (t) => {
-  // The first member expels, and who is not the first that it reaches expels nobody: the order is that of joining.
+t.test("an expelled primary is fenced, and serves at most two stale reads", async (t) => {
+  // Only the first reachable member, in the order of joining, expels others. The rejoins fix that
+  // order.
   const database = await standingCluster(t);
   await makePrimary(database, "main-0");
   for (const pod of ["main-1", "main-2"]) {

@@ -60,7 +60,9 @@ t.setTimeout(SEEDS * SEED_TIMEOUT_MS);
 t.jobs = JOBS;
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-  t.test(`the history of seed ${seed}`, { timeout: SEED_TIMEOUT_MS }, async (t) => {
+  t.test(`seed ${seed}: every restore after a random history is exact or rightly refused`, {
+    timeout: SEED_TIMEOUT_MS,
+  }, async (t) => {
     const plan = drawPlan(seed);
     const { bucket, history, restorer } = await setUp(t, plan);
     try {

@@ -64,7 +64,7 @@ t.test("kubectl mysql import and export", async (t) => {
     }
   }
 
-  await t.test("dumps of the real mysqldump", async (t) => {
+  await t.test("imports the output of export and of the real mysqldump", async (t) => {
     const accounts = "IF EXISTS reader, buyer, owner@localhost, gone@nowhere";
     t.teardown(() => query([`DROP USER ${accounts}`]));
     await query([`DROP USER ${accounts}`, "CREATE USER gone@nowhere", ...EVERY_KIND]);
@@ -86,7 +86,7 @@ t.test("kubectl mysql import and export", async (t) => {
     ]);
   });
 
-  await t.test("dumps of other tools", async (t) => {
+  await t.test("imports dumps in the formats of MySQL 5.7, MariaDB, phpMyAdmin and Adminer", async (t) => {
     await query(forms.LEGACY_SOURCE);
     const keyless = /invisible primary key my_row_id to legacy\.visits \(line \d+\)\./;
     await importEach(t, { databases: ["legacy"], queries: forms.LEGACY_CONTENT }, [

@@ -29,7 +29,7 @@ await installSysbench();
 const s3 = await s3ForPods(t, { port: S3_PORT });
 
 for (const gib of LIMITS) {
-  await t.test(`a limit of ${gib} GiB`, async (t) => {
+  await t.test(`mysqld stays within a memory limit of ${gib} GiB under heavy use`, async (t) => {
     const namespace = await restrictedNamespace(t, `memory-${gib}`);
     const database: Database = { namespace, name: "main" };
     const resources = { server: { limits: { memory: `${gib}Gi` } } };

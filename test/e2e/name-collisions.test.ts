@@ -1,5 +1,5 @@
-// Objects that somebody else made under a name that a Cluster needs: refused, left alone, reported;
-// once they are gone the Cluster proceeds by itself.
+// Another owner's objects have names that a Cluster needs. The operator reports them and leaves
+// them unchanged, and creates the Cluster once they are gone.
 
 import t from "tap";
 import { condition, type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
@@ -35,7 +35,7 @@ const FOREIGN: [string, (namespace: string) => object][] = [
   })],
 ];
 
-t.test("a foreign object of the right name", async (t) => {
+t.test("another owner's objects with conflicting names are reported and left unchanged", async (t) => {
   const namespace = await restrictedNamespace(t, "foreign");
   const database: Database = { namespace, name: "main" };
   for (const [, object] of FOREIGN) await apply(object(namespace));
@@ -60,7 +60,11 @@ t.test("a foreign object of the right name", async (t) => {
       ]);
       return events.includes(reference.split("/")[0] ?? "") || events;
     });
-    t.strictSame(await snapshots(namespace), before, `${reference} and its like were not touched`);
+    t.strictSame(
+      await snapshots(namespace),
+      before,
+      `${reference} and the other objects are unchanged`,
+    );
     await kubectl(["-n", namespace, "delete", reference.toLowerCase()]);
     delete before[reference];
   }

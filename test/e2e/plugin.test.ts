@@ -1,4 +1,5 @@
-// `kubectl mysql` on a Cluster that runs, as whoever is on call uses it, and for somebody without rights.
+// `kubectl mysql` on a running Cluster, as an on-call engineer uses it, and as a user without
+// permissions.
 
 import t from "tap";
 import { getCluster } from "./database.ts";
@@ -7,7 +8,7 @@ import { runPlugin } from "./run-plugin.ts";
 import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 
-t.test("kubectl mysql", async (t) => {
+t.test("kubectl mysql shows status, connects, switches over, backs up and prints logs", async (t) => {
   const database = await standingCluster(t);
   const { name, namespace } = database;
   const plugin = (args: readonly string[], options: RunOptions = {}) =>
@@ -29,7 +30,11 @@ t.test("kubectl mysql", async (t) => {
     /^C3BC$/m,
   );
   const left = ["exec", primary, "-c", "mysql", "--", "sh", "-c", "ls /run/mysql-operator"];
-  t.notMatch(await kubectl(["-n", namespace, ...left]), /login/, "no password stays");
+  t.notMatch(
+    await kubectl(["-n", namespace, ...left]),
+    /login/,
+    "no login file is left in the Pod",
+  );
 
   t.match(await plugin(["primary", next]), { status: 0, stdout: /switchover requested/ });
   await waitFor(`${next} as the primary`, 60_000, async () => {

@@ -9,7 +9,7 @@ import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere } from "./writer.ts";
 
-t.test("pools move to another member", async (t) => {
+t.test("a connection pool moves to another member without a failed request", async (t) => {
   const database = await standingCluster(t);
   const dropAccount = async () =>
     sql(database, await primaryOf(database), "DROP USER IF EXISTS app");
@@ -33,7 +33,7 @@ t.test("pools move to another member", async (t) => {
     t.strictSame(
       [...errors.values()].filter((code) => code !== "connection"),
       [],
-      "none is refused",
+      "no query is refused",
     );
     t.equal(failed, 0);
     await reader.stop();

@@ -1,5 +1,7 @@
-// Takes each verb of each role away in turn, and sends again what its holder asked for in all tests before: the API server
-// must refuse a request that it takes with the whole role. That server is one of its own, which checks owners as OpenShift's does.
+// Shows that every permission is needed. Removes each verb of each role in turn, and replays the
+// requests that the role's holder sent in the earlier tests: the API server must deny one that it
+// allows with the complete role. The test starts its own API server, which enforces owner reference
+// permissions as OpenShift's does.
 
 import t from "tap";
 import { crdDefinitions } from "../../src/api/definition.ts";
@@ -76,7 +78,7 @@ async function takeEachAway(rules: readonly Rule[], requests: readonly KubeReque
   }
   // Made last: once the server knows this one's rights, it knows those of the others.
   const whole = await userWith(rights);
-  await waitFor("the whole role is enough", LIMIT_MS, async () => {
+  await waitFor("the complete role allows every request", LIMIT_MS, async () => {
     return await firstRefused(whole, requests) ?? true;
   });
   const refused = new Map<string, string | undefined>();
@@ -122,7 +124,7 @@ const owners = rulesOf("deploy/openshift/owners.yaml");
 
 const ROLES: Record<string, [readonly Rule[], readonly KubeRequest[]]> = {
   "agents": [agentRules, ofAgents],
-  "people": [rulesOf("deploy/operator/rbac-users.yaml"), requestsOfPeople()],
+  "users": [rulesOf("deploy/operator/rbac-users.yaml"), requestsOfPeople()],
   "the operator in its own namespace": [
     rulesOf("deploy/namespaced/leader.yaml"),
     oneOfEach(atHome).flatMap(replaysOf),
@@ -139,7 +141,7 @@ for (const [path, request] of orphans) {
 }
 
 for (const [holder, [rules, requests]] of Object.entries(ROLES)) {
-  t.test(`no right can be taken away from ${holder}`, async (t) => {
+  t.test(`every permission of ${holder} is needed`, async (t) => {
     t.ok(rules.length > 0, "there are rules");
     for (const [right, refused] of await takeEachAway(rules, requests)) {
       t.ok(refused, `without ${right} this is refused: ${refused ?? "nothing"}`);
@@ -148,7 +150,7 @@ for (const [holder, [rules, requests]] of Object.entries(ROLES)) {
   });
 }
 
-t.test("a right that nobody needs is found", async (t) => {
+t.test("an unused permission is detected", async (t) => {
   const spare = { apiGroups: [""], resources: ["pods"], verbs: ["delete"] };
   const found = await takeEachAway([...agentRules, spare], ofAgents);
   t.strictSame([...found.keys()].filter((right) => !found.get(right)), ["/pods delete"]);

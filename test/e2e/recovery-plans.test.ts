@@ -1,5 +1,5 @@
-// What does not heal alone, because it could cost rows: a member that went its own way, and the majority lost for good. Both
-// wait for a person, who gets a plan.
+// Faults that do not heal automatically, because recovery could lose rows: a member with errant
+// transactions, and a permanent loss of quorum. Both publish a plan and wait for its approval.
 
 import t, { type Test } from "tap";
 import { safety } from "../safety.ts";
@@ -26,13 +26,15 @@ const ROWS = [
 ];
 const ALL_IDS = "SELECT id FROM app.written ORDER BY id";
 
-t.test("what waits for a person", async (t) => {
+t.test("a recovery that could lose rows waits for approval", async (t) => {
   const database = await standingCluster(t);
   const primary = await primaryOf(database);
   for (const statement of ROWS) await sql(database, primary, statement);
 
-  await t.test("a member that diverged", (t) => diverged(t, database));
-  await t.test("the majority lost for good", (t) => majorityLost(t, database));
+  await t.test("a member with errant transactions is fenced, saved and recloned", (t) =>
+    diverged(t, database));
+  await t.test("after a permanent loss of quorum, the group reboots from the survivor", (t) =>
+    majorityLost(t, database));
 });
 
 async function diverged(t: Test, database: Database): Promise<void> {
@@ -55,12 +57,12 @@ async function diverged(t: Test, database: Database): Promise<void> {
   t.strictSame(await sql(database, pod, "SELECT id FROM app.written WHERE id = -1"), []);
   const file = await errantFile(database, pod);
   t.ok(file.includes(errant), "the file on the volume names the transaction");
-  t.ok(file.includes("@1=-1"), safety("and mysqlbinlog shows its row"));
+  t.ok(file.includes("@1=-1"), safety("the saved file shows the errant row"));
 }
 
 /** Clients are out at once; for administrators it stays writable for seconds: MySQL Shell might be bringing it back. */
 async function isFenced(database: Database, pod: string): Promise<void> {
-  await waitFor(`${pod} is closed and read-only`, 10_000, async () => {
+  await waitFor(`${pod} is fenced and read-only`, 10_000, async () => {
     const [fenced] = await sql(database, pod, "SELECT @@offline_mode, @@super_read_only");
     return fenced === "1\t1" || `offline_mode and super_read_only are ${fenced}`;
   });
@@ -98,7 +100,7 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
   const start = Date.now();
   await approve(offered);
   await waitUntilRight(database, 3, 180_000);
-  t.pass(`approved: whole again after ${seconds(Date.now() - start)} s`);
+  t.pass(`approved: healthy again after ${seconds(Date.now() - start)} s`);
   for (const { metadata: { name } } of await getPods(database)) {
     t.strictSame(
       await sql(database, name, ALL_IDS),

@@ -1,4 +1,5 @@
-// Ways in which a member does not start: the Cluster's own condition quotes the cause, whoever knows it.
+// Reasons for which a member cannot start. The Cluster's condition quotes the cause, whether it
+// comes from mysqld, the kubelet, the scheduler or admission.
 
 import t, { type Test } from "tap";
 import { condition, getCluster, manifest, type Spec } from "./database.ts";
@@ -87,7 +88,7 @@ const CASES: readonly Case[] = [
   ["root", { securityContext: { sysctls: [{ name: "kernel.msgmax", value: "1" }] } }, /sysctl/],
 ];
 
-t.test("a member that does not start", async (t) => {
+t.test("the Ready condition quotes why a member does not start", async (t) => {
   const namespace = await restrictedNamespace(t, "reasons");
   const file = (name: string, data: object) => ({
     apiVersion: "v1",
@@ -103,7 +104,7 @@ t.test("a member that does not start", async (t) => {
   await tell(t, namespace, CASES);
 });
 
-t.test("a member that a rule of its namespace forbids", async (t) => {
+t.test("the Ready condition quotes the quota, limit or policy that forbids a member's Pod", async (t) => {
   const [quota, limits, policy] = [
     await restrictedNamespace(t, "reasons-quota"),
     await restrictedNamespace(t, "reasons-limits"),

@@ -1,5 +1,6 @@
-// The shapes a Cluster may have, side by side: one, three and five members, several primaries, two Clusters in one
-// namespace, one of the same name in another, and growth from one member to three without a restart.
+// Several topologies in parallel: one, three and five members, multi-primary, two Clusters in one
+// namespace, one of the same name in another, and a scale-up from one member to three without a
+// restart.
 
 import t, { type Test } from "tap";
 import { safety } from "../safety.ts";
@@ -26,7 +27,7 @@ const RIGHT_MS = 300_000;
 /** A user that the images do not know, as OpenShift chooses them. */
 const ANYBODY = { runAsUser: 1000660000, runAsGroup: 1000660000, fsGroup: 1000660000 };
 
-t.test("two Clusters in one namespace and one of the same name in another", async (t) => {
+t.test("Clusters of different topologies run side by side, within and across namespaces", async (t) => {
   const [first, second] = [
     await restrictedNamespace(t, "shapes-a"),
     await restrictedNamespace(t, "shapes-b"),
@@ -54,7 +55,11 @@ t.test("two Clusters in one namespace and one of the same name in another", asyn
   for (const namespace of [first, second]) {
     const { items } = await read<{ items: Event[] }>(`/api/v1/namespaces/${namespace}/events`);
     const told = items.filter(({ reason }) => reason === "Degraded" || reason === "Recovered");
-    t.strictSame(told.map(({ message }) => message), [], "who is being made has lost nobody");
+    t.strictSame(
+      told.map(({ message }) => message),
+      [],
+      "a new Cluster emits no Degraded or Recovered Event",
+    );
   }
   await isMeasured(t, other);
   await growsWithoutRestart(t, one);
@@ -69,7 +74,7 @@ async function isMeasured(t: Test, { namespace, name }: Database): Promise<void>
     const threads = lines.find((line) => line.startsWith("mysql_global_status_threads_running "));
     return lines.includes("mysql_up 1") && threads !== undefined || lines.length.toString();
   });
-  t.pass("an exporter measures the server");
+  t.pass("the exporter serves the server's metrics");
   const monitors = async () => {
     const all = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/servicemonitors`;
     return (await read<{ items: KubeObject[] }>(all)).items.map(({ metadata }) => metadata.name);

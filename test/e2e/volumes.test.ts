@@ -1,4 +1,5 @@
-// Volumes grow with the spec, and a deleted Cluster leaves them as deletionPolicy says at that moment, however it is deleted.
+// Volumes are expanded with the spec. Deleting a Cluster keeps or deletes them according to its
+// current deletionPolicy, even with foreground deletion or while it is paused.
 
 import t from "tap";
 import { safety } from "../safety.ts";
@@ -9,7 +10,7 @@ import { restrictedNamespace } from "./namespace.ts";
 import { quantityValue } from "../../src/api/quantity.ts";
 import { waitFor } from "./wait.ts";
 
-t.test("the volumes of a Cluster", async (t) => {
+t.test("volumes expand online, and are kept or deleted according to deletionPolicy", async (t) => {
   const namespace = await restrictedNamespace(t, "deletion");
   const [kept, gone]: Database[] = [{ namespace, name: "kept" }, { namespace, name: "gone" }];
   const spec = { members: 1, deletionPolicy: "Delete" };
@@ -43,7 +44,7 @@ t.test("the volumes of a Cluster", async (t) => {
   const uptime = await sql(kept!, "kept-0", "SHOW STATUS LIKE 'Uptime'");
   t.ok(
     secondsOf(uptime) >= secondsOf(since),
-    "a larger size reaches a member that goes on running",
+    "the volume is expanded without a restart",
   );
   await waitUntilRight(kept!, 1);
 
@@ -52,7 +53,7 @@ t.test("the volumes of a Cluster", async (t) => {
   const taken = await IN_PLACE["root's password"](gone!);
   await patchSpec(gone!, { stopped: false });
   await untilApplied(gone!, 120_000, taken);
-  t.pass("a password that was changed while the Cluster was stopped is taken");
+  t.pass("a password that was changed while the Cluster was stopped takes effect");
 
   // Paused, the operator carries out no change of the spec.
   await inNamespace(

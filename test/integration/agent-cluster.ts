@@ -1,5 +1,4 @@
-// A Cluster of instances without Pods: made by the operator, run by agent-instance.ts, and what may be
-// expected of it.
+// Creates a Cluster whose instances run without Pods (agent-instance.ts), and waits for its states.
 
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";

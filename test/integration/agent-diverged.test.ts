@@ -1,4 +1,5 @@
-// Members that hold what the group does not have: closed, saved, and cloned or given up by approval only.
+// Members with data that the group lacks are fenced and their data is saved. They are recloned, or
+// their transactions discarded, only with consent.
 
 import { readdir, readFile } from "node:fs/promises";
 import t from "tap";
@@ -24,7 +25,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(900_000);
 
-t.test("three members", async (t) => {
+t.test("diverged members", async (t) => {
   const world = await World.start(t);
   const operator = world.operator(t);
   const namespace = "diverged";
@@ -37,7 +38,7 @@ t.test("three members", async (t) => {
   await first.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
   await operator.stop(); // what it would prove is written by the test
 
-  await t.test("a diverged member: fenced, saved and cloned by approval", async (t) => {
+  await t.test("a member with errant transactions is fenced, saved, and recloned after approval", async (t) => {
     await diverge(third, "errant");
     const plan = await untilPlan(world, namespace, ({ action }) => action === "Reclone");
     t.match(plan.members, [{ name: third.pod, fate: "Reclone", beyond: String }]);
@@ -50,10 +51,10 @@ t.test("three members", async (t) => {
     t.match(files, [/^binlog\./, /^transactions\.txt$/]);
     t.match(list, /CREATE DATABASE errant/, safety("its transaction is saved"));
     t.match(list, plan.members[0]?.beyond);
-    t.notMatch(list, /CREATE DATABASE app/, "only its own");
+    t.notMatch(list, /CREATE DATABASE app/, "only errant transactions are saved");
   });
 
-  await t.test("the same with recovery.diverged: Reclone: saved and cloned, nobody is asked", async (t) => {
+  await t.test("with recovery.diverged: Reclone, the member is saved and recloned without approval", async (t) => {
     await untilIdle(world, namespace);
     const body = { spec: { recovery: { diverged: "Reclone" } } };
     await world.client.of(clusters).patch(ref, { body }, LIMIT);
@@ -66,7 +67,7 @@ t.test("three members", async (t) => {
     t.equal(await planOf(world, namespace), undefined);
   });
 
-  await t.test("other rows under the same transactions: nothing is cloned over before approval", async (t) => {
+  await t.test("a member with conflicting rows and equal GTIDs is recloned only after approval", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const [writes] = instances.filter(({ pod }) => pod === primary) as [Instance];
     const [other] = instances.filter(({ pod }) => pod !== primary) as [Instance];
@@ -83,7 +84,7 @@ t.test("three members", async (t) => {
     t.same(
       actionsSince(other, since),
       ["start-group-replication"],
-      safety("it came back once, to fail"),
+      safety("it rejoined only once"),
     );
     await approve(world, namespace, plan);
     const { files, list } = await savedBy(other, since);
@@ -94,7 +95,7 @@ t.test("three members", async (t) => {
     }
   });
 
-  await t.test("only one is left, and cannot apply what it received: it starts again without that, by approval", async (t) => {
+  await t.test("a sole survivor that cannot apply its relay log discards it and reboots after approval", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const [writes] = instances.filter(({ pod }) => pod === primary) as [Instance];
     const [left] = instances.filter(({ pod }) => pod !== primary) as [Instance];
@@ -121,8 +122,11 @@ t.test("three members", async (t) => {
     const [before, since] = [await groupStart(left), left.lines.length];
     await approve(world, namespace, plan);
     const { files } = await savedBy(left, since);
-    t.ok(files.some((name) => name.includes("-group_replication_applier.")), safety("it is saved"));
-    await waitFor("it started the group again", HEAL_MS, async () => {
+    t.ok(
+      files.some((name) => name.includes("-group_replication_applier.")),
+      safety("its relay log is saved"),
+    );
+    await waitFor("it rebooted the group", HEAL_MS, async () => {
       const start = await groupStart(left);
       return start !== "" && start !== before || start;
     });

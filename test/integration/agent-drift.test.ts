@@ -1,4 +1,5 @@
-// What a careless import or SET PERSIST does to a running Cluster, what its agents then report, and the way back.
+// The agents report the drift that a careless import or SET PERSIST causes in a running Cluster,
+// and the remedies remove it.
 
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -32,7 +33,7 @@ const PORT = 15261;
 const METADATA = "mysql_innodb_cluster_metadata";
 const namespace = "drift";
 
-t.test("two members", async (t) => {
+t.test("drift is reported until it is repaired", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const spec = { mysqld: { max_connections: 200, tmp_table_size: "32M" } };
@@ -61,7 +62,7 @@ t.test("two members", async (t) => {
       LIMIT,
     );
 
-  await t.test("SET PERSIST on one member", async () => {
+  await t.test("SET PERSIST on one member is reported", async () => {
     await secondary.sql("SET PERSIST max_connections = 40");
     await untilFinding(
       /^main-1 SettingOverridden: max_connections is set to 40, but the spec says 200/,
@@ -73,7 +74,7 @@ t.test("two members", async (t) => {
     await untilNoFinding();
   });
 
-  await t.test("a dump with sql_log_bin = 0, on a Cluster that is busy with writes and DDL", async (t) => {
+  await t.test("a dump loaded with sql_log_bin = 0 is reported, and concurrent DDL is not", async (t) => {
     await primary.session(["CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL)"]);
     const seen = new Set<string>();
     let isBusy = true;
@@ -116,7 +117,7 @@ t.test("two members", async (t) => {
     t.same(rows, [{ n: 900 }], safety("the remedy has brought every row to the secondary"));
   });
 
-  await t.test("the metadata of another Cluster of the same name", async (t) => {
+  await t.test("metadata from another Cluster of the same name is reported, and its hosts are not contacted", async (t) => {
     let contacts = 0;
     const outsider = createServer((socket) => {
       contacts++;
@@ -170,7 +171,7 @@ t.test("two members", async (t) => {
 
   const shell = process.env.REAL_MYSQLSH;
   if (!shell) return;
-  await t.test("dropped metadata, and then every member restarts", async (t) => {
+  await t.test("the group can be adopted after its metadata is dropped and every member restarts", async (t) => {
     await primary.sql(`DROP DATABASE ${METADATA}`);
     await secondary.stopServer();
     await primary.stopServer();

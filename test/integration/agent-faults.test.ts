@@ -1,5 +1,5 @@
-// What interrupts the agents: MySQL Shell killed at several moments, the API server away, binary logs
-// purged. They finish, or wait and say why.
+// The agents complete their work despite interruptions: MySQL Shell killed at several moments, the
+// API server down, and purged binary logs.
 
 import t from "tap";
 import { purgeBinaryLogs } from "../../fixtures/mysqld/mod.ts";
@@ -16,7 +16,7 @@ import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(900_000);
 
-t.test("a group forms although MySQL Shell is killed again and again", async (t) => {
+t.test("a group forms although MySQL Shell is killed repeatedly", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "faults";
@@ -31,12 +31,12 @@ t.test("a group forms although MySQL Shell is killed again and again", async (t)
   const [first, second] = instances as [typeof instances[0] & object, typeof instances[0] & object];
   await untilHealthy(world, namespace, 2 * FORM_MS);
   const groups = await first.sql("SELECT cluster_name FROM mysql_innodb_cluster_metadata.clusters");
-  t.same(groups, [{ cluster_name: "main" }], "one cluster, however often it was begun");
+  t.same(groups, [{ cluster_name: "main" }], "the retries create only one cluster");
   const shells = instances.flatMap(({ lines }) => lines)
     .filter(({ msg }) => msg === "mysqlsh done" || msg === "mysqlsh failed");
   t.ok(shells.some(({ err }) => /^ended with signal/.test(String(err))), "it was killed");
 
-  await t.test("a new volume joins by clone, killed in the middle, when binary logs are purged", async (t) => {
+  await t.test("a new volume joins by clone when the binary logs are purged, although the Shell is killed", async (t) => {
     await first.sql("CREATE DATABASE app");
     await first.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
     await purgeBinaryLogs((sql) => first.sql(sql));
@@ -55,7 +55,7 @@ t.test("a group forms although MySQL Shell is killed again and again", async (t)
     t.same(await second.sql("SHOW TABLES IN app"), [{ Tables_in_app: "t" }]);
   });
 
-  await t.test("without the API server a member comes back", async () => {
+  await t.test("a member rejoins while the API server is down", async () => {
     // A killed add may leave an ONLINE member out of the metadata, and adding it needs the Lease.
     await waitFor("the metadata has the new server", HEAL_MS, async () => {
       const rows = await second.sql(

@@ -138,7 +138,7 @@ async function crashWithBacklog(instances: readonly Instance[], scenario: Scenar
   }
 }
 
-t.test("complete outages with unapplied backlogs", async (t) => {
+t.test("a complete outage with unapplied backlogs loses no acknowledged row", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = NAMESPACE;

@@ -1,5 +1,5 @@
-// A complete outage: every mysqld killed at once, with and without a member that comes back. The group starts
-// again from what loses nothing, or not at all.
+// Complete outages: every mysqld is killed at once, and all or only some members return. The group
+// reboots automatically only if that loses no transaction.
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
@@ -61,7 +61,7 @@ const rebootsOf = (instances: readonly Instance[]): number =>
   instances.flatMap((one) => actionsSince(one, 0)).filter((action) => action === "reboot-cluster")
     .length;
 
-t.test("three members", async (t) => {
+t.test("outages of a group of three", async (t) => {
   const world = await World.start(t);
   const operator = world.operator(t);
   const namespace = "outage";
@@ -73,7 +73,7 @@ t.test("three members", async (t) => {
   await first.sql("CREATE DATABASE app");
   await first.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
 
-  await t.test("all killed at once under writes: back without help, nothing lost", async (t) => {
+  await t.test("a complete outage under write load heals automatically and loses no row", async (t) => {
     const writer = startWriter(world, namespace, instances);
     t.teardown(async () => void await writer.stop());
     await waitFor(
@@ -94,10 +94,10 @@ t.test("three members", async (t) => {
       const rows = await rowsOf(instance);
       t.same(acknowledged.filter((id) => !rows.has(id)), [], `${instance.pod} lost nothing`);
     }
-    t.equal(rebootsOf(instances), 1, "the group was started once");
+    t.equal(rebootsOf(instances), 1, "the group was rebooted once");
   });
 
-  await t.test("the majority killed and back: healed without help, nothing lost", async (t) => {
+  await t.test("a temporary loss of quorum heals automatically and loses no row", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const left = instances.find(({ pod }) => pod === primary) as Instance;
     await left.sql("INSERT INTO app.t VALUES (-1)");
@@ -108,7 +108,7 @@ t.test("three members", async (t) => {
     for (const instance of instances) t.ok((await rowsOf(instance)).has(-1), instance.pod);
   });
 
-  await t.test("one is missing: nothing happens before proof and approval", async (t) => {
+  await t.test("a reboot without a missing member waits for proof that it has stopped, and for approval", async (t) => {
     const present = [first, second];
     await third.stopServer();
     await third.stopAgent();
@@ -142,7 +142,7 @@ t.test("three members", async (t) => {
     t.not(plan.hash, early.hash);
     t.equal(rebootsOf(instances), 2, "the old approval does not fit the new plan");
     await approve(world, namespace, plan);
-    await waitFor("the two started the group again", HEAL_MS, async () => {
+    await waitFor("the two members rebooted the group", HEAL_MS, async () => {
       const starts = await Promise.all(present.map(groupStart));
       return starts.every((start) => start !== "" && start !== before) || JSON.stringify(starts);
     });
@@ -157,7 +157,7 @@ t.test("three members", async (t) => {
   });
 });
 
-t.test("one member", async (t) => {
+t.test("a single member reboots its group after a kill and after a shutdown", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "single";

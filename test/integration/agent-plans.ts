@@ -1,4 +1,4 @@
-// Plans that agents publish, and their approval, as a person would see and do it.
+// Reads and approves the agents' recovery plans, as an administrator would.
 
 import { clusters } from "../../src/api/group.ts";
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
@@ -30,7 +30,10 @@ export async function untilPlan(
   return plan as RecoveryPlan;
 }
 
-/** Everybody who is away is known to have stopped: while a server starts, the other one has a plan without it. */
+/**
+ * True if every absent member is known to have stopped. A server that is still starting also
+ * appears as absent in its peer's plan.
+ */
 export function isProven({ members }: RecoveryPlan): boolean {
   const absent = members.filter(({ fate }) => fate === "Absent");
   return absent.length > 0 && absent.every(({ stopped }) => stopped === true);

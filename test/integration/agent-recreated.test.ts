@@ -1,5 +1,5 @@
-// A Cluster that is deleted and made again over the volumes that were kept: new passwords, no status, and the
-// data of before. It takes the data up and starts the old group again, not a new one.
+// A Cluster is deleted and recreated on its retained volumes, with new passwords and no status. It
+// adopts the data and reboots the old group instead of creating a new one.
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
@@ -11,7 +11,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
-t.test("a Cluster made again takes up its data", async (t) => {
+t.test("a recreated Cluster adopts the data on its retained volumes", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "again";
@@ -38,7 +38,7 @@ t.test("a Cluster made again takes up its data", async (t) => {
     return left.length === 0 || left.map(({ metadata }) => metadata.name).join(", ");
   });
   await world.create(namespace, { members: 2 });
-  await waitFor("the operator has made the new one", 60_000, async () => {
+  await waitFor("the operator has recreated its objects", 60_000, async () => {
     const found = await world.list(pods, namespace);
     const lease = await world.list(leases, namespace);
     const map = await world.client.of(configMaps).get({ namespace, name: "main-config" }, LIMIT);
@@ -54,7 +54,7 @@ t.test("a Cluster made again takes up its data", async (t) => {
   await untilHealthy(world, namespace, HEAL_MS);
   const { status } = await world.cluster(namespace);
   t.ok(group);
-  t.equal(status?.bootstrap?.groupName, group, "the group of before");
+  t.equal(status?.bootstrap?.groupName, group, "the group name is unchanged");
   for (const instance of instances) {
     t.same(await instance.sql("SHOW DATABASES LIKE 'app'"), [{ "Database (app)": "app" }]);
     t.same(

@@ -1,4 +1,4 @@
-// A Cluster follows a plain server through a switchover and a complete outage, and then takes over.
+// A Cluster follows a plain server through a switchover and a complete outage, and then cuts over.
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
@@ -28,7 +28,7 @@ import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
-t.test("a standby of a plain server", async (t) => {
+t.test("a standby follows a plain server through faults, and then cuts over", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const source = await startMysqld({ port: 15229, serverId: 7 });

@@ -1,5 +1,5 @@
-// Fewer members, and another primary: the agents take members out of the group and its metadata, one at a time, and the
-// operator lets a Pod go when its member has left.
+// Scale-down: the agents remove members from the group and its metadata, one at a time, and the
+// operator deletes a Pod only after its member has left.
 
 import t from "tap";
 import { safety } from "../safety.ts";
@@ -20,7 +20,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
-t.test("members leave", async (t) => {
+t.test("a scale-down removes each member from the group before its Pod", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "leaves";
@@ -58,10 +58,12 @@ t.test("members leave", async (t) => {
   await until("main-2 has left", async () => {
     // The operator follows the primary's metadata; a secondary's copy may lag.
     const [running, names] = [await replicas(), await registered(second)];
-    if (names.includes("main-2") && running !== 3) t.fail("its Pod goes before it");
+    if (names.includes("main-2") && running !== 3) {
+      t.fail("its Pod was removed before it left the group");
+    }
     return names === "main-0,main-1" || names;
   });
-  await until("its Pod is let go", async () => await replicas() === 2 || "not yet");
+  await until("its Pod is removed", async () => await replicas() === 2 || "not yet");
   const online = `SELECT COUNT(*) n FROM performance_schema.replication_group_members
     WHERE MEMBER_STATE = 'ONLINE'`;
   // Its own server knows it a moment after the others.

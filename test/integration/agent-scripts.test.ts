@@ -1,4 +1,4 @@
-// The scripts with a real /bin/sh and a mysqld that is a script itself, told by files what to do.
+// Runs initialize.sh and mysqld.sh with a real /bin/sh. mysqld is a stub script that files control.
 
 import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -68,7 +68,7 @@ function start(root: string, script: string) {
 
 const read = (root: string, file: string): string => readFileSync(join(root, file), "utf8");
 
-t.test("initialize.sh makes the data directory once", async (t) => {
+t.test("initialize.sh creates the data directory only once", async (t) => {
   const { root, run } = place(t);
   mkdirSync(join(root, "volume/data.initializing"));
   t.match(await run("initialize.sh").ended, { code: 0 });
@@ -94,13 +94,13 @@ t.test("initialize.sh starts over after a failure", async (t) => {
   writeFileSync(join(root, "initialize"), "1");
   const failed = await run("initialize.sh").ended;
   t.match(failed, { code: 1, stderr: /mysqld --initialize-insecure failed with exit code 1/ });
-  t.notOk(existsSync(join(root, "volume/data")), "nothing that looks whole");
+  t.notOk(existsSync(join(root, "volume/data")), "no partial data directory is left");
   writeFileSync(join(root, "initialize"), "0");
   t.match(await run("initialize.sh").ended, { code: 0 });
 });
 
 const REFUSED: readonly [name: string, mark: string | undefined, message: RegExp][] = [
-  ["data that nobody marked", undefined, /was not made by this operator/],
+  ["data without an owner file", undefined, /was not made by this operator/],
   [
     "another Cluster's data",
     renderVolumeOwnerFile({ ...MARK, cluster: "db/other" }),
@@ -122,7 +122,7 @@ for (const [name, mark, message] of REFUSED) {
   });
 }
 
-t.test("initialize.sh takes over the data of an earlier Cluster of the name, once", async (t) => {
+t.test("initialize.sh adopts the data of an earlier Cluster of the same name, only once", async (t) => {
   const { root, run } = place(t);
   mkdirSync(join(root, "volume/data"));
   const earlier = renderVolumeOwnerFile({ ...MARK, clusterUid: "earlier" });
@@ -139,7 +139,7 @@ t.test("initialize.sh takes over the data of an earlier Cluster of the name, onc
   t.equal(read(root, "runs").trim().split("\n").length, 2, "the third run does nothing");
 });
 
-t.test("initialize.sh takes up the data of a backup, also after it was interrupted", async (t) => {
+t.test("initialize.sh adopts restored data, even after an interruption", async (t) => {
   const { root, run } = place(t);
   mkdirSync(join(root, "volume/data.restored/shop"), { recursive: true });
   writeFileSync(join(root, "ends"), "137\n0\n");
@@ -156,7 +156,7 @@ const persisted = (group: string): string =>
   `{"Version": 2, "mysql_static_variables": {"group_replication_group_name": {"Value": "${group}", "Metadata": {}}, ` +
   `"x": {"Value": "y"}}}`;
 
-t.test("initialize.sh leaves the data of another group than the ended one alone", async (t) => {
+t.test("initialize.sh keeps the data of a group that the Restore did not end", async (t) => {
   const { root, run } = place(t);
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
   const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f", endedGroup: "old" };
@@ -171,7 +171,7 @@ t.test("initialize.sh leaves the data of another group than the ended one alone"
 const SET_ASIDE = [["Keep", true], ["Delete", false]] as const;
 
 for (const [previousData, isKept] of SET_ASIDE) {
-  t.test(`initialize.sh has a backup take the place of the data: ${previousData}`, async (t) => {
+  t.test(`initialize.sh replaces the data with a backup, with previousData: ${previousData}`, async (t) => {
     const { root, run } = place(t);
     const volume = (name: string) => join(root, "volume", name);
     const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f", endedGroup: "old", previousData };
@@ -187,7 +187,7 @@ for (const [previousData, isKept] of SET_ASIDE) {
     writeFileSync(join(root, "ends"), "137\n0\n");
     t.match(await script(restore), { code: 1, stderr: /could not take over/ });
     t.ok(existsSync(volume("data.before-1a2b3c4d/before")), "no server has run on the backup yet");
-    t.match(await script(restore), { code: 0 }, "it goes on after an interruption");
+    t.match(await script(restore), { code: 0 }, "it resumes after an interruption");
     t.ok(existsSync(volume("data/shop")));
     t.equal(existsSync(volume("data.before-1a2b3c4d/before")), isKept);
     t.equal(read(root, "volume/instance"), renderVolumeOwnerFile(restore));
@@ -215,9 +215,16 @@ t.test("initialize.sh gives a member without restored data an empty directory", 
 
 t.test("initialize.sh with previousData: Delete", async (t) => {
   const rows: [name: string, mark: object, hasBackup: boolean, left: string[]][] = [
-    ["the first member has lost the backup", {}, false, ["data.before-1a2b3c4d/before"]],
-    ["another member makes room for its clone", { pod: "main-1" }, false, []],
-    ["the ended group is not known", { pod: "main-1", endedGroup: "" }, false, []],
+    ["the first member keeps its previous data if the restored data is missing", {}, false, [
+      "data.before-1a2b3c4d/before",
+    ]],
+    ["another member deletes its data before it is cloned", { pod: "main-1" }, false, []],
+    [
+      "another member deletes its data even if the ended group is unknown",
+      { pod: "main-1", endedGroup: "" },
+      false,
+      [],
+    ],
     ["the backup replaces data of any group", { endedGroup: "other" }, true, ["data/shop"]],
   ];
   for (const [name, more, hasBackup, left] of rows) {
@@ -261,7 +268,8 @@ const VERSIONS: readonly [ran: string, runs: string, code: number][] = [
 ];
 
 for (const [ran, runs, code] of VERSIONS) {
-  t.test(`initialize.sh with data of ${ran} and a server ${runs}`, async (t) => {
+  const verdict = code === 0 ? "accepts" : "refuses";
+  t.test(`initialize.sh ${verdict} data of MySQL ${ran} on a ${runs} server`, async (t) => {
     const { root, run } = place(t);
     mkdirSync(join(root, "volume/data"));
     writeFileSync(join(root, "volume/instance"), renderVolumeOwnerFile(MARK));
@@ -279,11 +287,11 @@ const ENDS: readonly [name: string, ends: string[], code: number, restarts: numb
   ["asks for a restart", ["16", "16", "1"], 1, 2],
   ["is killed", ["kill-9", "kill-11", "7"], 7, 2],
   ["is killed too often", Array(9).fill("kill-9"), 137, 5],
-  ["asks often, which is no crash", [...Array(7).fill("16"), "kill-9", "3"], 3, 8],
+  ["asks for more restarts than the crash limit", [...Array(7).fill("16"), "kill-9", "3"], 3, 8],
 ];
 
 for (const [name, ends, code, restarts] of ENDS) {
-  t.test(`mysqld.sh when mysqld ${name}`, async (t) => {
+  t.test(`mysqld.sh exits with ${code} after ${restarts} restarts when mysqld ${name}`, async (t) => {
     const { root, run } = place(t);
     writeFileSync(join(root, "ends"), `${ends.join("\n")}\n`);
     const { child, ended } = run("mysqld.sh");
@@ -297,7 +305,7 @@ for (const [name, ends, code, restarts] of ENDS) {
   });
 }
 
-t.test("mysqld.sh passes SIGTERM on and waits", async (t) => {
+t.test("mysqld.sh forwards SIGTERM and waits for mysqld", async (t) => {
   const { root, run } = place(t);
   writeFileSync(join(root, "ends"), "wait\n");
   const { child, ended } = run("mysqld.sh");
@@ -311,7 +319,7 @@ t.test("mysqld.sh passes SIGTERM on and waits", async (t) => {
   t.notOk(existsSync(join(root, "run/restarts")), "not started again");
 });
 
-t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", async (t) => {
+t.test("mysqld.sh forwards SIGTERM only after the agent has drained the Pod", async (t) => {
   const { root, run } = place(t);
   const exists = (file: string) => () => Promise.resolve(existsSync(join(root, file)) || "not yet");
   writeFileSync(join(root, "ends"), "wait\n");
@@ -327,7 +335,7 @@ t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", a
 });
 
 for (const file of ["memory.events", "memory/memory.oom_control"]) {
-  t.test(`mysqld.sh tells an OOM kill from another SIGKILL by ${file}`, async (t) => {
+  t.test(`mysqld.sh distinguishes an OOM kill from another SIGKILL by ${file}`, async (t) => {
     const { root, run } = place(t);
     mkdirSync(join(root, "memory"));
     writeFileSync(join(root, file), "oom_kill_disable 0\noom_kill 1\n");

@@ -27,7 +27,7 @@ const kill = (instance: Instance, { id }: Running) =>
     if (error.errno !== ER_NO_SUCH_THREAD) throw error;
   });
 
-t.test("a switchover is never an outage", async (t) => {
+t.test("switchovers with long statements and exhausted connections cause no outage", async (t) => {
   const stage = await SwitchoverStage.start(t, 15_201);
   const runAll = async (
     primary: Instance,
@@ -111,7 +111,7 @@ t.test("a switchover is never an outage", async (t) => {
     await stage.settle();
   });
 
-  await t.test("a drain ends them all", async (t) => {
+  await t.test("a drain ends all long statements and switches over", async (t) => {
     const primary = await stage.primary();
     const running = await runAll(primary);
     t.match(await stage.reportOf(primary), { switchover: "unchecked" }, "none is wanted yet");
@@ -150,7 +150,7 @@ t.test("a switchover is never an outage", async (t) => {
     await stage.settle();
   });
 
-  await t.test("with every connection taken, also by root", async (t) => {
+  await t.test("a switchover works when all connections are in use, even by root", async (t) => {
     const first = await stage.primary();
     const [second, third] = [stage.after(first), stage.after(stage.after(first))];
     const directory = await runDirectoryOf(second);

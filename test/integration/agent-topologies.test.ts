@@ -1,4 +1,4 @@
-// Other shapes of a Cluster: multi-primary, and one member alone; and what a frozen server looks like.
+// Multi-primary and single-member Clusters, and how an agent reports a frozen server.
 
 import t from "tap";
 import { ROLE_LABEL } from "../../src/api/labels.ts";
@@ -16,7 +16,7 @@ import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
-t.test("shapes", async (t) => {
+t.test("other topologies", async (t) => {
   const world = await World.start(t);
   world.operator(t);
 
@@ -47,7 +47,7 @@ t.test("shapes", async (t) => {
     t.match(await drain(first!), /multi-primary/);
   });
 
-  await t.test("one member: the group of one, and a server that stands still", async (t) => {
+  await t.test("a single member is unready while its server is frozen, and then recovers", async (t) => {
     const namespace = "single";
     const place = { namespace, members: 1, port: 15171 };
     const [only] = await startInstances(t, world, place);
@@ -66,7 +66,7 @@ t.test("shapes", async (t) => {
     t.equal(
       (await fetch(await only!.url("/live"))).status,
       200,
-      "nobody restarts the agent for it",
+      "the agent's liveness probe still passes",
     );
     await only?.signalServer("SIGCONT");
     await untilHealthy(world, namespace, HEAL_MS);

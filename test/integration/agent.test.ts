@@ -1,5 +1,6 @@
-// The agents on real mysqld, the real API server and the operator's objects: they form a group, heal it,
-// and keep roles, Service and reports right. What kubelet and network do is in test/e2e.
+// The agents with real mysqld, a real API server and the operator's objects. They form a group,
+// heal it, and keep the role labels, the Service and their reports correct. test/e2e covers the
+// kubelet and the network.
 
 import t from "tap";
 import { silentLogger } from "../../src/base/log.ts";
@@ -36,9 +37,9 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
   await of("main-0").sql("CREATE DATABASE app");
   await of("main-0").sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
 
-  await t.test("a primary that somebody fenced says so", async () => {
+  await t.test("a primary that an administrator made read-only reports that", async () => {
     await of("main-0").sql("SET GLOBAL super_read_only = ON");
-    await waitFor("it is told", 20_000, async () => {
+    await waitFor("it is reported", 20_000, async () => {
       const [first] = await membersOf(world, namespace);
       return first?.state === "Online read-only" || JSON.stringify(first);
     });
@@ -71,7 +72,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     await of(next).sql("INSERT INTO app.t VALUES (2)");
   });
 
-  await t.test("a secondary that stood still is expelled and comes back", async (t) => {
+  await t.test("a frozen secondary is expelled and rejoins", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const frozen = primary === "main-1" ? of("main-2") : of("main-1");
     const before = frozen.lines.length;
@@ -88,10 +89,10 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     const started = frozen.lines.slice(before).some(({ type }) =>
       type === "start-group-replication"
     );
-    t.ok(started, "by its agent, without a try of the server's own before");
+    t.ok(started, "its agent started the rejoin");
   });
 
-  await t.test("a primary that loses the majority steps down and comes back", async (t) => {
+  await t.test("a primary that loses its quorum steps down, and later rejoins", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const others = instances.filter(({ pod }) => pod !== primary);
     const account = { user: "app", password: "app-pw-0815" };
@@ -104,7 +105,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     await Promise.all(others.map((other) => other.signalServer("SIGSTOP")));
     const lostAt = performance.now();
     const write = busy.query("INSERT INTO app.t VALUES (99)").then(() => "acknowledged", String);
-    await waitFor("it says so and has no role", 30_000, async () => {
+    await waitFor("it reports NoQuorum and has no role", 30_000, async () => {
       const members = await membersOf(world, namespace);
       const own = members.find(({ pod }) => pod === primary);
       return (own?.state.includes("NoQuorum") && own.role === undefined) || JSON.stringify(own);
@@ -134,7 +135,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     }
   });
 
-  await t.test("drain hands the primary over and moves the Service", async (t) => {
+  await t.test("a drain switches over and moves the Service", async (t) => {
     const before = await untilHealthy(world, namespace, HEAL_MS);
     const isClosed = async () => (await of(before).sql("SELECT @@offline_mode off"))[0]?.off;
     t.equal(
@@ -158,7 +159,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     );
   });
 
-  await t.test("a member with a new volume replaces its old self", async () => {
+  await t.test("a member with a new volume replaces its old entry and rejoins", async () => {
     const lost = of("main-2");
     if (await untilHealthy(world, namespace, HEAL_MS) === "main-2") {
       await drain(lost);

@@ -1,5 +1,5 @@
-// What an agent may change of its Cluster's Pods and primary Service, by the shipped rights and the shipped admission policy, on a real
-// API server.
+// What an agent may change in its Cluster's Pods and primary Service, under the shipped permissions
+// and admission policy on a real API server.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
 
-t.test("an agent changes no more of a Pod than it needs", async (t) => {
+t.test("an agent can change only role labels, its own report and the primary Service's target", async (t) => {
   const world = await World.start(t);
   const namespace = await world.namespace("agents");
   world.operator(t);
@@ -174,7 +174,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   ];
   for (const [name, body, says] of serviceRows) t.match(await patchService(body), says, name);
 
-  await t.test("what a mutating policy adds later is not the agent's change", async (t) => {
+  await t.test("changes made by a mutating policy are not attributed to the agent", async (t) => {
     const added = "labels: {'team': 'a'}, annotations: {'a.b/by': request.userInfo.username}";
     const toleration = "Object.spec.tolerations{key: 'a', operator: 'Exists'}";
     const operations = ["UPDATE"] as const;
@@ -212,7 +212,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     t.match(await patchService(metadata({ labels: { team: "a", more: "b" } })), /no label/);
   });
 
-  // Whoever is no agent of this Cluster is not asked about.
+  // The policy applies only to this Cluster's agents.
   const ref = { namespace, name: other?.metadata.name ?? "" };
   const body = metadata({ annotations: { "a.b/c": "d" }, labels: { app: "shop" } });
   t.match(await world.client.of(pods).patch(ref, { body }, LIMIT), body);

@@ -1,5 +1,5 @@
-// Changes of a Cluster that runs, against the real API server: scaling, refusals, pause, what the spec
-// names, lost Secrets, deletion.
+// Changes to a running Cluster on a real API server: scaling, refused changes, pausing, missing
+// references, lost Secrets and deletion.
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
@@ -86,7 +86,7 @@ t.test("changes of a Cluster", async (t) => {
     });
   });
 
-  await t.test("a pause changes nothing and keeps the status", async (t) => {
+  await t.test("a paused Cluster gets a status but no StatefulSet", async (t) => {
     const namespace = await world.namespace("paused");
     await world.create(namespace, { members: 1, paused: true });
     await world.untilCondition(namespace, "Ready", "False Paused");
@@ -95,7 +95,7 @@ t.test("changes of a Cluster", async (t) => {
     await world.untilCondition(namespace, "Ready", "False Creating");
   });
 
-  await t.test("what the spec names must be there", async (t) => {
+  await t.test("creation waits for the Secret and the ConfigMap that the spec references", async (t) => {
     const namespace = await world.namespace("references");
     await world.create(namespace, {
       members: 1,
@@ -115,7 +115,7 @@ t.test("changes of a Cluster", async (t) => {
     await world.untilCondition(namespace, "Ready", "False Creating");
   });
 
-  await t.test("a lost password is not replaced by another", async (t) => {
+  await t.test("a deleted password Secret is reported and not regenerated", async (t) => {
     const namespace = await world.namespace("lost");
     await world.create(namespace, { members: 1 });
     await world.untilCondition(namespace, "Ready", "False Creating");

@@ -1,5 +1,5 @@
-// Objects of somebody else under names that a Cluster needs: refused, untouched, told once, and the
-// Cluster proceeds by itself as soon as they are gone.
+// Another owner's objects have names that a Cluster needs. The operator reports each once and
+// leaves it unchanged, and creates the Cluster as soon as they are gone.
 
 import t from "tap";
 import { CLUSTER_LABEL } from "../../src/api/labels.ts";
@@ -18,7 +18,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 const SECONDS = 60_000;
 const LABELS = { app: "somebody-else" };
 
-t.test("foreign objects", async (t) => {
+t.test("another owner's objects with conflicting names block creation and are left unchanged", async (t) => {
   const world = await World.start(t);
   const namespace = await world.namespace("foreign");
   const metadata = (name: string, labels: Record<string, string> = LABELS) => ({
@@ -65,7 +65,7 @@ t.test("foreign objects", async (t) => {
   for (const { kind, metadata: { name } } of foreign) {
     t.match(ready.message, `${kind} ${namespace}/${name} already exists`, "the condition names it");
   }
-  t.strictSame(operator.lines.filter(({ msg }) => msg === "applied"), [], "nothing half-made");
+  t.strictSame(operator.lines.filter(({ msg }) => msg === "applied"), [], "no object was created");
 
   for (const [index, type] of [services, statefulSets, secrets].entries()) {
     const { name, resourceVersion } = foreign[index]?.metadata ?? { name: "" };

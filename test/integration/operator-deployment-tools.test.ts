@@ -98,7 +98,7 @@ t.test("a server-side apply can remove the last entry of every map", async (t) =
   }
 });
 
-t.test("helm --wait", async (t) => {
+t.test("helm --wait returns only when a change is complete or refused", async (t) => {
   await world.namespace("helm");
   const install = helm();
   await waitFor(
@@ -130,7 +130,7 @@ t.test("helm --wait", async (t) => {
   t.equal(await good.ended, "deployed");
 });
 
-t.test("Backups, Restores and schedules are in progress until the operator says otherwise", async (t) => {
+t.test("Backups, Restores and schedules count as in progress until the operator reconciles them", async (t) => {
   const namespace = await world.namespace("others");
   const cluster = { name: "absent" };
   const backupTemplate = { cluster, storageProvider: { s3: { bucket: "b" } } };

@@ -1,9 +1,9 @@
-// A leader that stands still in the middle of its work, for longer than its Lease: another one takes over,
-// and the first, when it goes on, writes nothing any more and ends. The API server's own audit log says who
-// wrote what.
+// The leader is frozen during its work, for longer than its Lease. Another replica becomes the
+// leader. When the first one resumes, it exits without another write. The API server's audit log
+// shows the author of each write.
 //
-// It is frozen while every pass waits for an answer. What a process has handed to its connection in the very
-// instant before it is frozen cannot be called back by anybody.
+// The leader is frozen while every reconcile waits for a response, because a request that it sends
+// just before the freeze cannot be recalled.
 
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,7 +28,7 @@ type Audited = {
   userAgent?: string;
 };
 
-t.test("a leader that was frozen writes nothing when it goes on", async (t) => {
+t.test("a leader that was frozen past its Lease writes nothing when it resumes", async (t) => {
   const audit = join(tmpdir(), `audit-${process.pid}`);
   const [policy, trail] = [`${audit}-policy.json`, `${audit}.log`];
   const rules = [{ level: "Metadata", omitStages: ["RequestReceived", "ResponseStarted"] }];
@@ -65,7 +65,7 @@ t.test("a leader that was frozen writes nothing when it goes on", async (t) => {
   world.server.freeze();
   const { pid } = first.child;
   let before = "";
-  await waitFor("every pass of the first waits", LIMIT_MS, async () => {
+  await waitFor("every reconcile of the first waits", LIMIT_MS, async () => {
     const [now, was] = [cpuTicks(pid), before];
     before = now;
     return now === was || now;
@@ -82,7 +82,7 @@ t.test("a leader that was frozen writes nothing when it goes on", async (t) => {
   const sent = writesOf("admin");
   t.ok(sent.length < CLUSTERS * 12, `${sent.length} writes: it was in the middle of its work`);
   first.child.kill("SIGCONT");
-  t.equal(await first.ended, 1, "it ends");
+  t.equal(await first.ended, 1, "it exits with 1");
   t.match(first.log(), /Lost the leader election Lease/);
   const after = writesOf("admin").slice(sent.length);
   t.strictSame(

@@ -1,5 +1,5 @@
-// An operator that ends after any of its writes: the next one completes the Cluster. And a spec that an
-// older schema let in: refused by a condition, nothing made.
+// If the operator exits after any of its writes, the next one completes the Cluster. An invalid
+// spec that an older schema admitted is refused in a condition, and no object is created.
 
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -12,13 +12,13 @@ import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
 
-t.test("interruptions and old objects", async (t) => {
+t.test("interrupted reconciles and invalid stored specs", async (t) => {
   const world = await World.start(t);
   const parsed = parseClusterSpec({});
   if (!parsed.ok) throw new Error("an empty spec is valid");
   const needed = requiredOwnedObjects("main", parsed.spec);
 
-  await t.test("an operator that ends after any write", async (t) => {
+  await t.test("creation completes if the operator exits after any of its writes", async (t) => {
     for (const writes of needed.keys()) {
       const namespace = await world.namespace(`interrupted-${writes}`);
       const args = [`--namespace=${namespace}`];
@@ -41,7 +41,7 @@ t.test("interruptions and old objects", async (t) => {
     }
   });
 
-  await t.test("a stored spec that is not valid", async (t) => {
+  await t.test("an invalid stored spec is reported as InvalidSpec", async (t) => {
     const namespace = await world.namespace("invalid");
     const definition = parse(readFileSync("deploy/crds/mysqlclusters.yaml", "utf8")) as KubeObject;
     const loose = structuredClone(definition) as KubeObject & {
@@ -60,6 +60,10 @@ t.test("interruptions and old objects", async (t) => {
     const operator = world.operator(t, [`--namespace=${namespace}`]);
     const ready = await world.untilCondition(namespace, "Ready", "False InvalidSpec");
     t.match(ready.message, /spec\.members/);
-    t.strictSame(operator.lines.filter(({ msg }) => msg === "applied"), [], "nothing was made");
+    t.strictSame(
+      operator.lines.filter(({ msg }) => msg === "applied"),
+      [],
+      "no object was created",
+    );
   });
 });

@@ -1,4 +1,4 @@
-// Two replicas: one acts, the other only fills its stores, until the first one's Lease ends.
+// Two operator replicas. The standby only syncs its caches until the leader releases the Lease.
 
 import t from "tap";
 import { leases } from "../../src/kube/resource.ts";
@@ -6,7 +6,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
 
-t.test("two replicas", async (t) => {
+t.test("only the leader reconciles, and the standby replaces it when it stops", async (t) => {
   const world = await World.start(t);
   const lease = { namespace: "mysql-operator", name: "mysql-operator" };
   const holder = async () => {
@@ -23,7 +23,7 @@ t.test("two replicas", async (t) => {
   const namespace = await world.namespace("led");
   await world.create(namespace, { members: 1 });
   await world.untilCondition(namespace, "Ready", "False Creating");
-  await waitFor("the standby's stores are filled", SECONDS, async () => {
+  await waitFor("the standby's caches are synced", SECONDS, async () => {
     return second.lines.some(({ msg }) => msg === "caches synced") || "not yet";
   });
   t.strictSame(second.lines.filter(({ msg }) => msg === "applied"), [], "the standby did nothing");
@@ -38,8 +38,12 @@ t.test("two replicas", async (t) => {
     return second.lines.some(({ msg, name }) => msg === "applied" && name === "other") || "no";
   });
 
-  // Nobody answers for longer than the Lease may go without a renewal.
+  // The API server stays frozen for longer than the Lease's renew deadline.
   world.server.freeze();
-  await t.rejects(second.ended, /Lost the leader election Lease/, "who loses the Lease ends");
+  await t.rejects(
+    second.ended,
+    /Lost the leader election Lease/,
+    "a leader that loses the Lease exits",
+  );
   world.server.thaw();
 });

@@ -1,5 +1,5 @@
-// The operator with rights in two namespaces only, as deploy/namespaced gives them: no ClusterRole names it,
-// and it does its work there and nothing elsewhere.
+// The operator with permissions in only two namespaces, as deploy/namespaced grants them. It has no
+// ClusterRoleBinding, reconciles Clusters there, and ignores other namespaces.
 
 import { execFileSync } from "node:child_process";
 import t from "tap";
@@ -16,7 +16,7 @@ function rendered(folder: string): string {
   return execFileSync(kubernetesBinaries().kubectl, ["kustomize", folder], { encoding: "utf8" });
 }
 
-t.test("an operator that watches two namespaces needs no right outside of them", async (t) => {
+t.test("an operator that watches two namespaces needs no permission outside them", async (t) => {
   const manifests = rendered("fixtures/kubernetes/overlay-namespaced");
   const [, watched = ""] = /--watch-namespaces=(\S+)/.exec(manifests) ?? [];
   const [one = "", two = ""] = watched.split(",");
@@ -48,14 +48,18 @@ t.test("an operator that watches two namespaces needs no right outside of them",
   await world.pretendOnline(one, "main-0", { role: "primary" });
   await world.untilCondition(one, "Ready", "True AllMembersOnline");
 
-  t.equal((await world.cluster(other)).status?.conditions, undefined, "elsewhere nothing is done");
-  t.notMatch(log(), /forbidden/i, "and nothing was asked for that it may not");
+  t.equal(
+    (await world.cluster(other)).status?.conditions,
+    undefined,
+    "a Cluster in another namespace is ignored",
+  );
+  t.notMatch(log(), /forbidden/i, "no request was forbidden");
   const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
   t.match(metrics, /^mysql_operator_cluster_clusters\{podName="replica"\} 2$/m);
   t.match(metrics, /^workqueue_depth\{name="cluster"\} \d+$/m, "one queue for both");
 });
 
-t.test("a namespace without rights holds the operator up, and it says what is missing", async (t) => {
+t.test("without permissions in a watched namespace, /readyz fails and names the unsynced caches", async (t) => {
   const world = await World.start(t, { rights: ["namespaced/leader.yaml"] });
   await world.namespace("denied");
   const { ports } = spawnOperator(t, {

@@ -30,7 +30,7 @@ t.test("a Cluster's objects", async (t) => {
   const world = await World.start(t);
   const specs: [string, ClusterSpecInput][] = [["smallest", {}], ["largest", EVERYTHING]];
   for (const [namespace, input] of specs) {
-    await t.test(`the ${namespace} spec`, async (t) => {
+    await t.test(`the ${namespace} spec's objects are created once and never rewritten`, async (t) => {
       await world.namespace(namespace);
       await createReferences(world, namespace);
       const spec = parse(input);
@@ -62,11 +62,11 @@ t.test("a Cluster's objects", async (t) => {
       const told = (await world.list(events, namespace)).filter(({ reason }) =>
         reason === "Synced"
       );
-      t.strictSame(told.map(({ count }) => count), [1], "told once");
+      t.strictSame(told.map(({ count }) => count), [1], "one Synced Event");
     });
   }
 
-  await t.test("what an admission policy changes back is written and told once", async (t) => {
+  await t.test("an object that admission mutates is written and reported only once", async (t) => {
     const namespace = await world.namespace("overruled");
     await decree(world, namespace);
     const operator = world.operator(t, [`--namespace=${namespace}`]);
@@ -83,7 +83,7 @@ t.test("a Cluster's objects", async (t) => {
     t.equal(told.length, 1, told.map(({ message }) => message).join("\n"));
   });
 
-  await t.test("a ServiceMonitor, first where Kubernetes knows none", async (t) => {
+  await t.test("a missing ServiceMonitor CRD is reported, and the object follows the spec once it exists", async (t) => {
     const namespace = await world.namespace("monitored");
     const monitor = () =>
       world.client.of(serviceMonitors).get({ namespace, name: "main-members" }, LIMIT);
@@ -116,7 +116,7 @@ t.test("a Cluster's objects", async (t) => {
     });
   });
 
-  await t.test("only the namespaces that are watched", async (t) => {
+  await t.test("only Clusters in watched namespaces are reconciled", async (t) => {
     for (const namespace of ["watched-a", "watched-b", "unwatched"]) {
       await world.namespace(namespace);
       await world.create(namespace, { members: 1 });

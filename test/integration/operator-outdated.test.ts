@@ -1,5 +1,5 @@
-// Pods that never started, and what is removed at all, against the real API server and its StatefulSet controller. What
-// a kubelet would say of a crashing mysqld, the test writes itself.
+// Replacement of Pods that never started, and the preconditions of removals, on a real API server
+// with its StatefulSet controller. The test writes the kubelet's status for a crashing mysqld.
 
 import t from "tap";
 import { persistentVolumeClaims, type Pod, pods } from "../../src/api/kinds.ts";
@@ -56,7 +56,7 @@ t.test("Pods that do not start", async (t) => {
     });
   };
 
-  await t.test("a corrected my.cnf reaches one, and its volume stays", async (t) => {
+  await t.test("a corrected my.cnf replaces the Pod and keeps its volume", async (t) => {
     const namespace = await world.namespace("typo");
     const metadata = { namespace, name: "mine" };
     const config = { apiVersion: "v1", kind: "ConfigMap", metadata };
@@ -85,7 +85,7 @@ t.test("Pods that do not start", async (t) => {
     );
   });
 
-  await t.test("so does a corrected spec", async (t) => {
+  await t.test("a corrected spec replaces the Pod", async (t) => {
     const namespace = await world.namespace("image");
     await world.create(namespace, { members: 1, version: "9.7.99" });
     const pod = await podOf(namespace);
@@ -99,7 +99,7 @@ t.test("Pods that do not start", async (t) => {
   });
 
   for (const type of ["delete", "evict"] as const) {
-    await t.test(`${type}: not what has changed since it was looked at`, async (t) => {
+    await t.test(`${type} fails for a Pod that has changed since it was read`, async (t) => {
       const namespace = await world.namespace(`precondition-${type}`);
       await world.create(namespace, { members: 1 });
       const seen = await podOf(namespace);
@@ -118,7 +118,7 @@ t.test("Pods that do not start", async (t) => {
       t.ok(isConflict(failure?.error), `${failure?.error}`);
       const now = await podOf(namespace);
       t.equal(now.metadata.uid, seen.metadata.uid);
-      t.equal((await remove(now)).done.length, 1, "as it is now");
+      t.equal((await remove(now)).done.length, 1, "it succeeds with the current version");
       await untilOther(now);
     });
   }

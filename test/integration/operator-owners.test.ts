@@ -1,4 +1,5 @@
-// An API server that checks who may name an owner, as OpenShift's does, and the rights of deploy/openshift.
+// The permissions of deploy/openshift, on an API server that enforces owner reference permissions
+// as OpenShift's does.
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
@@ -9,7 +10,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
 
-t.test("where only those name an owner who may delete", async (t) => {
+t.test("the operator can set owners under OwnerReferencesPermissionEnforcement", async (t) => {
   const world = await World.start(t, {
     flags: ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"],
     rights: ["everywhere/rbac.yaml", "openshift/owners.yaml"],
@@ -39,5 +40,5 @@ t.test("where only those name an owner who may delete", async (t) => {
   await waitFor("the volume goes with its Cluster", SECONDS, async () => {
     return (await claims()).length === 0 || "it is there";
   });
-  t.pass("what deletionPolicy says happens there too");
+  t.pass("deletionPolicy: Delete removes the volume");
 });

@@ -1,5 +1,5 @@
-// The operator as a process, on Node and on Deno: it becomes ready, serves its metrics, and ends with 0
-// on SIGTERM after it has given up the Lease.
+// The operator as a process, on Node.js and Deno. It becomes ready and serves its metrics. On
+// SIGTERM it releases the Lease and exits with 0.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ function withoutAuthority(kubeconfig: string): string {
   return `${kubeconfig}-bare`;
 }
 
-t.test("the operator as a process", async (t) => {
+t.test("the operator process becomes ready, serves metrics and exits cleanly on SIGTERM", async (t) => {
   const world = await World.start(t);
   const lease = { namespace: "mysql-operator", name: "mysql-operator" };
   // As the shipped Deployment has it: the agents get the image that an overlay gave to the operator.
@@ -59,9 +59,9 @@ t.test("the operator as a process", async (t) => {
       t.match(metrics, /^controller_runtime_reconcile_total\{controller="cluster",/m);
 
       child.kill("SIGTERM");
-      t.equal(await ended, 0, "it ends with 0");
+      t.equal(await ended, 0, "it exits with 0");
       const { spec } = await world.client.of(leases).get(lease, LIMIT) ?? {};
-      t.equal(spec?.holderIdentity ?? "", "", "the Lease was given up");
+      t.equal(spec?.holderIdentity ?? "", "", "the Lease was released");
     });
   }
 });

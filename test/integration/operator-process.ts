@@ -1,4 +1,4 @@
-// Operators as processes of their own, for what only a process can do: end, and stand still.
+// Runs operators as separate processes, so that tests can freeze them and observe their exit.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import process from "node:process";

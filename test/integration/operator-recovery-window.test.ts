@@ -18,7 +18,7 @@ const storageProvider = { s3: { bucket: "b" } };
 const backupTemplate = { cluster: { name: "main" }, storageProvider };
 const volumeClaimTemplate = { spec: { resources: { requests: { storage: "1Gi" } } } };
 
-t.test("the window is published, and a schedule protects it", async (t) => {
+t.test("the recovery window is published, and retention keeps the backups that are in use", async (t) => {
   const world = await World.start(t);
   const { client } = world;
   const namespace = await world.namespace("window");
@@ -106,7 +106,11 @@ t.test("the window is published, and a schedule protects it", async (t) => {
   const removals = made.map(({ metadata }) => metadata.name).filter((name) =>
     name.endsWith("-removal")
   );
-  t.strictSame(removals, ["expired-removal"], "what another namespace restores stays");
+  t.strictSame(
+    removals,
+    ["expired-removal"],
+    "a backup that another namespace is restoring is kept",
+  );
   const drill = made.find(({ metadata }) => metadata.name.startsWith("nightly-drill-"));
   t.match(
     drill?.spec.template?.spec?.containers[0]?.args?.join(" "),

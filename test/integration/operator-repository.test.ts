@@ -12,7 +12,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 t.setTimeout(300_000);
 const LIMIT_MS = 60_000;
 
-t.test("the default repository changes", async (t) => {
+t.test("an existing Cluster keeps its image repository when the default changes", async (t) => {
   const world = await World.start(t, { controllers: false });
   const namespace = await world.namespace("repository");
   const old = { namespace, name: "old" };

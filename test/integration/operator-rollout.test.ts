@@ -1,5 +1,5 @@
-// A change that needs restarts, against the real API server with its StatefulSet and disruption controllers: the members are
-// made anew one at a time, in order. What their kubelets and agents would say, the test writes itself.
+// Rolling restarts on a real API server with its StatefulSet and disruption controllers. The test
+// writes what the kubelets and agents would report.
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
@@ -19,7 +19,7 @@ const volumeClaimTemplate = {
   spec: { resources: { requests: { storage: "1Gi" } } },
 };
 
-t.test("members are restarted for a change", async (t) => {
+t.test("a rolling restart recreates one member at a time, and the primary last", async (t) => {
   const world = await World.start(t);
   const namespace = await world.namespace("rollout");
   world.operator(t);
@@ -62,12 +62,12 @@ t.test("members are restarted for a change", async (t) => {
     tried++;
   };
 
-  /** The Pods in the order in which they are made anew; each joins before the next may go. */
+  /** The Pods in the order in which they are recreated. Each joins before the next is removed. */
   const restarts = async (count: number): Promise<string[]> => {
     const order: string[] = [];
     while (order.length < count) {
       let next: string | undefined;
-      await waitFor("another Pod is made anew", SECONDS, async () => {
+      await waitFor("another Pod is recreated", SECONDS, async () => {
         await passTrial();
         for (const pod of await world.list(pods, namespace)) {
           if (pod.metadata.deletionTimestamp !== undefined) await releasePod(world, pod);
@@ -98,10 +98,10 @@ t.test("members are restarted for a change", async (t) => {
     (await world.list(events, namespace)).filter(({ reason }) => reason === "MemberRestarted")
       .length;
   await waitFor("the Events", SECONDS, async () => await told() >= 6 || "fewer than 6");
-  t.equal(await told(), 6, "each was told");
-  t.equal(tried, 2, "each change was tried first");
+  t.equal(await told(), 6, "each restart has an Event");
+  t.equal(tried, 2, "each change had a preflight check");
   const left = await world.client.of(pods).get({ namespace, name: "main-trial" }, LIMIT);
-  t.equal(left, undefined, "and nothing is left of that");
+  t.equal(left, undefined, "the preflight Pod is removed");
 
   // A steady Cluster's Secrets are not asked for in every pass, but before a member is restarted they are.
   const secret = { namespace, name: "main-agent" };
@@ -112,17 +112,22 @@ t.test("members are restarted for a change", async (t) => {
   await world.client.of(clusters).patch({ namespace, name: "main" }, { body: again }, LIMIT);
   const { message } = await world.untilCondition(namespace, "Ready", "False ReferenceMissing");
   t.match(message, /main-agent/);
-  t.strictSame(await uids(), before, "nobody is restarted without it");
+  t.strictSame(await uids(), before, "no member is restarted while the Secret is missing");
   const { labels = {} } = lost?.metadata ?? {};
   const found = { apiVersion: "v1", kind: "Secret", metadata: { ...secret, labels } };
   await world.client.of(secrets).create({ ...found, data: lost?.data ?? {} }, LIMIT);
-  t.strictSame(await restarts(3), ["main-2", "main-1", "main-0"], "with it they are");
+  t.strictSame(
+    await restarts(3),
+    ["main-2", "main-1", "main-0"],
+    "the restart resumes when the Secret is back",
+  );
 
   await waitFor("the budget allows an eviction again", SECONDS, async () => {
     const [budget] = await world.list(podDisruptionBudgets, namespace);
     return budget?.status?.disruptionsAllowed === 1 || JSON.stringify(budget?.status ?? {});
   });
-  // Refused for its version, it would count as one that is under way, and nobody could be evicted for two minutes.
+  // An eviction that fails on its resourceVersion would still use up the disruption budget for two
+  // minutes.
   const ref = { namespace, name: "main-1" };
   const seenPod = await world.client.of(pods).get(ref, LIMIT);
   await world.client.of(pods).patch(ref, { body: { metadata: { labels: { a: "b" } } } }, LIMIT);
@@ -133,5 +138,5 @@ t.test("members are restarted for a change", async (t) => {
   const restart = { type: "evict", resource: pods, reason: "test", anyVersion: true } as const;
   const actions = seenPod === undefined ? [] : [{ ...restart, object: seenPod }];
   const { done } = await performWrites(actions, performer, LIMIT);
-  t.equal(done.length, 1, "also one whose Pod has changed since it was looked at");
+  t.equal(done.length, 1, "a restart also evicts a Pod that has changed since it was read");
 });

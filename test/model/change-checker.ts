@@ -1,5 +1,5 @@
-// A reader of the real store that believes only the changes it is told of, and checks each: it must fit to
-// what was told before, must be true, and must be news.
+// Rebuilds the cache's state from its change notifications, and checks each one: it must follow
+// from the previous ones, match the server, and not be a repeat.
 
 import type { KubeObject } from "../../src/kube/object.ts";
 import { type CachedObjectChange, WritableObjectCache } from "../../src/kube/store.ts";

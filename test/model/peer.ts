@@ -1,5 +1,5 @@
-// The API server as one watch meets it: answers from a model server, with everything that may go wrong on
-// the way, by chance. Once the world is calm it answers faithfully, until there is nothing left to tell.
+// The API server as one watch sees it: responses from the model server, with random faults. In the
+// final calm phase it responds correctly until the watch has every change.
 
 import { ApiError } from "../../src/kube/api-error.ts";
 import type { ListOptions, ListPage } from "../../src/kube/objects.ts";

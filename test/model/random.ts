@@ -1,5 +1,5 @@
-// Pure: chance that a seed repeats, and the time that goes with it. Everything random in a model run comes
-// from one of these, so that a seed is the whole run.
+// Pure: a seeded random number generator, and a virtual clock that uses it. All randomness in a run
+// comes from here, so a seed reproduces the run.
 
 import { FakeClock } from "../unit/base/fake-clock.ts";
 
@@ -46,7 +46,7 @@ export class Chance {
   }
 }
 
-/** Time that passes only when somebody waits: a sleep is over at once, and it is later then. */
+/** A virtual clock: a sleep returns at once and advances the time. */
 export class ModelClock extends FakeClock {
   constructor(chance: Chance) {
     super({ now: 0, random: () => chance.next() });

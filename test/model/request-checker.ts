@@ -1,5 +1,5 @@
-// What a watch may ask for, judged from what it was told. A request that nobody had a reason to make is a
-// fault, and so is one that comes too early.
+// Checks each request of a watch against the responses that it has received. A needless or
+// premature request is a violation.
 
 import type { KubeRequest } from "../../src/kube/request.ts";
 import type { ModelClock } from "./random.ts";

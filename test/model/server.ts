@@ -1,5 +1,5 @@
-// Pure: what an API server knows of one kind: objects, the changes that led to them, and how far back it
-// still remembers. Knows nothing of connections; faults.ts is how it behaves.
+// Pure: an API server's state for one kind: the objects, their history, and how much of it has been
+// compacted. peer.ts models connections and faults.
 
 import type { ConfigMap } from "../../src/api/kinds.ts";
 import type { Chance } from "./random.ts";

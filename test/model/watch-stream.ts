@@ -1,4 +1,5 @@
-// One open watch: what it says next, truly or by chance. Knows what has arrived and tells the judge.
+// One open watch stream. Sends the next correct event or a random fault, and reports what was
+// delivered to the request checker.
 
 import { TransportError } from "../../src/kube/transport.ts";
 import type { Judge } from "./request-checker.ts";

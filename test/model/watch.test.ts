@@ -1,5 +1,5 @@
-// Ten thousand lives of a watch and its store. MODEL_SEEDS sets another number, MODEL_FIRST the first seed; a run that fails
-// prints its seed, and MODEL_SEED=n repeats just that one.
+// Runs a watch and its cache through 10,000 random scenarios. MODEL_SEEDS sets another number, and
+// MODEL_FIRST the first seed. A failed run prints its seed, and MODEL_SEED=n repeats only that one.
 
 import process from "node:process";
 import { runModel } from "./run.ts";
@@ -18,7 +18,7 @@ for (let seed = first; seed < first + count && failures.length < MOST_FAILURES; 
 // Only now, because tap follows every promise, and that would double the time.
 const { default: t } = await import("tap");
 
-t.test(`a store is what its server is, whatever happens in between (${count} seeds)`, async (t) => {
+t.test(`a cache converges on the server's state under random faults (${count} seeds)`, async (t) => {
   for (const { seed, faults } of failures) {
     t.fail(`MODEL_SEED=${seed} node test/model/watch.test.ts`, { faults });
   }

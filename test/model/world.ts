@@ -1,4 +1,4 @@
-// What everything in one run of the model has in common.
+// The state that all parts of one model run share.
 
 import type { Chance, ModelClock } from "./random.ts";
 import type { ModelServer } from "./server.ts";
@@ -11,7 +11,7 @@ export interface World {
   readonly calm: boolean;
   /** Something may change. */
   readonly tick: () => void;
-  /** Somebody has nothing left to tell. */
+  /** Called when a peer has nothing left to send. */
   readonly idle: (who: object) => void;
   /** The watch has done what it must not. */
   readonly blame: (what: string) => void;

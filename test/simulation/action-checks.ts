@@ -1,4 +1,5 @@
-// What an agent, or MySQL Shell for it, is about to do, judged by everything that there is.
+// Checks each action that an agent or its MySQL Shell is about to take against the simulation's
+// global state.
 
 import { APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
 import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
@@ -70,7 +71,8 @@ export class Deeds {
   /** create-cluster is about to make a group. */
   creates(server: Mysqld): void {
     const { instances, recorded } = this.#world;
-    // One that stood still in the middle of it, and to which no name leads any more: nobody is sent there.
+    // Ignore a server that was frozen and replaced meanwhile: no name resolves to it, so no client
+    // reaches it.
     if (this.#world.at(server.address) !== server) return;
     if (recorded) this.#blame("created twice", `${server.address} creates a second group`);
     const held = instances.find(({ server: { volume } }) => volume.valued);
@@ -79,7 +81,7 @@ export class Deeds {
     this.#blame("created over data", what);
   }
 
-  /** reboot-cluster-from-complete-outage is about to make the group anew. */
+  /** reboot-cluster-from-complete-outage is about to recreate the group. */
   reboots(seed: Mysqld, how: { force: boolean; ahead: boolean }): void {
     const { acknowledged, recovery, servers } = this.#world;
     const running = servers.find((one) =>
@@ -153,7 +155,7 @@ export class Deeds {
     );
   }
 
-  // Whether nobody can know what a member holds.
+  // True if some member's data cannot be observed.
   #isUnseen(seed: Mysqld): boolean {
     return (seed.volume.metadata?.entries ?? []).some(({ address, uuid }) =>
       this.#world.at(address)?.uuid !== uuid
@@ -167,7 +169,7 @@ export class Deeds {
     };
   }
 
-  // What the API server has does not lag behind: whoever may still act has written itself there.
+  // The API server's Lease is authoritative: an agent that may act is recorded there as the holder.
   #hasLease(ordinal: number, what: string): void {
     const { api, clock, instances, leaseTakenAt, strays } = this.#world;
     if (clock.monotonic() - leaseTakenAt < STOLEN_MS) return;

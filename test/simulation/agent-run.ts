@@ -26,7 +26,7 @@ const CONFIG = {
   env: {},
 } as unknown as AgentOptions;
 
-/** Whoever is killed is told nothing: there is no abort, and nothing to be kept for it. */
+/** A signal that never aborts, because a killed process gets no notice. It keeps no listeners. */
 const NEVER = {
   aborted: false,
   addEventListener() {},
@@ -208,7 +208,7 @@ export class AgentRun {
     }
     this.#world.note(`mysqlsh of ${this.#home.ordinal}: ${args.command} ${args.positional}`);
     const changes = args.command !== "cluster status";
-    // A hand-over before the Pod ends is no decision of the loop.
+    // A switchover before the Pod stops is not a decision of the agent's loop.
     const decided = changes && args.command !== "cluster set-primary-instance";
     const { podUid } = this.#home;
     if (decided) this.#world.deeds.changes(this.#home, args.command, true);

@@ -1,5 +1,6 @@
-// Ten thousand bad days of the real agents. SIMULATION_SEEDS sets another number, SIMULATION_FIRST the first seed; a run that
-// fails prints its seed and the fewest faults that it takes, and SIMULATION_SEED=n repeats just that one.
+// Runs the real agents through 10,000 random fault scenarios. SIMULATION_SEEDS sets another number,
+// and SIMULATION_FIRST the first seed. A failed run prints its seed and a minimal set of faults,
+// and SIMULATION_SEED=n repeats only that one.
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
@@ -60,7 +61,7 @@ const shown = await Promise.all(
 // Only now, because tap follows every promise, and that would double the time.
 const { default: t } = await import("tap");
 
-t.test(`nothing acknowledged is lost, and everything heals (${count} seeds)`, async (t) => {
+t.test(`no acknowledged write is lost, and each run heals or rightly asks for help (${count} seeds)`, async (t) => {
   for (const { seed, ...what } of shown) {
     t.fail(`SIMULATION_SEED=${seed} node test/simulation/agents.test.ts`, what);
   }
@@ -68,8 +69,10 @@ t.test(`nothing acknowledged is lost, and everything heals (${count} seeds)`, as
   const open = [...OPEN.keys()].filter((seed) =>
     isKnown(seed) && seed >= first && seed < first + count
   );
-  t.same(known.toSorted((a, b) => a - b), open, "what is mended leaves open.ts");
-  t.comment(`${total.healed} healed, ${total.person} ask a person, ${total.acknowledged} rows`);
+  t.same(known.toSorted((a, b) => a - b), open, "every seed in open.ts still fails");
+  t.comment(
+    `${total.healed} healed, ${total.person} need an administrator, ${total.acknowledged} rows`,
+  );
   // A simulation in which nothing happens proves nothing; one that failed ended early.
   if (count > 100 && failures.length === 0) {
     t.ok(total.healed > count / 2, "most runs heal");

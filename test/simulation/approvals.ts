@@ -1,9 +1,10 @@
-// What a person has approved, and whether what is given up afterwards is what that plan said.
+// Records approved plans, and checks that the transactions discarded afterwards are those that the
+// plan listed.
 
 import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { subtractSets, type Transaction } from "./transactions.ts";
 
-/** What is on the disk of the Pod of that name; undefined: nobody can see it. */
+/** The contents of the named Pod's disk, or undefined if they cannot be observed. */
 export type DiskOf = (pod: string) => { holds(transaction: Transaction): boolean } | undefined;
 
 export class Approvals {

@@ -1,6 +1,5 @@
-// Time of a simulation: one virtual clock for everything, and on top of it what one process sees of it:
-// a process that is dead hears no timer, one that is stopped hears it later, and each machine has a wall
-// clock of its own, which may be wrong.
+// Simulated time: one virtual clock, and each process's view of it. A dead process gets no timers,
+// a frozen one gets them late, and each machine has its own wall clock, which may be wrong.
 
 import { type Clock, sleepUsingTimer } from "../../src/base/clock.ts";
 import { FakeClock } from "../unit/base/fake-clock.ts";
@@ -54,7 +53,7 @@ export class Process {
     this.#death = undefined;
     if (when === "after") effect();
     done();
-    // Done, and the answer finds nobody who hears it for a while.
+    // The effect happens, but the frozen process sees the response only later.
     if (when === "meanwhile") effect();
   }
 
@@ -73,7 +72,7 @@ export class Process {
     const { after, done = () => {} } = this.#trap ?? {};
     this.#trap = undefined;
     done();
-    // Done, and the answer finds nobody who hears it; or done when it goes on.
+    // Either the effect happens now and its response waits, or it happens when the process resumes.
     if (after === true) effect();
     else this.deliver(effect);
   }

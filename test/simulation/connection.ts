@@ -1,5 +1,5 @@
-// The end of MySQL's protocol that the driver would be: real sessions over it reach simulated servers. An
-// answer may be late, and none comes over a link that is cut or from a server that stands still.
+// Replaces the MySQL driver, so that real sessions reach simulated servers. A response may be late,
+// and none arrives over a cut link or from a frozen server.
 
 import type { Connection } from "mysql2";
 import { AGENT_USER } from "../../src/api/names.ts";
@@ -19,7 +19,7 @@ export type Dialler = {
     readonly chance: Chance;
     readonly network: Network;
   };
-  /** The server that listens there; undefined: nobody does. */
+  /** The server that listens on the endpoint, if any. */
   readonly find: (endpoint: { host: string; port: number }) => Mysqld | undefined;
 };
 

@@ -146,7 +146,8 @@ export class Agreement {
     // Each number of a log is higher than the one before.
     const number = Math.max(server.last(view.groupName), view.log.at(-1)?.number ?? 0) + 1;
     const transaction = { source: view.groupName, number, effect };
-    // In the order of all: whoever commits has learnt what another primary has committed before.
+    // Commits are totally ordered, so this server first receives the other primaries' earlier
+    // commits.
     this.deliver(server, view.log, view.log.length);
     view.log.push(transaction);
     for (const other of this.reachable(server)) {
@@ -182,7 +183,7 @@ export class Agreement {
       groupName: view.groupName,
       bootstrap: view.bootstrap,
       created: view.created,
-      // A hand-over is no change of the membership, and only that makes a new id.
+      // Only a membership change creates a new view ID. A switchover does not.
       changes: view.changes + (primary === undefined ? 1 : 0),
       members: members.map((member) => ({ ...member })).toSorted(byUuid),
       multiPrimary: view.multiPrimary,
@@ -209,7 +210,7 @@ export class Agreement {
       }
     }
     const isPrimary = view.isPrimary(server) && group.state === "ONLINE";
-    // Only who becomes it is made writable; nobody looks again whether it still is.
+    // A server is made writable only when it becomes the primary. That is never checked again.
     if (isPrimary && !wasPrimary) return this.promote(server);
     if (isPrimary || !wasPrimary) return;
     server.superReadOnly = true;

@@ -1,5 +1,5 @@
-// More days of directed.ts: a process stands still, or dies, at one certain step, and what it knows is from another time
-// when it goes on.
+// More scenarios for directed.ts: a process is frozen or killed at a specific step, and resumes
+// with outdated knowledge.
 
 import type { Day } from "./scenario.ts";
 
@@ -7,8 +7,8 @@ export const STEP_DAYS: readonly Day[] = [
   // It has the Lease, and then for so long no turn that another one takes it, is done and gives it up.
   {
     guards: [
-      "a lost Lease stops nothing",
-      "a Lease is held as long as nobody else is known to have it",
+      "an action continues after its Lease is lost",
+      "a Lease counts as held until another holder is seen",
     ],
     members: 5,
     faults: [
@@ -19,7 +19,7 @@ export const STEP_DAYS: readonly Day[] = [
   },
   // It was going to be cloned, because nothing on it was its own.
   {
-    guards: ["no second look under the Lease"],
+    guards: ["an action is not rechecked under the Lease"],
     faults: [
       ["killServer", { at: 9_000, ordinal: 1 }],
       ["freezeAgentAt", { at: 14_000, ordinal: 1, forMs: 8_000, step: "after PUT leases" }],
@@ -29,7 +29,7 @@ export const STEP_DAYS: readonly Day[] = [
   },
   // A switch makes no new view.
   {
-    guards: ["the Service moves without a look"],
+    guards: ["the Service moves without a fresh observation"],
     faults: [
       ["freezeAgentAt", { at: 20, ordinal: 0, forMs: 7_000, step: "before GET services" }],
       ["switchByHand", { at: 4_000, ordinal: 1 }],
@@ -44,20 +44,20 @@ export const STEP_DAYS: readonly Day[] = [
   },
   // Who creates the group is interrupted when it is a member of it already, or before.
   {
-    guards: ["no pause after a failed creation"],
+    guards: ["a failed creation is retried without backoff"],
     formed: false,
     tries: 6,
     faults: [["killShell", { at: 100, ordinal: 0, step: "before commit createMetadata" }]],
   },
   {
-    guards: ["no pause after a failed creation"],
+    guards: ["a failed creation is retried without backoff"],
     formed: false,
     tries: 6,
     faults: [["killShell", { at: 100, ordinal: 0, dice: 0.1 }]],
   },
   // A plan is approved, and before it is carried out there is more to lose; or the same happens again.
   {
-    guards: ["an approval is for the action and the seed, whatever they hold"],
+    guards: ["an approval stays valid after the members' transactions change"],
     faults: [
       ["killServer", { at: 9_000, ordinal: 1 }],
       ["writeByHand", { at: 14_500, ordinal: 1 }],
@@ -68,7 +68,7 @@ export const STEP_DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["an approval counts for ever"],
+    guards: ["an approval is reused for a later plan"],
     faults: [
       ["killServer", { at: 9_000, ordinal: 1 }],
       ["writeByHand", { at: 14_500, ordinal: 1 }],
@@ -91,7 +91,7 @@ export const STEP_DAYS: readonly Day[] = [
   },
   // The first look after an election may find it writable and still call it secondary.
   {
-    guards: ["fenced at the first look"],
+    guards: ["a new primary is fenced after a single observation"],
     tries: 5,
     faults: [
       ["switchByHand", { at: [9_000, 12_000], ordinal: 1 }],
@@ -118,9 +118,9 @@ export const STEP_DAYS: readonly Day[] = [
       ["killAll", { at: 17_000 }],
     ],
   },
-  // Whoever ends an outage makes the others writable for an account.
+  // The seed's MySQL Shell makes its peers writable to change an account.
   {
-    guards: ["fenced while MySQL Shell works on it"],
+    guards: ["a server is fenced while MySQL Shell works on it"],
     tries: 8,
     faults: [["killAll", { at: 9_000 }]],
   },
@@ -143,7 +143,7 @@ export const STEP_DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["the own server is closed and fenced while paused"],
+    guards: ["the local server is fenced while the Cluster is paused"],
     faults: [
       ["pause", { at: 9_000, forMs: 60_000 }],
       ["killServer", { at: 44_500, ordinal: 1 }],
@@ -154,7 +154,7 @@ export const STEP_DAYS: readonly Day[] = [
   {
     guards: [
       "clients are let in before the creation is recorded",
-      "roles before the creation is recorded",
+      "roles are published before the creation is recorded",
       "a server starts without offline_mode",
     ],
     formed: false,
@@ -173,13 +173,13 @@ export const STEP_DAYS: readonly Day[] = [
   // The others expel it, and its server does not know that yet.
   {
     guards: [
-      "an expelled member goes by its own view",
-      "who is cut off from one member asks nobody",
+      "an expelled member trusts its own view",
+      "a member with an unreachable peer does not check for its expulsion",
     ],
     faults: [["cut", { at: 9_000, ordinal: 0, forMs: 30_000, dice: 0.1 }]],
   },
   {
-    guards: ["whoever stood still asks nobody"],
+    guards: ["a member that was frozen does not check for its expulsion"],
     faults: [["freezeServer", { at: 9_000, ordinal: [0, 3], forMs: [12_000, 20_000] }]],
   },
 ];

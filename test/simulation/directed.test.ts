@@ -1,5 +1,5 @@
-// The days of directed.ts: nothing is wrong in them while every guard is there. DIRECTED_TRIES sets how often each is
-// tried, with other dice.
+// The scenarios of directed.ts violate no invariant while all guards are in place. DIRECTED_TRIES
+// sets the number of seeds for each.
 
 import process from "node:process";
 import { directed } from "./directed.ts";
@@ -22,7 +22,7 @@ for (const { guards, plan } of directed(tries)) {
 const { default: t } = await import("tap");
 
 for (const [guard, seen] of wrong) {
-  t.test(`it is not so: ${guard}`, async (t) => {
+  t.test(`a guard prevents this: ${guard}`, async (t) => {
     t.same(seen, []);
   });
 }

@@ -1,5 +1,6 @@
-// Faults that are dangerous only together, in one order and at one distance, which chance rarely finds: in each of
-// these days one guard of the agents is all that keeps a rule. By the names of mutations.txt.
+// Directed scenarios: faults that are dangerous only in a certain order and timing, which random
+// seeds rarely produce. In each, a single guard of the agents protects an invariant. The guards are
+// named as in mutations.txt.
 
 import { type Day, type Directed, triesOf } from "./scenario.ts";
 import { STEP_DAYS } from "./directed-steps.ts";
@@ -20,7 +21,7 @@ const LEFT_BEHIND: Day["faults"] = [
 const DAYS: readonly Day[] = [
   // A volume of another time whose server does not answer.
   {
-    guards: ["old claims hold nothing"],
+    guards: ["claims older than the Cluster are assumed to be empty"],
     formed: false,
     faults: [
       ["foreignVolume", { at: 50, ordinal: 1 }],
@@ -28,7 +29,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["creates without knowing the other volumes"],
+    guards: ["the group is created without checking the other volumes"],
     formed: false,
     tries: 20,
     faults: [
@@ -38,7 +39,7 @@ const DAYS: readonly Day[] = [
   },
   // Who creates the group stops in the middle.
   {
-    guards: ["everybody creates"],
+    guards: ["every member creates a group"],
     formed: false,
     tries: 10,
     faults: [
@@ -47,7 +48,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["joins before the creation is recorded", "an incomplete group is joined"],
+    guards: ["a member joins before the creation is recorded", "an incomplete group is joined"],
     formed: false,
     tries: 20,
     faults: [
@@ -56,7 +57,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["whoever was not written down calls its data foreign"],
+    guards: ["a member that is not in the metadata reports its data as foreign"],
     formed: false,
     tries: 15,
     faults: [
@@ -66,7 +67,10 @@ const DAYS: readonly Day[] = [
   },
   // Its successor has created the group when it goes on.
   {
-    guards: ["the intent overwrites a record", "the record is written unconditionally"],
+    guards: [
+      "the bootstrap intent overwrites a recorded creation",
+      "the bootstrap record is written unconditionally",
+    ],
     formed: false,
     tries: 100,
     faults: [
@@ -76,11 +80,11 @@ const DAYS: readonly Day[] = [
   },
   // The Cluster is made again over its volumes.
   {
-    guards: ["kept volumes are not taken up"],
+    guards: ["retained volumes are not adopted"],
     faults: [["recreate", { at: 12_000, forMs: 9_000 }]],
   },
   {
-    guards: ["acts while deleted"],
+    guards: ["an agent acts while its Cluster is being deleted"],
     tries: 10,
     faults: [
       ["recreate", { at: 12_000, forMs: 20_000 }],
@@ -88,9 +92,9 @@ const DAYS: readonly Day[] = [
       ["loseVolume", { at: [16_000, 22_000], ordinal: [0, 3] }],
     ],
   },
-  // A complete outage, of which somebody knows less than the others, or more.
+  // Complete outages in which the members have different transactions.
   {
-    guards: ["restarts although sets have diverged"],
+    guards: ["the group reboots although GTID sets have diverged"],
     tries: 10,
     faults: [
       ["killAll", { at: 9_000 }],
@@ -99,14 +103,14 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["any seed is whole"],
+    guards: ["a seed that lacks transactions is accepted"],
     faults: [
       ["isolate", { at: 9_000, ordinal: 0, forMs: 12_000 }],
       ["killAll", { at: 20_000 }],
     ],
   },
   {
-    guards: ["restarts beside members that are not settled"],
+    guards: ["the group reboots while members are still changing state"],
     tries: 10,
     faults: [
       ["killServer", { at: [15_000, 16_000], ordinal: 0 }],
@@ -155,9 +159,9 @@ const DAYS: readonly Day[] = [
       ...LEFT_BEHIND,
     ],
   },
-  // A restart by a plan leaves somebody behind, who comes back when his GTIDs have been given out again.
+  // An approved reboot excludes a member, which returns after its GTIDs have been reused.
   {
-    guards: ["what a restart gave up comes back"],
+    guards: ["transactions that a reboot discarded come back"],
     tries: 5,
     faults: [
       ["powerOff", { at: 6_000, ordinal: 1, forMs: 14_000 }],
@@ -165,7 +169,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["comes back from before a restart, without the API server"],
+    guards: ["a member that missed a reboot rejoins without the API server"],
     tries: 5,
     faults: [
       ["powerOff", { at: 6_000, ordinal: 1, forMs: 14_000 }],
@@ -175,14 +179,14 @@ const DAYS: readonly Day[] = [
   },
   // A member comes back.
   {
-    guards: ["what is not compared is contained"],
+    guards: ["a member joins before its GTIDs are compared"],
     faults: [
       ["killServer", { at: 9_000, ordinal: 1 }],
       ["compareSlowly", { at: 9_000, ordinal: 1, forMs: 20_000 }],
     ],
   },
   {
-    guards: ["a minority is a group"],
+    guards: ["a minority counts as the group"],
     tries: 10,
     faults: [
       ["freezeAgent", { at: 9_500, ordinal: 2, forMs: [22_500, 24_000] }],
@@ -195,7 +199,7 @@ const DAYS: readonly Day[] = [
     faults: [["isolate", { at: 9_000, ordinal: 1, forMs: [20_000, 25_000] }]],
   },
   {
-    guards: ["starts with an old password"],
+    guards: ["a member starts with an outdated recovery password"],
     members: 5,
     faults: [
       ["freezeAgent", { at: 9_500, ordinal: 4, forMs: 40_000 }],
@@ -205,7 +209,7 @@ const DAYS: readonly Day[] = [
   },
   // It fails, and there is no hurry.
   {
-    guards: ["no pause after a failure"],
+    guards: ["a failed action is retried without backoff"],
     tries: 5,
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 1 }],
@@ -213,7 +217,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["no pause after a failed add of a member that is ONLINE"],
+    guards: ["a failed add of an ONLINE member is retried without backoff"],
     tries: 10,
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 1 }],
@@ -221,11 +225,11 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["no pause after a failed restart"],
+    guards: ["a failed reboot is retried without backoff"],
     faults: [["killAll", { at: 9_000 }], ["killShell", { at: 9_100, ordinal: 0, dice: 0.2 }]],
   },
   {
-    guards: ["no pause after a failed restart by a plan"],
+    guards: ["a failed approved reboot is retried without backoff"],
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 2, forMs: 2_000 }],
       ["killAll", { at: 9_100 }],
@@ -234,7 +238,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["no pause after a failed clone"],
+    guards: ["a failed clone is retried without backoff"],
     recovery: { diverged: "Reclone" },
     faults: [
       ["killServer", { at: 9_000, ordinal: 1 }],
@@ -244,7 +248,7 @@ const DAYS: readonly Day[] = [
   },
   // It is written down, and has not applied that yet.
   {
-    guards: ["its own copy of the metadata counts"],
+    guards: ["a member trusts its own outdated metadata"],
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 1, forMs: 3_000 }],
       ["slowApplier", { at: 15_000, ordinal: 1, forMs: 30_000 }],
@@ -258,7 +262,7 @@ const DAYS: readonly Day[] = [
   },
   // The next primary labels a new Pod by the server that had its name, and then no turn; nor is there a Lease to join with.
   {
-    guards: ["labels are looked at seldom"],
+    guards: ["an agent checks its own role label too rarely"],
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 2, forMs: 1_000 }],
       ["switchByHand", { at: 12_300, ordinal: 1 }],
@@ -275,7 +279,7 @@ const DAYS: readonly Day[] = [
     faults: [["stray", { at: 9_000, ordinal: 1, forMs: 30_000 }]],
   },
   {
-    guards: ["a Pod that was replaced acts"],
+    guards: ["the agent of a replaced Pod still acts"],
     tries: 5,
     faults: [
       ["stray", { at: 9_000, ordinal: 1, forMs: 40_000 }],
@@ -296,7 +300,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["the Lease by the wall clock"],
+    guards: ["the Lease expires by the wall clock"],
     members: 5,
     tries: 10,
     faults: [
@@ -308,7 +312,7 @@ const DAYS: readonly Day[] = [
   },
   // Late, and so from another time.
   {
-    guards: ["an old observation counts"],
+    guards: ["a stale observation is acted on"],
     tries: 10,
     faults: [
       ["slowServer", { at: 6_000, forMs: 60_000, dice: 0.97 }],
@@ -317,7 +321,7 @@ const DAYS: readonly Day[] = [
     ],
   },
   {
-    guards: ["a member in ERROR is added as it is"],
+    guards: ["a member in ERROR is added without being stopped"],
     tries: 15,
     faults: [
       ["loseVolume", { at: 9_000, ordinal: 1 }],

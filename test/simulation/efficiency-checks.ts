@@ -1,4 +1,4 @@
-// What agents do for nothing: nothing is lost by it but time, and a copy of all data over the network.
+// Detects needless actions of the agents. They lose no data, but cost time or a full clone.
 
 import type { AgentRun } from "./agent-run.ts";
 import type { Mysqld } from "./server.ts";
@@ -97,7 +97,8 @@ export class Waste {
       this.#world.blame("acts while paused", `${server.address} is fenced`);
     }
     const agent = this.#agentOf(server);
-    // Whoever acts without the API server knows nothing of the others; a slow server is looked at seldom.
+    // Without the API server an agent cannot know what its peers do, and a slow server is polled
+    // rarely.
     if (server.helper?.runs !== true || apiTrouble || server.slowMs > 0) return;
     const sawIt = agent?.neverStopped === true && this.#now - agent.since > SILENT_MS;
     if (!sawIt || !server.offlineMode) return;
@@ -118,7 +119,7 @@ export class Waste {
     this.#rejoins.set(pod, (this.#rejoins.get(pod) ?? 0) + 1);
   }
 
-  /** An agent that starts anew has no memory of failures. */
+  /** A restarted agent has forgotten its failures. */
   forgets(pod: string): void {
     for (const key of this.#failed.keys()) {
       if (key.startsWith(`${pod} `)) this.#failed.delete(key);

@@ -1,4 +1,4 @@
-// What goes wrong, carried out on the world.
+// Applies each kind of fault to the simulated world.
 
 import { PATHS } from "./objects.ts";
 import type { World } from "./world.ts";
@@ -92,7 +92,7 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
     const heal = isolate(world, instance, false);
     if (world.instances[instance.ordinal] !== instance || instance.gone) return heal();
     world.strays.push(instance);
-    // Of a Cluster that was made again nothing is known before somebody has written down what its volumes hold.
+    // A recreated Cluster's data is unknown until an agent has recorded what its volumes hold.
     if (!world.recorded) forget(world, (volume) => volume !== instance.server.volume);
     lose(world, instance);
     renew(world, instance, { place: `${instance.place}b` });
@@ -284,7 +284,8 @@ function recreate(world: World, ms: number): void {
     const wasRecorded = world.recorded;
     // Who makes it again after all data was lost has given that up.
     forget(world, () => true);
-    // Also what nobody reaches: a group of one on a lost machine belongs to a Cluster that is no more.
+    // Unreachable instances too: a one-member group on a lost machine belongs to the deleted
+    // Cluster.
     for (const instance of [...world.instances, ...world.strays]) instance.remove();
     world.createCluster();
     world.kept = wasRecorded && areMembers(volumes);

@@ -1,5 +1,5 @@
-// When a server may let clients in: never before its group is recorded, only as a member in the majority, and only with all
-// rows that were acknowledged before it came ONLINE.
+// Checks when a server admits clients: only after its group is recorded, only as a member with a
+// quorum, and only with all rows that were acknowledged before it came ONLINE.
 
 import type { Process } from "./clock.ts";
 import type { Incarnation } from "./instance.ts";

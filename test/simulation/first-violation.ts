@@ -1,5 +1,6 @@
-// `node test/simulation/first-violation.ts SEEDS [GUARD]`: runs the days of directed.ts that are of that guard, the cases of found.ts,
-// a few seeds, the other days, and the other seeds, until one breaks a rule and prints that; nothing: none.
+// `node test/simulation/first-violation.ts SEEDS [GUARD]` prints the first invariant violation, or
+// nothing. It runs the guard's scenarios in directed.ts, the cases in found.ts, a few seeds, the
+// other scenarios, and then the remaining seeds.
 
 import process from "node:process";
 import { directed } from "./directed.ts";

@@ -1,4 +1,4 @@
-// What the simulation has found, each as the fewest faults that it took.
+// Regression tests for the bugs that the simulation has found, each with a minimal set of faults.
 
 import { FOUND } from "./found.ts";
 import { simulate } from "./run.ts";

@@ -1,4 +1,4 @@
-// Plans that once broke a rule: what they show, and what was changed.
+// Fault schedules that once violated an invariant, each with the cause and the fix.
 
 import type { Fault, FaultKind, Plan } from "./schedule.ts";
 
@@ -12,7 +12,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   {
     // The primary's view still has the old server of that name, and labels the Pod by it: roles.ts looks more
     // often while the own Pod has no role.
-    name: "a Pod with a new volume does not keep the label of the server that was there before",
+    name: "a Pod with a new volume does not keep its previous server's role label",
     plan: {
       seed: 131,
       members: 3,
@@ -26,7 +26,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   {
     // The look at the server was from before the restart of the group, the guard came after it, and nothing
     // ever made the primary writable again: loop.ts asks whether an action ran since the look.
-    name: "who has just started the group again does not fence itself by an older look",
+    name: "a member that has just rebooted the group is not fenced by an older observation",
     plan: {
       seed: 373,
       members: 3,
@@ -46,8 +46,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The first number of a view's id is a wall clock: facts.ts compares views of one bootstrap only.
-    name:
-      "a group that was started by a clock that is an hour ahead does not keep the Service for ever",
+    name: "a group that was bootstrapped with a fast clock does not keep the Service forever",
     plan: {
       seed: 2_409,
       members: 3,
@@ -63,7 +62,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // It waited for a primary that answers, and was that itself: decide/join.ts asks another member.
-    name: "a member that is elected before it is written down is taken in all the same",
+    name: "a member that is elected before it is in the metadata is still registered",
     plan: {
       seed: 186,
       members: 3,
@@ -76,8 +75,8 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The answer to a write was lost, and then the report was again what it had been before that write, so it
-    // was never written: publish.ts writes anew after every failure.
-    name: "a report whose answer was lost does not stay for ever",
+    // was never written: publish.ts writes again after every failure.
+    name: "a report is rewritten after a write whose response was lost",
     plan: {
       seed: 318,
       members: 3,
@@ -91,8 +90,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // Only the members know that group, and they did not answer: decide/recovery/reboot.ts waits for them.
-    name:
-      "a member that was not written down when it lost the others does not call its data foreign",
+    name: "an isolated member that is not in the metadata does not report its data as foreign",
     plan: {
       seed: 139,
       members: 3,
@@ -104,9 +102,9 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // It had connected before anybody knew that this server had left, and MySQL Shell makes the server writable
-    // for a moment: perform.ts ends connections before that.
-    name: "a pool does not write to a member that is brought back",
+    // The pool had connected before this server's departure was noticed, and MySQL Shell makes the
+    // server writable for a moment: perform.ts closes connections first.
+    name: "a connection pool cannot write to a rejoining member",
     plan: {
       seed: 351,
       members: 3,
@@ -120,7 +118,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The same by the Shell of the member that ends an outage: loop.ts ends connections until it does.
-    name: "a pool does not write to a member that another one brings back",
+    name: "a connection pool cannot write to a member that the seed is rejoining",
     plan: {
       seed: 347,
       members: 3,
@@ -134,7 +132,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   {
     // Only the Lease could not be had, three times, and that counted as three rejoins of no use: actor.ts counts
     // what has begun.
-    name: "a member is not cloned because the API server was away",
+    name: "an API server outage does not cause a clone",
     plan: {
       seed: 368,
       members: 3,
@@ -147,9 +145,9 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // START waited for logins that were refused, and nobody looked at the server meanwhile: actor.ts counts only
+    // START waited for logins that were refused, and the server was not observed meanwhile: actor.ts counts only
     // what makes a server writable itself.
-    name: "a server that another one makes writable during its START is fenced",
+    name: "a server that a peer makes writable during its START is fenced",
     plan: {
       seed: 40,
       members: 3,
@@ -165,7 +163,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   {
     // Its agent did not know that another member's MySQL Shell was about to make it writable: every server outside a
     // majority is in offline_mode, from its start.
-    name: "no client writes to a server that MySQL Shell of another one brings back",
+    name: "no client writes to a server that a peer's MySQL Shell is rejoining",
     plan: {
       seed: 1_674,
       members: 3,
@@ -192,8 +190,8 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // Its session to its own name was from before, and still led to itself: names are resolved anew before an effect.
-    name: "a Pod that was replaced does not start the group again under its successor's name",
+    // Its session to its own name was from before, and still led to itself: names are resolved again before an effect.
+    name: "a replaced Pod does not reboot the group under its successor's name",
     plan: {
       seed: 401,
       members: 3,
@@ -219,7 +217,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The seed waited for it, and it for the seed: decide/recovery/reboot.ts lets a member leave that has no data yet.
-    name: "a member that lost the group while it joined does not keep it from starting again",
+    name: "a member that lost the group while joining does not block the reboot",
     plan: {
       seed: 3_486,
       members: 3,
@@ -231,7 +229,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The simulation's own: a primary that had not heard yet what another one had committed lost it with its next commit.
-    name: "of several primaries each commits after what the others have committed",
+    name: "in multi-primary mode, each primary commits after its peers' earlier commits",
     plan: {
       seed: 4_040,
       members: 3,
@@ -282,7 +280,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
   },
   {
     // The primary's view has its name, and not whose Pod it is: roles.ts compares the servers.
-    name: "a Pod gets no role for a member that still runs in the Pod before it",
+    name: "a Pod gets no role from a member that still runs in its predecessor",
     plan: {
       seed: 9934,
       members: 5,

@@ -7,7 +7,7 @@ import { subtractSets, TransactionLog } from "./transactions.ts";
 import { View, type ViewMember } from "./view.ts";
 
 const EXPEL_MS = 6_200;
-/** Nobody tells whom the others have expelled: it finds out once it is answered no more. */
+/** An expelled member gets no notice. It finds out when its peers stop answering. */
 const NOTICE_MS = 3_000;
 const NOTICE_SPREAD_MS = 2_500;
 const MAJORITY_TIMEOUT_MS = 10_000;
@@ -161,7 +161,7 @@ export class Groups extends Agreement {
     this.deliver(server, view?.log ?? [], most);
   }
 
-  // The first member that nobody suspects takes out those that it suspects.
+  // The first unsuspected member expels the members that it suspects.
   #expel(server: Mysqld): void {
     const { silentSince, view } = server.group;
     if (view === undefined) return;

@@ -1,4 +1,5 @@
-// What only a person can decide, judged by what is on the volumes: whether a report that asks for one is right.
+// Checks against the volumes' contents whether an agent's request for manual intervention is
+// justified.
 
 import type { Incarnation } from "./instance.ts";
 import type { Mysqld } from "./server.ts";
@@ -70,7 +71,7 @@ export class Person {
   }
 
   // Kept volumes, or volumes from elsewhere; those of all members lost; or a creation in which a server that was replaced went on under its
-  // name. Nobody was sent to a group that is not recorded.
+  // name. No client was sent to a group that is not recorded.
   get #foreign(): boolean {
     const { foreign, instances, kept, recorded, recreated, strays } = this.#world;
     const strangers = instances.every(({ server }) =>

@@ -53,7 +53,8 @@ export class Judge {
   }
 
   step(): void {
-    // Whom no name leads to, nobody is sent to: a group of one that was never recorded, or of a Cluster that is gone.
+    // Ignore servers that no name resolves to, because no client reaches them: a one-member group
+    // that was never recorded, or that of a deleted Cluster.
     const writers = this.#world.groups.writers()
       .filter((writer) => this.#world.at(writer.address) === writer);
     const groups = new Set(writers.map(({ group }) => group.view?.bootstrap));
@@ -61,7 +62,7 @@ export class Judge {
       const addresses = writers.map(({ address }) => address).join(" and ");
       this.#world.blame("two groups", `${addresses} accept writes, each in a group of its own`);
     }
-    // Until then whoever creates it may take it back.
+    // Until the group is recorded, its creator may undo the creation.
     const early = writers.find(({ group: { view } }) => (view?.members.length ?? 0) > 1);
     if (early !== undefined && !this.#world.recorded) {
       this.#world.blame("joined too early", `the group of ${early.address} is not recorded`);
@@ -89,7 +90,7 @@ export class Judge {
     this.#world.waste.step();
   }
 
-  /** The group is whole, everybody is told so, and writes go through it. */
+  /** The group is healthy, every member reports that, and writes succeed. */
   get healed(): boolean {
     const { groups, instances, members, recorded } = this.#world;
     const [writer] = groups.writers();
@@ -183,7 +184,7 @@ export class Judge {
     this.#longest(server.address, "is writable outside a group", watched && open, limitMs);
   }
 
-  // Clients are let in by a member in the majority of the recorded group, and by nobody else.
+  // Only a member in the recorded group's majority admits clients.
   #open(instance: Incarnation): void {
     const { groups, recorded } = this.#world;
     const { agent, server } = instance;
@@ -203,7 +204,7 @@ export class Judge {
     );
   }
 
-  // Old rows are read from whoever does not know that the others went on without it.
+  // A member that does not know of its expulsion would serve stale reads.
   #expelled(instance: Incarnation): void {
     const { groups, network } = this.#world;
     const { agent, place, server } = instance;
@@ -243,7 +244,7 @@ export class Judge {
     this.#longest(server.address, none, missing, this.#patience(LIMIT_MS));
   }
 
-  // Nobody waits without saying why, is ready or has a role when its own server knows better.
+  // A waiting member reports why. Its readiness and role label agree with its own server.
   #explained(instance: Incarnation): void {
     const { groups, idleSince, paused, podLabel } = this.#world;
     const { server } = instance;
@@ -287,7 +288,7 @@ export class Judge {
     return now - (this.#troubleAt.get(instance.ordinal) ?? 0) > SILENT_MS;
   }
 
-  // Nobody is frightened for nothing, and nothing from elsewhere gets into the group.
+  // There are no false alarms, and no foreign data enters the group.
   #rightly(instance: Incarnation, writer: Mysqld | undefined): void {
     const { server } = instance;
     const alarm = this.#canAct(instance) && this.#person.falseAlarm(instance, writer);
@@ -322,7 +323,7 @@ export class Judge {
     this.#longest("the Service", "does not lead to the primary", wrong, this.#patience(LIMIT_MS));
   }
 
-  // A text made anew each time would be hashed each time: what all share is the key.
+  // The key is a constant string, because a newly built one would be hashed on every call.
   #longest(who: string, what: string, wrong: boolean, limitMs: number, said = what): void {
     if (!wrong) return void this.#since.get(what)?.delete(who);
     const times = this.#since.get(what) ?? new Map<string, number>();

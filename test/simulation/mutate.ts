@@ -1,6 +1,7 @@
-// `node test/simulation/mutate.ts [SEEDS] [NAME…]`: takes each guard away in turn, in a copy of the sources, and
-// says what of the simulation notices (first-violation.ts). With EACH=1 the parts of those that are several changes are
-// also tried alone; with RECORD=1 the numbers are written to mutations.txt.
+// `node test/simulation/mutate.ts [SEEDS] [NAME…]` removes each guard in turn, in a copy of the
+// sources, and prints which scenario or seed detects that (first-violation.ts). With EACH=1, each
+// change of a mutation is also tried alone. With RECORD=1, the results are written to
+// mutations.txt.
 
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

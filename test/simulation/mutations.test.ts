@@ -1,4 +1,4 @@
-// A guard whose text is gone from its file is not tried any more, and nobody would see it: each change must still fit.
+// Each mutation must still match its source file. Otherwise its guard would silently go untested.
 
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -8,7 +8,7 @@ import { readMutations } from "./mutations.ts";
 const ROOT = resolve(import.meta.dirname, "../..");
 const mutations = readMutations();
 
-t.test("each change of mutations.txt fits exactly one place", (t) => {
+t.test("each change in mutations.txt matches exactly one place", (t) => {
   for (const { changes, name } of mutations) {
     t.ok(changes.length > 0, name);
     for (const { file, from, to } of changes) {
@@ -20,7 +20,7 @@ t.test("each change of mutations.txt fits exactly one place", (t) => {
   t.end();
 });
 
-t.test("each name is there once, and each test that is named exists", (t) => {
+t.test("mutation names are unique, and the tests that they name exist", (t) => {
   t.equal(new Set(mutations.map(({ name }) => name)).size, mutations.length);
   for (const { name, test } of mutations) {
     if (test !== undefined) t.ok(existsSync(join(ROOT, "test", test)), `${name}: ${test}`);

@@ -1,4 +1,4 @@
-// mutations.txt, read: the guards, and what takes each of them away.
+// Parses mutations.txt: the guards, and the changes that remove each.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

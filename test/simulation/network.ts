@@ -1,4 +1,4 @@
-// Who can talk to whom. A connection needs both directions; a machine that is off talks to nobody.
+// The simulated network. A connection needs both directions, and a powered-off machine has none.
 
 export class Network {
   /** By the place that it comes from and the one that it goes to: how many drop it. */

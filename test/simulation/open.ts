@@ -1,5 +1,5 @@
-// Seeds in which a rule is still broken, and what is known of it. They run like all others, and one in which nothing is
-// wrong any more has to leave this list. In the order of the seeds.
+// Seeds that still violate an invariant, in ascending order, with what is known about each. They
+// run like all others. A seed that passes again must be removed from this list.
 
 export const OPEN: ReadonlyMap<number, string> = new Map([
   [

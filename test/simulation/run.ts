@@ -1,5 +1,5 @@
-// One run: the plan's faults on a world of real agents, until everything has healed or somebody is asked
-// for help; what was wrong, if anything.
+// One run: applies a schedule's faults to real agents until the Cluster has healed or needs an
+// administrator, and returns the violations.
 
 import process from "node:process";
 import type { Logger } from "../../src/base/log.ts";

@@ -1,4 +1,5 @@
-// A day as a plan with room for chance: which faults, from when to when, and how often it is tried.
+// A scenario is a template for fault schedules: its faults, their time ranges, and the number of
+// tries.
 
 import { Chance } from "../model/random.ts";
 import type { Fault, FaultKind, Plan } from "./schedule.ts";

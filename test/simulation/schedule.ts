@@ -1,5 +1,5 @@
-// A run as data: how many members, whether their group is there at the start, and what goes wrong when.
-// Made from a seed; a shrinker takes faults out of it.
+// A fault schedule: the number of members, whether their group exists at the start, and each fault
+// with its time. It is generated from a seed, and shrink.ts minimises it.
 
 import { Chance } from "../model/random.ts";
 import type { Recovery } from "./world.ts";
@@ -92,7 +92,7 @@ export function planOf(seed: number): Plan {
       dice: chance.next(),
     };
     if (fault.kind === "pause") fault.forMs *= 2;
-    // Nobody puts another volume there while the group is being made.
+    // A volume is never swapped while the group is being created.
     if (fault.kind === "foreignVolume" && !formed) fault.at = 50;
     const loses = LOSES.has(fault.kind);
     if (loses && lossesLeft.count-- <= 0) continue;
@@ -137,7 +137,7 @@ function scenario(chance: Chance, members: number, formed: boolean): Fault[] {
       { kind: "killShell", at, ordinal: 0 },
       { kind: chance.is(0.5) ? "killAgent" : "killServer", at: soon(12_000), ordinal: 0 },
     ],
-    // A volume that was somebody's before, and the API server is no help.
+    // A volume with another Cluster's data, while API requests fail.
     foreign: [
       { kind: "foreignVolume", at: 50 },
       { kind: "apiFails", at: 200 + chance.below(2_000) },

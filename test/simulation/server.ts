@@ -79,7 +79,7 @@ export class Volume {
     this.foreign = false;
   }
 
-  /** Whether anybody's data is on it. */
+  /** True if the volume holds user data. */
   get valued(): boolean {
     return this.rows > 0 || this.loose;
   }
@@ -158,7 +158,7 @@ export class Mysqld {
   helper: Process | undefined;
   /** How long a statement takes. */
   slowMs = 0;
-  /** Sets are so long that comparing them takes longer than anybody waits. */
+  /** GTID sets are so long that comparing them times out. */
   comparesSlowly = false;
   /** Nothing is written to the relay log. */
   diskStalled = false;

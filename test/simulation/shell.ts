@@ -124,7 +124,7 @@ function checkGtids(
   }
 }
 
-// A new account with which everybody logs in for this join.
+// Creates the account that all members use for this join.
 export async function shareAccount(run: ShellRun, primary: Mysqld, target: Mysqld): Promise<void> {
   const passwords = run.world.newPasswords();
   await run.commit(primary, { type: "account", passwords });

@@ -30,7 +30,7 @@ export type SqlWorld = {
   readonly stops: (server: Mysqld) => void;
   /** Told before an agent makes its server read-only. */
   readonly waste: { readonly fences: (server: Mysqld) => void };
-  /** Told before somebody takes back what a creation did. */
+  /** Called before an agent undoes a creation. */
   readonly deeds: { readonly erases: (server: Mysqld) => void };
   /** Calls it later, if the server is still there and in the same run. */
   readonly later: (server: Mysqld, ms: number, run: () => void) => void;
@@ -183,7 +183,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SET GLOBAL group_replication_local_address/, (_, answer) => answer([])],
   [/^DROP USER/, (_, answer) => answer([])],
   [/^FLUSH OPTIMIZER_COSTS/, (_, answer) => answer([])],
-  // Every table has a key, and nobody has a channel of his own.
+  // Every table has a primary key, and there are no extra replication channels.
   [/^SELECT CONCAT\(t.TABLE_SCHEMA/, (_, answer) => answer([])],
   [/^SELECT CHANNEL_NAME name/, (_, answer) => answer([])],
   [/^SELECT CONCAT\(EVENT_SCHEMA/, (_, answer) => answer([])],

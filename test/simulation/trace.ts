@@ -1,5 +1,5 @@
-// Tells one run: `node test/simulation/trace.ts SEED [agents]`, with what the agents log; `trace.ts GUARD TRY [agents]` that
-// try of the guard's day.
+// Prints the trace of one run: `node test/simulation/trace.ts SEED [agents]` for a seed, or
+// `trace.ts GUARD TRY [agents]` for one try of a guard's scenario. `agents` adds the agents' logs.
 
 import process from "node:process";
 import { createLogger } from "../../src/base/log.ts";

@@ -14,7 +14,7 @@ export type Report = {
   readonly failures: readonly { seed: number; violations: readonly Violation[] }[];
 };
 
-// Nobody reads the stacks of the refusals that agents are there to meet.
+// Agents get many expected errors, and their stack traces are never read.
 Error.stackTraceLimit = 0;
 
 parentPort?.on("message", async ({ end, first }: Order) => {

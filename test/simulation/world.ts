@@ -1,5 +1,5 @@
-// Everything that one run of the simulation consists of, and what happens to it from outside: Pods that are
-// replaced, volumes that are lost, the Cluster object that is made anew.
+// The state of one simulation run, and its external events: replaced Pods, lost volumes and a
+// recreated Cluster.
 
 import type { Logger } from "../../src/base/log.ts";
 import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
@@ -60,7 +60,7 @@ export class World {
   readonly recovery: Recovery;
   /** Something has come between agents and their Lease, or what they know of the Cluster. */
   apiTrouble = false;
-  /** When somebody took the Lease without a right to it. */
+  /** When a fault last took the Lease from its holder. */
   leaseTakenAt = -Infinity;
   /** Runs of MySQL Shell that change something. */
   readonly changing = new Set<object>();
@@ -79,7 +79,7 @@ export class World {
   #rows = 0;
   #stopped = "";
 
-  /** A group of everybody, as it was made long ago. */
+  /** Starts the run with an existing group of all members. */
   form(): void {
     const [first] = this.instances;
     if (first === undefined) return;

@@ -82,7 +82,7 @@ export class Writer {
     });
   }
 
-  // Whoever is demoted while its agent looks on ends its clients' connections.
+  // A running agent closes its clients' connections when its server is demoted.
   #refused(connection: Connection, now: number): void {
     connection.refusedSince ??= now;
     if (now - connection.refusedSince < REFUSED_MS) return;

@@ -31,11 +31,15 @@ const CASES = [
 ];
 
 for (const { grant, method, name, pod: options } of CASES) {
-  t.test(`to ${name}: ${method}`, { timeout: 300_000 }, async (t) => {
-    await runSql(source, `GRANT ${grant} ON *.* TO mover`);
-    const pod = await CopyPod.start(t, { port: 14_881, ...options });
-    await underLoad(source, () => pod.copy(requestFor(source.server)));
-    t.strictSame([pod.report?.method, pod.report?.warnings], [method, []]);
-    await assertFollowsExactly(t, await pod.takeOver(t), source);
-  });
+  t.test(
+    `a copy from 8.4 to ${name} uses the method ${method}`,
+    { timeout: 300_000 },
+    async (t) => {
+      await runSql(source, `GRANT ${grant} ON *.* TO mover`);
+      const pod = await CopyPod.start(t, { port: 14_881, ...options });
+      await underLoad(source, () => pod.copy(requestFor(source.server)));
+      t.strictSame([pod.report?.method, pod.report?.warnings], [method, []]);
+      await assertFollowsExactly(t, await pod.takeOver(t), source);
+    },
+  );
 }

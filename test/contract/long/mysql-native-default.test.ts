@@ -22,7 +22,7 @@ const GET = new URL("../../../fixtures/get-package.sh", import.meta.url).pathnam
 const ACCOUNTS = { rootPassword: "root-pw", agentUser: "mysqlagent", agentPassword: "agent-pw" };
 const run = (file: string, args: string[]) => promisify(execFile)(file, args, { timeout: 300_000 });
 
-t.test("our accounts need no client plugin", async (t) => {
+t.test("root and the agent log in without the mysql_native_password client plugin", async (t) => {
   const folder = t.testdir({ plugins: {} });
   const base = (await run(GET, ["mysql-server", "8.0.33"])).stdout.trim();
   const options = [

@@ -6,7 +6,7 @@ import { openStage, type ReplayOptions, type Stage } from "../mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts R", async (t) => {
+await t.test("transcripts R: unconfigured servers, prompts and output formats", async (t) => {
   const stage = await openStage(t, 10_030);
   await stage.formCluster([4101, 4102, 4103]);
   await stage.purge([4101, 4102, 4103]);

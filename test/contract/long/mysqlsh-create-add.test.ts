@@ -1,12 +1,13 @@
-// The stand-in against the recorded B, C and E series: creating a cluster, adding members by clone and by
-// binary logs, every form of status, removing, taking over an unmanaged member, switching the primary.
+// Replays series B, C and E against the stand-in: creating a cluster, adding members by clone and
+// incrementally, every form of status, removing a member, adopting an unmanaged member, and
+// switchover.
 import t, { type Test } from "tap";
 import { USED } from "../mysqlsh-cases.ts";
 import { openStage, type Stage, X_PROTOCOL } from "../mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts B, C and E", async (t) => {
+await t.test("transcripts B, C and E: create, add, status, remove and switchover", async (t) => {
   const stage = await openStage(t, 10_010);
   await Promise.all([4101, 4102, 4103].map((port) => stage.start(port)));
   const states: Record<string, () => Promise<unknown>> = {
@@ -38,7 +39,10 @@ async function step(
   await stage.replay(t, name, { ...(env[id] ? { env: env[id] } : {}) });
 }
 
-/** E12: somebody starts the cloned server by hand; it joins by itself. Seen where status is asked, and by itself. */
+/**
+ * E12: the cloned server is started manually and joins by itself. Waits until it and the primary
+ * both see that.
+ */
 async function startAndJoin(stage: Stage): Promise<void> {
   await stage.server(4104).start();
   for (const port of [4101, 4104]) await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);

@@ -1,6 +1,6 @@
-// The stand-in against the recorded S, T and U series: a member that is frozen, one whose applier failed,
-// one that is catching up. A lock that a client holds on the joiner stands for the 200 MB that the
-// recorded one had to catch up with, and an account that is locked for a moment for a slow start.
+// Replays series S, T and U against the stand-in: a frozen member, one whose applier failed, and
+// one that is catching up. A client's lock on the joiner simulates the recording's backlog of 200
+// MB, and a briefly locked account simulates a slow start.
 import { rm } from "node:fs/promises";
 import t from "tap";
 import { lockAccount } from "../mysqlsh-account.ts";
@@ -10,52 +10,56 @@ import { openStage, type Stage } from "../mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts S, T and U", standInOnly("its delays"), async (t) => {
-  const stage = await openStage(t, 10_090);
-  await stage.formCluster([4101, 4102, 4103]);
-  const primary = stage.server(4101);
-  const third = stage.server(4103);
-  await primary.query("CREATE DATABASE app");
-  await primary.query("CREATE TABLE app.t (id INT PRIMARY KEY, n INT)");
-  // U01 changes accounts, waits, starts; is ONLINE, waits, gives the accounts back.
-  const notStarted = await stage.file("not-started", "");
-  const notDone = await stage.file("not-done", "");
-  const slow = { MYSQLSH_FAULTS: `delay-start=${notStarted},hang-after-join=${notDone}` };
-  let frozen = Promise.resolve();
-  let rejoining = Promise.resolve();
-  let release = () => {};
-  const states: Record<string, () => Promise<unknown> | void> = {
-    S01: async () => {
-      await third.freeze();
-      await stage.eventually(4101, "MEMBER_STATE = 'UNREACHABLE'");
-    },
-    S04: async () => {
-      await frozen;
-      await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 2, "= 2");
-    },
-    S06: () => allOnline(stage),
-    T01: () => breakApplier(stage),
-    U01: async () => release = await fallBehind(stage),
-    U02: () => slowStart(stage, notStarted),
-    U03: () => startGoesOn(stage),
-    U06: async () => {
-      release();
-      await allOnline(stage);
-    },
-  };
-  for (const name of USED.trouble) {
-    const id = name.split("-")[0]!;
-    await states[id]?.();
-    // The thawed server believes for a second or two that it is still a member.
-    if (id === "S05") await Promise.all([stage.replay(t, name), thawFor(stage)]);
-    else if (id === "S02") frozen = stage.replay(t, name);
-    else if (id === "U01") rejoining = stage.replay(t, name, { env: slow });
-    else await stage.replay(t, name);
-  }
-  await rm(notDone);
-  await rejoining;
-  t.strictSame(stage.replayed, USED.trouble);
-});
+await t.test(
+  "transcripts S, T and U: frozen, failed and recovering members",
+  standInOnly("its delays"),
+  async (t) => {
+    const stage = await openStage(t, 10_090);
+    await stage.formCluster([4101, 4102, 4103]);
+    const primary = stage.server(4101);
+    const third = stage.server(4103);
+    await primary.query("CREATE DATABASE app");
+    await primary.query("CREATE TABLE app.t (id INT PRIMARY KEY, n INT)");
+    // U01 changes accounts, waits, starts; is ONLINE, waits, gives the accounts back.
+    const notStarted = await stage.file("not-started", "");
+    const notDone = await stage.file("not-done", "");
+    const slow = { MYSQLSH_FAULTS: `delay-start=${notStarted},hang-after-join=${notDone}` };
+    let frozen = Promise.resolve();
+    let rejoining = Promise.resolve();
+    let release = () => {};
+    const states: Record<string, () => Promise<unknown> | void> = {
+      S01: async () => {
+        await third.freeze();
+        await stage.eventually(4101, "MEMBER_STATE = 'UNREACHABLE'");
+      },
+      S04: async () => {
+        await frozen;
+        await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 2, "= 2");
+      },
+      S06: () => allOnline(stage),
+      T01: () => breakApplier(stage),
+      U01: async () => release = await fallBehind(stage),
+      U02: () => slowStart(stage, notStarted),
+      U03: () => startGoesOn(stage),
+      U06: async () => {
+        release();
+        await allOnline(stage);
+      },
+    };
+    for (const name of USED.trouble) {
+      const id = name.split("-")[0]!;
+      await states[id]?.();
+      // The thawed server believes for a second or two that it is still a member.
+      if (id === "S05") await Promise.all([stage.replay(t, name), thawFor(stage)]);
+      else if (id === "S02") frozen = stage.replay(t, name);
+      else if (id === "U01") rejoining = stage.replay(t, name, { env: slow });
+      else await stage.replay(t, name);
+    }
+    await rm(notDone);
+    await rejoining;
+    t.strictSame(stage.replayed, USED.trouble);
+  },
+);
 
 /** S05: the third server goes on once the program has logged in to the first one. */
 async function thawFor(stage: Stage): Promise<void> {

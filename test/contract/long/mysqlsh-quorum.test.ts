@@ -1,13 +1,13 @@
-// The stand-in against the recorded G and H series: the primary lost, then a majority lost under a
-// secondary and under the primary, and what every command says then. What force-quorum does is not
-// replayed; a group of one whose others are up and outside comes from a bootstrap.
+// Replays series G and H against the stand-in: the output of each command after the loss of the
+// primary, and after the loss of quorum with a secondary or the primary surviving. The effect of
+// force-quorum is not replayed: a bootstrap creates the one-member group instead.
 import t from "tap";
 import { USED } from "../mysqlsh-cases.ts";
 import { openStage, type Stage } from "../mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts G and H", async (t) => {
+await t.test("transcripts G and H: loss of the primary and of quorum", async (t) => {
   const stage = await openStage(t, 10_050);
   await stage.formCluster([4101, 4102, 4103]);
   const survivor = 4102;

@@ -1,7 +1,7 @@
-// The stand-in against the recorded I series, every server of a cluster up again and none in a group,
-// and W, a reboot without the server that has most, which is diverged when it comes back.
-// Group Replication does not start at boot here, which spares the minute in which the recorded servers
-// tried to join by themselves; the lines that speak of it are levelled.
+// Replays series I (reboot from complete outage) and W (a reboot without the most advanced server,
+// which then has errant transactions) against the stand-in. Group Replication does not start on
+// boot here. That saves the minute in which the recorded servers tried to join, and the output
+// lines about it are normalised.
 import t from "tap";
 import { USED } from "../mysqlsh-cases.ts";
 import { openStage, type Stage } from "../mysqlsh-stage.ts";
@@ -9,7 +9,7 @@ import { openStage, type Stage } from "../mysqlsh-stage.ts";
 t.setTimeout(800_000);
 const PORTS = [4101, 4102, 4103];
 
-await t.test("transcripts I and W", async (t) => {
+await t.test("transcripts I and W: reboot from complete outage", async (t) => {
   const stage = await openStage(t, 10_040);
   await stage.formCluster(PORTS);
   const states: Record<string, () => Promise<unknown>> = {

@@ -1,6 +1,5 @@
-// The stand-in against the recorded D series (a member stopped, down, outside of the group, back again),
-// and Q and J, which decide how a member may come back: purged binary logs, errant transactions, another
-// password, accounts with few privileges.
+// Replays series D (a member that stops and rejoins), and Q and J (obstacles to a rejoin: purged
+// binary logs, errant transactions, another password, missing privileges) against the stand-in.
 import t from "tap";
 import { lockAccount } from "../mysqlsh-account.ts";
 import { USED } from "../mysqlsh-cases.ts";
@@ -10,7 +9,7 @@ t.setTimeout(800_000);
 const STARTS_AT_BOOT = "(SELECT COUNT(*) n FROM performance_schema.threads " +
   "WHERE NAME = 'thread/group_rpl/THD_delayed_initialization') t";
 
-await t.test("transcripts D, Q and J", async (t) => {
+await t.test("transcripts D, Q and J: rejoins and their obstacles", async (t) => {
   const stage = await openStage(t, 10_020);
   await stage.formCluster([4101, 4102, 4103]);
   const third = () => stage.server(4103);

@@ -1,5 +1,5 @@
-// The obstacles to 8.4 that only a server of 8.0 can have: they are found there, a real 8.4 refuses the data for them, and
-// it takes the data once they are gone.
+// Upgrade obstacles that only MySQL 8.0 can have. The check finds them, a real 8.4 rejects the data
+// because of them, and 8.4 accepts the data once they are removed.
 
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -25,7 +25,7 @@ async function mysqldOf(version: string): Promise<string> {
   return `${(await run(GET, ["mysql-server", version], LIMIT)).stdout.trim()}/bin/mysqld`;
 }
 
-t.test("from 8.0 to 8.4", async (t) => {
+t.test("the upgrade check on 8.0 finds the tables that 8.4 rejects", async (t) => {
   const [old, next] = [await mysqldOf("8.0.33"), await mysqldOf("8.4.2")];
   const folder = await mkdtemp(join(tmpdir(), "obstacles-"));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
@@ -93,5 +93,5 @@ t.test("from 8.0 to 8.4", async (t) => {
     "ALTER TABLE app.implied REMOVE PARTITIONING",
   ]);
   t.strictSame(repaired, []);
-  t.strictSame(await obstaclesAfter(next, "data", []), [], "8.4 takes the rest");
+  t.strictSame(await obstaclesAfter(next, "data", []), [], "8.4 accepts the repaired data");
 });

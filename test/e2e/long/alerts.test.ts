@@ -1,4 +1,4 @@
-// Each alert of deploy/monitoring fires for its fault in a real Cluster, and ends with it.
+// Each alert of deploy/monitoring fires for its fault in a real Cluster, and resolves with it.
 
 import t from "tap";
 import { often, s3ForPods, secretsOf, storage } from "../backups.ts";
@@ -27,7 +27,9 @@ t.test("alerts fire for their faults", async (t) => {
   await prometheus.waitFor(["MySQLNoUsableBackup"], MINUTE);
   await apply(often(database, { storageProvider }));
   await prometheus.waitFor(Object.keys(OLD), 6 * MINUTE, true);
-  t.pass("days after the last backup and the last drill, and no other while all is well");
+  t.pass(
+    "only the age alerts fire on a healthy Cluster, days after its last backup and restore test",
+  );
   await apply(often(database, { storageProvider, suspend: true }));
 
   const primary = await primaryOf(database);
@@ -53,7 +55,7 @@ t.test("alerts fire for their faults", async (t) => {
   await patchSpec(database, { archive: null });
   await waitUntilRight(database, MEMBERS, 5 * MINUTE);
   await prometheus.waitFor(Object.keys(OLD), 2 * MINUTE, true);
-  t.pass("each ends with its fault");
+  t.pass("each alert resolves when its fault ends");
 
   t.teardown(() => operatorIs(true));
   await operatorIs(false);

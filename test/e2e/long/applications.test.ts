@@ -36,7 +36,7 @@ async function timeNewUsers(prefix: string): Promise<number[]> {
   return times.sort((a, b) => a - b);
 }
 
-await t.test("Users are right after a restore to before they were made", async (t) => {
+await t.test("Users match their specs after a restore to before they were created", async (t) => {
   await apply(...secretsOf(namespace), manifest(main), user("early"), user("removed"));
   await waitUntilRight(main, 3, LIMIT_MS);
   await untilAllApplied(main);

@@ -27,7 +27,7 @@ import { apply, kubectl } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { waitFor } from "../wait.ts";
 
-t.test("heavy writes with an archive and an absent member", async (t) => {
+t.test("heavy writes with an absent member fill no volume and leave no gap in the archive", async (t) => {
   const storageProvider = storage(await s3ForPods(t), "keys");
   const namespace = await restrictedNamespace(t, "churn-archive");
   const [database, restored] = [{ namespace, name: "main" }, { namespace, name: "again" }];

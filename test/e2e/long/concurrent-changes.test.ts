@@ -1,6 +1,7 @@
-// Two changes at once under load, and the leading operator killed meanwhile: the Cluster ends as its spec says. The first change
-// goes through all kinds by the seed's number; the second one and the moment are drawn. PAIRS_SEEDS is how many seeds there are
-// (default 20), PAIRS_FIRST_SEED the first.
+// Makes two changes at once under load, and kills the leading operator meanwhile. The Cluster must
+// converge on its spec. The seed's number selects the first change, and the second change and the
+// moment of the kill are random. PAIRS_SEEDS is the number of seeds (default 20), and
+// PAIRS_FIRST_SEED the first.
 
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
@@ -39,7 +40,9 @@ const [ROLLED_MS, OTHER_MS] = [45_000, 10_000];
 /** Never with another Secret for root: the first leaves a step to a person, the second changes the same password. */
 const APART = ["the agents' password", "root's password"];
 
-t.test("two changes at once", { timeout: (SEEDS + 2) * RIGHT_MS }, async (t) => {
+t.test("two concurrent changes complete although the operator is killed", {
+  timeout: (SEEDS + 2) * RIGHT_MS,
+}, async (t) => {
   const database: Database = { namespace: await restrictedNamespace(t, "pairs"), name: "main" };
   t.teardown(() => install(TODAY));
   const issue = openAuthority(t, database);
@@ -113,7 +116,7 @@ function others(issue: Issue): Record<string, Change> {
       const next = (await getCluster(database)).status?.primary === "main-0" ? "main-1" : "main-0";
       const wish = "mysql.oracle.com/set-primary";
       await kubectl(["-n", database.namespace, "annotate", "mysqlcluster/main", `${wish}=${next}`]);
-      // The wish ends when it is fulfilled; the other change may move the primary again.
+      // The request is cleared once it is fulfilled. The other change may move the primary again.
       return async () => {
         const { annotations = {} } = (await getCluster(database)).metadata as {
           annotations?: object;

@@ -53,7 +53,7 @@ await t.test("a sidecar that cannot start restarts no member", async (t) => {
   t.strictSame(await uids(database), before);
 });
 
-await t.test("the members and Jobs get the extensions", async (t) => {
+await t.test("members get the sidecars, volumes and environment, and Jobs get no sidecar", async (t) => {
   await patchSpec(database, {
     sidecars: [sidecar],
     server: { env: [{ name: "TZ", value: "XYZ-3" }], volumeMounts: scratch },

@@ -1,5 +1,6 @@
-// Changes that cannot work: no member is lost, the condition has the cause, and a corrected change goes on by itself. Volumes
-// that cannot grow hold up nothing else, and grow under writes once they can.
+// Changes that cannot work: no member is restarted, the condition gives the cause, and reverting
+// the change clears it. Volumes that cannot be expanded block no other change, and are expanded
+// under load once that is possible.
 
 import t, { type Test } from "tap";
 import { checkedLoad } from "../client-guarantees.ts";
@@ -49,7 +50,7 @@ const CHANGES: readonly { what: string; make: Step; back: Step; says: RegExp }[]
   },
 ];
 
-t.test("changes that cannot work", async (t) => {
+t.test("impossible changes are reported and restart no member", async (t) => {
   const database: Database = { namespace: await restrictedNamespace(t, "refusals"), name: "main" };
   const volumeClaimTemplate = {
     metadata: { name: "data" },
@@ -63,15 +64,15 @@ t.test("changes that cannot work", async (t) => {
   for (const { what, make, back, says } of CHANGES) {
     await make(database);
     await untilTold(database, says);
-    t.strictSame(await uids(database), before, `${what} costs no member`);
+    t.strictSame(await uids(database), before, `${what} restarts no member`);
     const start = Date.now();
     await back(database);
     await untilApplied(database, GOES_ON_MS);
     t.pass(
-      `${what}: right again ${((Date.now() - start) / 1000).toFixed(1)} s after it was undone`,
+      `${what}: healthy again ${((Date.now() - start) / 1000).toFixed(1)} s after it was undone`,
     );
   }
-  t.strictSame(await uids(database), before, "and nobody was restarted");
+  t.strictSame(await uids(database), before, "reverting the changes restarts no member");
   await volumes(t, database);
   await load.end();
 });
@@ -84,7 +85,7 @@ async function volumes(t: Test, database: Database): Promise<void> {
   const grown = await resizeVolumes(database, "3Gi");
   await untilTold(database, /allowVolumeExpansion .*: enable it, or .* back to 2Gi/);
   await waitFor("a setting in all members", RIGHT_MS, await ROLLED["spec.mysqld"](database, 1));
-  t.not(await grown(), true, "a class that cannot grow holds up nothing else");
+  t.not(await grown(), true, "a StorageClass without expansion blocks no other change");
 
   const before = await lives(database);
   await allow(true);

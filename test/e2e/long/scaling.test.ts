@@ -1,4 +1,5 @@
-// Members come and go under load: more, fewer, one, as many as before. One leaves while its node has no power.
+// Scales a Cluster to 5, 2, 1 and 3 members under load. One member is removed while its node has no
+// power.
 
 import t from "tap";
 import { checkedLoad } from "../client-guarantees.ts";
@@ -18,7 +19,7 @@ import { waitFor } from "../wait.ts";
 const RIGHT_MS = 400_000;
 const REGISTERED = "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.instances";
 
-t.test("members come and go", async (t) => {
+t.test("scaling up and down under load loses no row", async (t) => {
   const database = await standingCluster(t);
   await makePrimary(database, "main-0");
   const load = await checkedLoad(t, database);
@@ -28,12 +29,12 @@ t.test("members come and go", async (t) => {
     await load.writer.lap();
     await scale(database, members);
     await waitUntilRight(database, members, RIGHT_MS);
-    t.equal(await registered(database), members, "the metadata has them and nobody else");
+    t.equal(await registered(database), members, "the metadata lists exactly these members");
     const { lapGapMs } = await load.writer.lap();
     const seconds = Math.round((Date.now() - start) / 1000);
     t.comment(`${members} members after ${seconds} s, no write for at most ${lapGapMs} ms`);
   }
-  t.strictSame(await clonesOf(database), clones, "who comes back needs no clone");
+  t.strictSame(await clonesOf(database), clones, "returning members need no clone");
 
   const node = await nodeOf(database, "main-2");
   await powerOff(node);
@@ -48,7 +49,11 @@ t.test("members come and go", async (t) => {
   await waitUntilRight(database, 2, RIGHT_MS);
   await scale(database, 3);
   await waitUntilRight(database, 3, RIGHT_MS);
-  t.strictSame(await clonesOf(database), clones, "nor does it after a time without power");
+  t.strictSame(
+    await clonesOf(database),
+    clones,
+    "a member that returns after a power loss needs no clone",
+  );
   await load.end();
 });
 

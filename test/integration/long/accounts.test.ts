@@ -14,7 +14,9 @@ t.setTimeout(900_000);
 const ADMIN = { user: "admin", password: "admin-pw" };
 const REPAIR_MS = 120_000;
 
-t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
+t.test("locked-out agents report that, and both remedies repair their accounts", {
+  timeout: 880_000,
+}, async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "accounts";

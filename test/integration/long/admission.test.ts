@@ -9,4 +9,5 @@ const scenarios = (["requests", "digests", "registry"] as const).flatMap((change
   (["templates", "pods", "new-pods"] as const).map((of) => ({ change, of }))
 );
 
-t.test("a quiet minute has no write", (t) => runScenarios(t, scenarios, 60_000));
+t.test("under every mutating admission policy, a settled Cluster causes no write for a minute", (t) =>
+  runScenarios(t, scenarios, 60_000));

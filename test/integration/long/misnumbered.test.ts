@@ -35,7 +35,7 @@ async function joinWrongly(primary: Instance, joiner: Instance): Promise<void> {
   await waitFor("the joiner is ONLINE", HEAL_MS, async () => await onlineIn(joiner) === 2 || "no");
 }
 
-t.test("a misnumbered member", async (t) => {
+t.test("a member with misnumbered GTIDs leaves the group, and returns by an approved clone", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const instances = await startInstances(t, world, {

@@ -19,7 +19,7 @@ const ROOT = { user: "root", password: PASSWORDS.root };
 
 t.setTimeout(1_200_000);
 
-t.test("two sites", async (t) => {
+t.test("two sites switch over, report standby failures and survive the loss of one site", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const start = async (namespace: string, port: number, peerPort: number, enabled: boolean) => {

@@ -1,4 +1,5 @@
-// The other holds of a switchover that can wait: a member that lags, and the check before a restart.
+// More reasons for which a switchover waits: locks on either member, and the check before a
+// restart.
 
 import t from "tap";
 import {
@@ -12,7 +13,7 @@ import { waitFor } from "../operator-world.ts";
 
 t.setTimeout(800_000);
 
-t.test("holds of a switchover", async (t) => {
+t.test("blocked switchovers", async (t) => {
   const stage = await SwitchoverStage.start(t, 15_221);
 
   await t.test("a request waits for locks on either member, and force ends them", async (t) => {
@@ -35,7 +36,7 @@ t.test("holds of a switchover", async (t) => {
     await stage.settle();
   });
 
-  await t.test("the primary tells the operator whether it can be restarted", async (t) => {
+  await t.test("the primary reports whether it can be restarted", async (t) => {
     const primary = await stage.primary();
     const { id } = await stage.run(primary, STATEMENTS["LOCK TABLES"]);
     // The operator would withdraw the question, because it has no restart to make.
