@@ -28,6 +28,7 @@ function passesPromtool(t: Test, file: string): void {
   t.equal(status, 0, `${stdout}${stderr}`);
 }
 
+// Guarantee: alerts-fire
 t.test("each alert fires for its fault", (t) => {
   const folder = t.testdir({});
   writeFileSync(join(folder, "rules.yaml"), stringify({ groups }));

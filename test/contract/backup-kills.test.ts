@@ -37,6 +37,7 @@ const LOOK =
 const STATES =
   "SELECT GROUP_CONCAT(MEMBER_STATE) states FROM performance_schema.replication_group_members";
 
+// Guarantee: backup-crashes
 t.test("a backup completes after any of its processes is killed", async (t) => {
   const s3 = await startS3Server({ port: 13_794, buckets: ["backups"] });
   t.teardown(() => s3.destroy());

@@ -39,6 +39,7 @@ function forHelm(yaml: string): Objects {
   return Object.fromEntries(kept);
 }
 
+// Guarantee: chart-parity
 t.test("the chart is what kustomize makes", (t) => {
   const variants = [
     ["deploy", "mysql-operator", []],

@@ -125,6 +125,7 @@ t.test("the API server treats null as an absent field", async (t) => {
   t.match(parseClusterSpec(made["spec"]), { ok: true, spec: { members: 3 } });
 });
 
+// Guarantee: spec-validation
 t.test("the API server rejects every invalid spec and names the field", async (t) => {
   const messages: string[] = [];
   for (const { name, spec, path, onlyOperator } of badSpecs) {
@@ -202,6 +203,7 @@ async function tryChange({ before, after }: Change, name: string): Promise<strin
   return await refusal(send("PUT", pathOf(name), { ...dryRun, body: changed }));
 }
 
+// Guarantee: spec-validation
 t.test("the API server rejects changes that MySQL or Kubernetes cannot apply", async (t) => {
   const messages: string[] = [];
   for (const [index, change] of changes.entries()) {

@@ -233,6 +233,7 @@ t.test("a tunnel through a silent proxy times out", async (t) => {
   t.equal(clock.pending, 0);
 });
 
+// Guarantee: credential-rotation
 t.test("client and server certificates can rotate while the client runs", async (t) => {
   const [first, second] = [newCertificates("first"), newCertificates("second")];
   const names: string[] = [];

@@ -45,6 +45,7 @@ const CARRIERS: { type: ResourceType<ConfigMap | Secret>; from: string; forget: 
   ];
 
 for (const { type, from, forget } of CARRIERS) {
+  // Guarantee: expired-version
   t.test(`a watch relists once after its version expired in ${from}`, async (t) => {
     const namespace = await newNamespace(admin, `compacted-${type.plural}`);
     const one = (name: string, value: string) => ({
@@ -151,6 +152,7 @@ t.test("objects of 1 MB arrive intact", async (t) => {
   t.equal(again.store.list().length, 3);
 });
 
+// Guarantee: slow-reader
 t.test("a slow reader applies backpressure, loses nothing and blocks no other watch", async (t) => {
   const namespace = await newNamespace(admin, "slow");
   const proxy = await startProxy(t, { upstreams: [server.port] });

@@ -171,6 +171,7 @@ t.test("the kubeconfig's impersonation settings are sent", async (t) => {
   );
 });
 
+// Guarantee: credential-rotation
 t.test("a rejected token is reloaded from its file or from an exec plugin", async (t) => {
   const namespace = await newNamespace(client, "tokens");
   const account = { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "us", namespace } };

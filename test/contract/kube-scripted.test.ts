@@ -29,6 +29,7 @@ const refusalOf = (request: Promise<unknown>): Promise<ApiError> =>
 const tooMany: Step["reply"] = (reply) =>
   reply.json(429, status(429, "TooManyRequests"), { "retry-after": "1" });
 
+// Guarantee: retry-after
 t.test("requests honour Retry-After", async (t) => {
   const clock = eagerClock();
   const server = await playScript(t, [
@@ -139,6 +140,7 @@ t.test("a truncated list page is requested again", async (t) => {
   );
 });
 
+// Guarantee: no-repeated-write
 t.test("a write with an unknown outcome is not retried", async (t) => {
   const server = await playScript(t, [{ expect: POST, reply: (reply) => reply.drop() }]);
   await t.rejects(server.client().of(configMaps).create(mapOf("a", ""), limit()), {
@@ -165,6 +167,7 @@ t.test("a warning is logged once", async (t) => {
   t.match(lines[1], 'warning="has \\"quotes\\", and a comma"');
 });
 
+// Guarantee: credential-transport
 t.test("a redirect is an error, so credentials reach no other address", async (t) => {
   const server = await playScript(t, [{
     expect: GET_ONE,
@@ -224,6 +227,7 @@ t.test("every request is counted under client-go's metric names", async (t) => {
   ));
 });
 
+// Guarantee: request-timeout
 t.test("a request without an answer ends at its deadline", async (t) => {
   for (const [given, limitMs] of [[{}, 30_000], [{ limitMs: 5_000 }, 5_000]] as const) {
     const clock = new FakeClock();

@@ -11,6 +11,7 @@ import { follow, limit, map } from "./kube-support.ts";
 const LIMIT_MS = 30_000;
 t.setTimeout(800_000);
 
+// Guarantee: silent-connection
 t.test(
   "a silent connection is detected and abandoned within 30 s",
   { timeout: 90_000 },

@@ -6,6 +6,7 @@ import { growth, type Sample, soak } from "./soak.ts";
 
 t.setTimeout(800_000);
 
+// Guarantee: no-resource-leaks
 t.test("watch restarts and credential reloads leak nothing", async (t) => {
   const samples = await soak({
     warmUp: 4000,

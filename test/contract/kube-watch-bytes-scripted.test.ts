@@ -126,6 +126,7 @@ for (const [name, says] of Object.entries(USELESS)) {
   });
 }
 
+// Guarantee: malformed-object
 t.test("a malformed object does not stop its watch, in the initial list or later", async (t) => {
   const bad = (version: string) => {
     const one = map("bad", version);

@@ -50,6 +50,7 @@ const ENDS: Record<string, (reply: Reply) => void> = {
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
+  // Guarantee: watch-resume
   t.test(`a watch resumes from its last version after ${name}`, async (t) => {
     let running: Reply | undefined;
     const server = await playScript(t, [
@@ -71,6 +72,7 @@ for (const [name, end] of Object.entries(ENDS)) {
   });
 }
 
+// Guarantee: partial-list
 t.test("a partial initial list is discarded", async (t) => {
   const server = await playScript(t, [
     { expect: WATCH, check: fromNothing(t), reply: answerAndEnd(added("phantom", "5")) },

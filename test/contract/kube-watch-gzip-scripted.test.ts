@@ -20,6 +20,7 @@ const inGzip = (send: (reply: Reply) => void | Promise<void>): Step => ({
   },
 });
 
+// Guarantee: compressed-list
 t.test("changes after a compressed initial list arrive on an uncompressed watch", async (t) => {
   let ended: Promise<unknown> | undefined;
   const server = await playScript(t, [{

@@ -34,6 +34,7 @@ t.test("a watch delivers the initial list and then each change", async (t) => {
   t.equal(following.inits(), 1);
 });
 
+// Guarantee: lazy-parsing
 t.test("a lazily parsed object equals the server's", async (t) => {
   const namespace = await newNamespace(client, "deferred");
   const named = (name: string) => ({ name, namespace, annotations: { odd: '"},"spec":{"é' } });

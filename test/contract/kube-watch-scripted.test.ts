@@ -82,6 +82,7 @@ t.test("a streaming list that never gets its bookmark times out and falls back t
 });
 
 for (const [code, reason] of [[400, "BadRequest"], [422, "Invalid"]] as const) {
+  // Guarantee: list-fallback
   t.test(`a server that refuses streaming lists with ${code} is listed in pages`, async (t) => {
     const server = await playScript(t, [
       { expect: WATCH, check: fromNothing(t), reply: refuse(code, reason) },

@@ -71,6 +71,7 @@ async function formGroup(t: Test): Promise<Stage> {
   return stage;
 }
 
+// Guarantee: join-applies-once
 await t.test("heartbeat writes keep a member that joins under load from applying a transaction twice", async (t) => {
   const stage = await formGroup(t);
   t.strictSame(await joins(stage, true), { state: "ONLINE", beyond: "" });

@@ -11,6 +11,7 @@ import { NOT_USED, USED } from "./mysqlsh-cases.ts";
 
 const used = Object.values(USED).flat();
 
+// Guarantee: shell-stand-in
 t.test("every transcript is replayed once or has a reason for being skipped", (t) => {
   t.strictSame(
     used.filter((name, at) => used.indexOf(name) !== at),

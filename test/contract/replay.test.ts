@@ -148,6 +148,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   }
   // Counts rounds instead of time, which depends on the machine's load. Two rounds fit into one
   // interval (unit/agent/tasks/archive/archive.test.ts).
+  // Guarantee: recovery-point
   await t.test(safety("losing all members loses at most one archive interval"), async (t) => {
     let rounds = 0;
     const archiver = current.archiver(second, { intervalMs: 1_000, reached: () => rounds++ });

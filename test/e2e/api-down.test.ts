@@ -27,6 +27,7 @@ const DOWN_SECONDS = Number(process.env["API_DOWN_SECONDS"] ?? 40);
 /** Of them so many after the primary has crashed. */
 const LAST_SECONDS = Math.min(60, DOWN_SECONDS / 2);
 
+// Guarantee: api-server-outage
 t.test("members serve writes, rejoin and fail over while the API server is down", async (t) => {
   const database = await standingCluster(t);
   const restarts = await restartsOf(database);

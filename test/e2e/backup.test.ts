@@ -45,6 +45,7 @@ import { everyRowIsEverywhere, missingRows, startWriter } from "./writer.ts";
 
 const MEMBERS = 2;
 
+// Guarantee: restore-new-cluster
 t.test("a new Cluster is restored from another Cluster's backup and archive", async (t) => {
   const server = await s3ForPods(t);
   const database = { namespace: await restrictedNamespace(t, "backup"), name: "main" };
@@ -171,6 +172,7 @@ t.test("a new Cluster is restored from another Cluster's backup and archive", as
       "a schedule tests its backups by restoring them, and prunes old ones",
       (t) => scheduled(t, database, server),
     ),
+    // Guarantee: restore-in-place
     beside(
       "in-place point-in-time recovery undoes an accidental write",
       (t) => undoes(t, restored, server),

@@ -21,6 +21,7 @@ import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 /** Long enough for Kubernetes to bring it, and the next one, to every Pod. */
 const SOON_MS = 90_000;
 
+// Guarantee: online-rotation
 t.test("certificates and passwords rotate without a restart", async (t) => {
   const database: Database = {
     namespace: await restrictedNamespace(t, "certificates"),

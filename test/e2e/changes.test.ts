@@ -51,6 +51,7 @@ t.test("spec changes complete under write load although the operator is killed",
     const ready = condition(await getCluster(database), "Ready");
     return /unknown variable 'no_such_variable/.test(ready?.message ?? "") || ready?.message || "";
   });
+  // Guarantee: invalid-setting
   t.strictSame(await uids(database), made, "an invalid setting restarts no member");
   await waitFor(`${next} as the primary, and the request cleared`, 90_000, async () => {
     const { metadata, status } = await getCluster(database);

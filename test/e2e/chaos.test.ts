@@ -27,6 +27,7 @@ const KINDS: readonly Kind[] = [
 /** The target for recovery from a complete outage. It usually takes half a minute. */
 const BACK_MS = 90_000;
 
+// Guarantee: self-healing
 t.test("a Cluster heals without the operator", async (t) => {
   const database = await standingCluster(t);
   await operatorIs(false);
@@ -40,7 +41,9 @@ t.test("a Cluster heals without the operator", async (t) => {
   const outcomes = await eachOnce(t, database, { healed: healedByItself, kinds: KINDS });
   const killed = outcomes.find(({ round }) => round[0]?.kind === ALL_SERVERS);
   const recoveryMs = killed?.recoveryMs ?? Infinity;
+  // Guarantee: outage-recovery
   t.ok(recoveryMs <= BACK_MS, `all servers killed: healthy again after ${seconds(recoveryMs)} s`);
+  // Guarantee: outage-recovery
   await t.test("the Cluster recovers after all nodes lose power", (t) => allNodesOff(t, database));
 
   const before = await lives(database);

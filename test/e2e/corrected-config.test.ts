@@ -9,6 +9,7 @@ import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { waitFor } from "./wait.ts";
 
+// Guarantee: corrected-config
 t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   const namespace = await restrictedNamespace(t, "corrected");
   const database: Database = { namespace, name: "main" };

@@ -19,6 +19,7 @@ const FIRST = Number(process.env["CREATION_FIRST_SEED"] ?? 1);
 const WORKED = /"msg":"(?:applied|status changed)"/;
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+  // Guarantee: creation-crashes
   t.test(`seed ${seed}: creation completes although the operator and agents are killed`, async (t) => {
     const namespace = await restrictedNamespace(t, `creation-${seed}`);
     const database: Database = { namespace, name: "main" };
@@ -60,6 +61,7 @@ async function killOperators(t: Test, chance: Chance): Promise<void> {
         metadata.name !== pod.metadata.name
       );
       for (const { metadata } of standby) {
+        // Guarantee: single-leader
         t.notMatch(await logs(metadata.name).catch(() => ""), WORKED, "the standby only watches");
       }
       holder = await leaseHolder();

@@ -32,6 +32,7 @@ const HEAL_MS = 600_000;
 const PAUSE_MS = 400;
 const FROZEN_SECONDS = Number(process.env["DISK_FROZEN_SECONDS"] ?? 30);
 
+// Guarantee: disk-faults
 t.test("full and frozen disks are reported and survived", { jobs: 2 }, async (t) => {
   t.test("one member's disk is full", { buffered: true }, async (t) => {
     const { database, end, writer } = await written(t, await standingCluster(t));

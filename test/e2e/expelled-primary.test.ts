@@ -10,6 +10,7 @@ import { makePrimary, standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { wrongRows } from "./writer.ts";
 
+// Guarantee: expelled-primary
 t.test("an expelled primary is fenced, and serves at most two stale reads", async (t) => {
   // Only the first reachable member, in the order of joining, expels others. The rejoins fix that
   // order.

@@ -35,6 +35,7 @@ const FOREIGN: [string, (namespace: string) => object][] = [
   })],
 ];
 
+// Guarantee: name-collisions
 t.test("another owner's objects with conflicting names are reported and left unchanged", async (t) => {
   const namespace = await restrictedNamespace(t, "foreign");
   const database: Database = { namespace, name: "main" };

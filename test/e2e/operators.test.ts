@@ -21,6 +21,7 @@ const NODE_IMAGE = "localhost/mysql-operator:dev";
 const DENO_IMAGE = "localhost/mysql-operator:dev-deno";
 const RIGHT_MS = 240_000;
 
+// Guarantee: out-of-cluster
 t.test("other ways to run the operator", async (t) => {
   t.teardown(async () => {
     const leader = ["role,rolebinding", "mysql-operator-leader", "--ignore-not-found"];

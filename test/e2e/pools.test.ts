@@ -9,6 +9,7 @@ import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere } from "./writer.ts";
 
+// Guarantee: pool-switchover
 t.test("a connection pool moves to another member without a failed request", async (t) => {
   const database = await standingCluster(t);
   const dropAccount = async () =>

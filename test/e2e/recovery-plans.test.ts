@@ -31,8 +31,10 @@ t.test("a recovery that could lose rows waits for approval", async (t) => {
   const primary = await primaryOf(database);
   for (const statement of ROWS) await sql(database, primary, statement);
 
+  // Guarantee: errant-transactions
   await t.test("a member with errant transactions is fenced, saved and recloned", (t) =>
     diverged(t, database));
+  // Guarantee: missing-member
   await t.test("after a permanent loss of quorum, the group reboots from the survivor", (t) =>
     majorityLost(t, database));
 });

@@ -11,6 +11,7 @@ import { findLeakedSecrets } from "./secrets.ts";
 import { builtMysqlVersion, isExternal } from "./testbed.ts";
 import { waitFor } from "./wait.ts";
 
+// Guarantee: no-secret-leaks
 t.test("planted secrets are found", async (t) => {
   const namespace = "planted";
   const value = randomBytes(12).toString("hex");

@@ -49,6 +49,7 @@ t.test("Clusters of different topologies run side by side, within and across nam
   ]);
   const objects = await Promise.all([one, other, five].map(getCluster));
   const groups = new Set(objects.map(({ status }) => status?.bootstrap?.groupName));
+  // Guarantee: separate-groups
   t.equal(groups.size, 3, safety("each Cluster is a group of its own"));
   for (const object of objects) t.equal(condition(object, "Available")?.status, "True");
   t.strictSame(objects.map(({ status }) => status?.onlineMembers), [1, 1, 5]);
@@ -95,6 +96,7 @@ async function growsWithoutRestart(t: Test, database: Database): Promise<void> {
   const [pod] = await getPods(database);
   await kubectl(["-n", database.namespace, "scale", "mysqlcluster/main", "--replicas=3"]);
   await waitUntilRight(database, 3, RIGHT_MS);
+  // Guarantee: scale-up
   t.ok(
     Number((await sql(database, "main-0", started))[0]) > before,
     "the first server was never restarted",
@@ -116,6 +118,7 @@ async function writesEverywhere(t: Test, database: Database): Promise<void> {
     const clients = new Set(acknowledged.map(([from]) => Math.floor(from / 1e9)));
     return clients.size === hosts.length || `clients ${[...clients].join()} got rows in`;
   });
+  // Guarantee: multi-primary
   t.equal(hosts.length, 5, "five primaries take writes at once");
   await everyRowIsEverywhere(t, database, await writer.stop());
 }

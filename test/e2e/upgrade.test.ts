@@ -63,6 +63,7 @@ t.test("an upgrade and the way back", async (t) => {
     await haveAgentsOf(TODAY, database);
     await waitUntilRight(database, 3);
   }
+  // Guarantee: operator-upgrade
   t.strictSame(await lives(old, "mysql"), before, "no server was restarted");
   for (const pod of ["old-0", "old-1", "old-2"]) {
     await waitFor(`a bounded message cache and small log files on ${pod}`, 30_000, async () => {
@@ -76,6 +77,7 @@ t.test("an upgrade and the way back", async (t) => {
   t.strictSame(await podsMadeBy(previous, made), [remade], "a Pod of 696730c has today's agent");
   const madeWriter = await startWriter(t, made, { hosts: ["main-primary"], clients: 2 });
   if (await primaryOf(made) !== remade) await makePrimary(made, remade);
+  // Guarantee: drain-endpoint
   await drainIsRefused(t, made);
   await deletionSwitchesOver(t, made, madeWriter);
 

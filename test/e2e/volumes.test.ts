@@ -42,6 +42,7 @@ t.test("volumes expand online, and are kept or deleted according to deletionPoli
     return quantityValue(capacity) === 2 * 2 ** 30 || capacity;
   });
   const uptime = await sql(kept!, "kept-0", "SHOW STATUS LIKE 'Uptime'");
+  // Guarantee: volume-expansion
   t.ok(
     secondsOf(uptime) >= secondsOf(since),
     "the volume is expanded without a restart",
@@ -75,6 +76,7 @@ t.test("volumes expand online, and are kept or deleted according to deletionPoli
     return left.length === 1 || left.join();
   });
   const left = ["persistentvolumeclaim/data-kept-0"];
+  // Guarantee: deletion-policy
   t.strictSame(await claims(), left, safety("volumes follow deletionPolicy"));
 
   await apply(manifest(kept!, { members: 1 }));

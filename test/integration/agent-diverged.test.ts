@@ -67,6 +67,7 @@ t.test("diverged members", async (t) => {
     t.equal(await planOf(world, namespace), undefined);
   });
 
+  // Guarantee: conflicting-rows
   await t.test("a member with conflicting rows and equal GTIDs is recloned only after approval", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const [writes] = instances.filter(({ pod }) => pod === primary) as [Instance];

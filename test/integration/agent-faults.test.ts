@@ -16,6 +16,7 @@ import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(900_000);
 
+// Guarantee: creation-crashes
 t.test("a group forms although MySQL Shell is killed repeatedly", async (t) => {
   const world = await World.start(t);
   world.operator(t);

@@ -108,6 +108,7 @@ t.test("outages of a group of three", async (t) => {
     for (const instance of instances) t.ok((await rowsOf(instance)).has(-1), instance.pod);
   });
 
+  // Guarantee: missing-member
   await t.test("a reboot without a missing member waits for proof that it has stopped, and for approval", async (t) => {
     const present = [first, second];
     await third.stopServer();

@@ -11,6 +11,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
+// Guarantee: volume-adoption
 t.test("a recreated Cluster adopts the data on its retained volumes", async (t) => {
   const world = await World.start(t);
   world.operator(t);

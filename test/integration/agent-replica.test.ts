@@ -28,6 +28,7 @@ import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
+// Guarantee: standby-cutover
 t.test("a standby follows a plain server through faults, and then cuts over", async (t) => {
   const world = await World.start(t);
   world.operator(t);

@@ -20,6 +20,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
 
+// Guarantee: scale-down
 t.test("a scale-down removes each member from the group before its Pod", async (t) => {
   const world = await World.start(t);
   world.operator(t);

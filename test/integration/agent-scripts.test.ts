@@ -114,6 +114,7 @@ const REFUSED: readonly [name: string, mark: string | undefined, message: RegExp
 ];
 
 for (const [name, mark, message] of REFUSED) {
+  // Guarantee: foreign-data
   t.test(`initialize.sh refuses ${name}`, async (t) => {
     const { root, run } = place(t);
     mkdirSync(join(root, "volume/data"));

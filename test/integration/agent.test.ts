@@ -92,6 +92,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     t.ok(started, "its agent started the rejoin");
   });
 
+  // Guarantee: quorum-loss
   await t.test("a primary that loses its quorum steps down, and later rejoins", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const others = instances.filter(({ pod }) => pod !== primary);
@@ -135,6 +136,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     }
   });
 
+  // Guarantee: drain-switchover
   await t.test("a drain switches over and moves the Service", async (t) => {
     const before = await untilHealthy(world, namespace, HEAL_MS);
     const isClosed = async () => (await of(before).sql("SELECT @@offline_mode off"))[0]?.off;
@@ -159,6 +161,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     );
   });
 
+  // Guarantee: replaced-volume
   await t.test("a member with a new volume replaces its old entry and rejoins", async () => {
     const lost = of("main-2");
     if (await untilHealthy(world, namespace, HEAL_MS) === "main-2") {

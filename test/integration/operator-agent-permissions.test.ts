@@ -18,6 +18,7 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
 
+// Guarantee: agent-permissions
 t.test("an agent can change only role labels, its own report and the primary Service's target", async (t) => {
   const world = await World.start(t);
   const namespace = await world.namespace("agents");

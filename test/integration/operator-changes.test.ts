@@ -86,6 +86,7 @@ t.test("changes of a Cluster", async (t) => {
     });
   });
 
+  // Guarantee: no-idle-writes
   await t.test("a paused Cluster gets a status but no StatefulSet", async (t) => {
     const namespace = await world.namespace("paused");
     await world.create(namespace, { members: 1, paused: true });
@@ -115,6 +116,7 @@ t.test("changes of a Cluster", async (t) => {
     await world.untilCondition(namespace, "Ready", "False Creating");
   });
 
+  // Guarantee: lost-password
   await t.test("a deleted password Secret is reported and not regenerated", async (t) => {
     const namespace = await world.namespace("lost");
     await world.create(namespace, { members: 1 });

@@ -28,6 +28,7 @@ type Audited = {
   userAgent?: string;
 };
 
+// Guarantee: single-leader
 t.test("a leader that was frozen past its Lease writes nothing when it resumes", async (t) => {
   const audit = join(tmpdir(), `audit-${process.pid}`);
   const [policy, trail] = [`${audit}-policy.json`, `${audit}.log`];

@@ -18,6 +18,7 @@ t.test("interrupted reconciles and invalid stored specs", async (t) => {
   if (!parsed.ok) throw new Error("an empty spec is valid");
   const needed = requiredOwnedObjects("main", parsed.spec);
 
+  // Guarantee: interrupted-reconcile
   await t.test("creation completes if the operator exits after any of its writes", async (t) => {
     for (const writes of needed.keys()) {
       const namespace = await world.namespace(`interrupted-${writes}`);

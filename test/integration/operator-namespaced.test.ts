@@ -16,6 +16,7 @@ function rendered(folder: string): string {
   return execFileSync(kubernetesBinaries().kubectl, ["kustomize", folder], { encoding: "utf8" });
 }
 
+// Guarantee: namespace-scope
 t.test("an operator that watches two namespaces needs no permission outside them", async (t) => {
   const manifests = rendered("fixtures/kubernetes/overlay-namespaced");
   const [, watched = ""] = /--watch-namespaces=(\S+)/.exec(manifests) ?? [];

@@ -26,6 +26,7 @@ import { apply, LIMIT, type RunningOperator, waitFor, World } from "./operator-w
 
 const SECONDS = 60_000;
 
+// Guarantee: no-idle-writes
 t.test("a Cluster's objects", async (t) => {
   const world = await World.start(t);
   const specs: [string, ClusterSpecInput][] = [["smallest", {}], ["largest", EVERYTHING]];

@@ -19,6 +19,7 @@ const volumeClaimTemplate = {
   spec: { resources: { requests: { storage: "1Gi" } } },
 };
 
+// Guarantee: rolling-restart
 t.test("a rolling restart recreates one member at a time, and the primary last", async (t) => {
   const world = await World.start(t);
   const namespace = await world.namespace("rollout");

@@ -18,6 +18,7 @@ for (let seed = first; seed < first + count && failures.length < MOST_FAILURES; 
 // Only now, because tap follows every promise, and that would double the time.
 const { default: t } = await import("tap");
 
+// Guarantee: cache-convergence
 t.test(`a cache converges on the server's state under random faults (${count} seeds)`, async (t) => {
   for (const { seed, faults } of failures) {
     t.fail(`MODEL_SEED=${seed} node test/model/watch.test.ts`, { faults });

@@ -7,6 +7,7 @@ const RUNS = Number(process.env.SITES_RUNS ?? 200);
 const seeds = Array.from({ length: RUNS }, (_, index) => index + 1);
 t.setTimeout(3_500_000); // the runner gives the simulation only idle CPU
 
+// Guarantee: single-active-site
 t.test("at most one site acknowledges writes, and none is lost, unless a plan is approved", async (t) => {
   const switchovers = seeds.reduce((sum, seed) => sum + runSites(seed, false), 0);
   t.ok(switchovers > RUNS, `${switchovers} site switchovers in ${RUNS} runs`);

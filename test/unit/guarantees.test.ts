@@ -1,43 +1,19 @@
-// The guarantee tables in test/README.md and test/contract/README.md name the test that fails when
-// a guarantee is broken. If you rename or remove such a test, update its row.
+// Every guarantee in test/guarantees.md has a test, and every guarantee that a test names is listed.
 
-import { existsSync } from "node:fs";
+import { globSync } from "node:fs";
+import { resolve } from "node:path";
 import t from "tap";
-import { read, rowsOf } from "./docs/markdown.ts";
+import { read } from "./docs/markdown.ts";
 
-const TABLES = [
-  { page: "test/README.md", heading: "Guarantees", minRows: 40 },
-  {
-    page: "test/contract/README.md",
-    heading: "Guarantees of the Kubernetes client and runtime",
-    minRows: 20,
-  },
-];
+const ROOT = resolve(import.meta.dirname, "../..");
 
-/** Returns a message for each test of the row whose file or title does not exist. */
-function problemsOf([guarantee, tests = ""]: readonly string[]): string[] {
-  return tests.split("<br>").flatMap((test) => {
-    const [, name, title = ""] = /^`([^`]+)` (.+)$/.exec(test) ?? [];
-    if (name === undefined) return [`${guarantee}: names no file and title`];
-    const path = `test/${name}.test.ts`;
-    if (!existsSync(new URL(`../../${path}`, import.meta.url))) {
-      return [`${guarantee}: ${path} does not exist`];
-    }
-    return read(path).includes(title) ? [] : [`${guarantee}: ${path} has no test "${title}"`];
-  });
+function idsIn(text: string, pattern: RegExp): string[] {
+  return [...text.matchAll(pattern)].map(([, id = ""]) => id);
 }
 
-t.test("every guarantee names tests that exist", async (t) => {
-  for (const { page, heading, minRows } of TABLES) {
-    const rows = rowsOf(read(page), heading);
-    t.ok(rows.length >= minRows, `${page} has ${rows.length} guarantees`);
-    t.strictSame(rows.flatMap(problemsOf), [], page);
-  }
-});
-
-t.test("the check sees what is missing", async (t) => {
-  t.strictSame(problemsOf(["g", "`unit/kube/store` synced"]), []);
-  t.match(problemsOf(["g", "`unit/kube/no` x"]), [/no\.test\.ts does not exist/]);
-  t.match(problemsOf(["g", "`unit/kube/store` no such title"]), [/no such title/]);
-  t.match(problemsOf(["g", "none"]), [/names no file/]);
+t.test("test/guarantees.md and the tests name the same guarantees", async (t) => {
+  const listed = idsIn(read("test/guarantees.md"), /^\| `([^`]+)` \|/gm);
+  const tested = globSync("test/**/*.test.ts", { cwd: ROOT })
+    .flatMap((file) => idsIn(read(file), /^ *\/\/ Guarantee: (.*)$/gm));
+  t.strictSame([...new Set(tested)].sort(), listed.sort());
 });

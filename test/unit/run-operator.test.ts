@@ -87,6 +87,7 @@ function start({ elects = true } = {}) {
 
 const IN_ORDER = ["told to end", "last pass ended", "Events sent"];
 
+// Guarantee: lease-release
 t.test("runWithLeaderElection() as the leader ends in order when it is told to", async (t) => {
   const { told, gauge, ended, free, pass, stop } = start();
   await settle();

@@ -38,6 +38,7 @@ async function serverOf(version: string): Promise<ServerProgram> {
   return { command: [`${base}/bin/mysqld`], base, plugins: `${base}/lib/plugin` };
 }
 
+// Guarantee: mysql-upgrade
 t.test(
   "a rolling upgrade from 8.0 through 8.4 to 9.7 loses no row",
   { timeout: 1_200_000 },

@@ -113,6 +113,7 @@ t.test("the inline token is used until tokenFile is readable", async (t) => {
   t.equal(await seen(), "newer", "the last token that was read");
 });
 
+// Guarantee: credential-transport
 t.test("credentials are never sent without TLS", async (t) => {
   const dir = t.testdir({
     config: config({ cluster: { server: "http://127.0.0.1:8080" }, user: { token: "abc" } }),

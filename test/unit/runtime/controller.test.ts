@@ -50,6 +50,7 @@ function start(
 
 const ALL = "/api/v1/configmaps";
 
+// Guarantee: cache-sync
 t.test("workers begin when every store is synced", async (t) => {
   const seen: string[] = [];
   const { streams } = start(t, (key) => {
@@ -191,6 +192,7 @@ t.test("a key is worked on by one worker at a time, and again if it changed mean
   t.equal(passes.length, 2);
 });
 
+// Guarantee: reconcile-timeout
 t.test("a reconcile that never ends is aborted, counted and retried", async (t) => {
   const signals: AbortSignal[] = [];
   const { clock, controller, streams, count, lines } = start(t, (_key, _context, signal) => {

@@ -72,6 +72,7 @@ const rows: { name: string; view: ObservedLease; now: number; want: boolean }[] 
 ];
 
 for (const row of rows) {
+  // Guarantee: lease-clock
   t.test(`canAcquireLease() ${row.name}`, async (t) =>
     t.equal(canAcquireLease(row.view, "me", row.now), row.want));
 }

@@ -198,6 +198,7 @@ t.test("one request that hangs leaves time for another", async (t) => {
   t.ok(held?.isStillHeld());
 });
 
+// Guarantee: lease-clock
 t.test("a machine that was suspended has lost the Lease, though its clock stood still", async (t) => {
   const { clock, lock, signal } = start(t);
   const one = lock("me");

@@ -300,6 +300,7 @@ async function drain(q: Workqueue, model: Model): Promise<string | undefined> {
   return model.unanswered.size === 0 ? undefined : `never came: ${[...model.unanswered]}`;
 }
 
+// Guarantee: one-worker-per-key
 t.test("a thousand random histories agree with the model", async (t) => {
   for (let seed = 1; seed <= 1000; seed++) {
     const difference = await play(seed);

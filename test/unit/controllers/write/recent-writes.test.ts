@@ -11,6 +11,7 @@ const at = (resourceVersion: string, uid = "u"): KubeObject => ({
   metadata: { name: "a", uid, resourceVersion },
 });
 
+// Guarantee: read-own-writes
 t.test("latest() gives our own result while the store has an older version", async (t) => {
   const recent = new WriteResponseCache(new FakeClock());
   const [first, second, third] = [at("8"), at("9"), at("10")];

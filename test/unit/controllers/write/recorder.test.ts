@@ -100,6 +100,7 @@ t.test("a frequent cause does not suppress another cause of the same reason", as
   ]);
 });
 
+// Guarantee: non-blocking-events
 t.test("a server that does not answer holds nobody up, and memory is bounded", async (t) => {
   const { clock, writes, state, recorder, say } = start(t);
   state.failure = () => new Error("connection refused");
