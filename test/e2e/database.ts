@@ -67,7 +67,7 @@ export function condition(object: ClusterObject, type: string): Condition | unde
   return object.status?.conditions?.find((each) => each.type === type);
 }
 
-/** Tells by Pod whether it was made anew. */
+/** Each Pod's UID, which changes when the Pod is recreated. */
 export async function uids(database: Database): Promise<Map<string, string>> {
   return new Map((await getPods(database)).map(({ metadata: { name, uid } }) => [name, uid]));
 }

@@ -24,7 +24,7 @@ export async function fillDisk(database: Database, pod: string): Promise<End> {
 export async function freezeDisk(database: Database, pod: string): Promise<End> {
   const { home, path } = await volumeOf(database, pod);
   await cluster(["on", home, "fsfreeze", "-f", path]);
-  // A node that was switched off meanwhile has mounted it anew: that is not frozen any more.
+  // A node that was powered off meanwhile has mounted the volume again, so it is no longer frozen.
   const script =
     'said=$(fsfreeze -u "$1" 2>&1) && exit; case $said in *"Invalid argument"*) ;; *) exit 1 ;; esac';
   const thaw = ["on", home, "/bin/sh", "-c", script, "sh", path];

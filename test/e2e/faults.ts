@@ -107,7 +107,7 @@ export async function powerOn(...nodes: string[]): Promise<void> {
   }
 }
 
-/** The volume of a Pod whose node is gone for good, and the Pod, which nobody else will end. */
+/** Deletes the claim of a Pod whose node is lost, and force-deletes the Pod. */
 export async function loseVolume({ namespace }: Database, pod: string): Promise<void> {
   await kubectl(["-n", namespace, "delete", "pvc", `data-${pod}`, "--wait=false"]);
   await kubectl(["-n", namespace, "delete", "pod", pod, "--force", "--grace-period=0"]);

@@ -1,5 +1,5 @@
-// A Cluster goes back to the moment before somebody's mistake, under its own name. Its primary has changed twice since the
-// backup, and what was written after the mistake is not lost either.
+// Point-in-time recovery in place, after two switchovers since the backup. The writes after the
+// target stay readable in the previous data.
 
 import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";

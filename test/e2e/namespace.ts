@@ -36,7 +36,7 @@ export async function restrictedNamespace(t: Test, name: string): Promise<string
   t.teardown(async () => {
     if (!t.passing()) t.comment(await describeNamespace(name));
     const leaked = await findLeakedSecrets(name);
-    // Everything goes in its own time: nobody waits for the name, nor for what ran in it.
+    // No later test needs the name, so the deletion may finish in the background.
     await kubectl(["delete", "namespace", name, "--wait=false"]);
     // Assertions are over by now: an error here is what fails the test.
     if (leaked.length > 0) throw new Error(`secrets of ${name} show in: ${leaked.join("; ")}`);

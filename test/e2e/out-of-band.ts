@@ -1,4 +1,4 @@
-// What somebody with the root password may do to a member behind the operator's back.
+// Changes that an administrator makes to a member by SQL, without the operator.
 
 import { type Database, primaryOf, rootPassword, sql } from "./database.ts";
 import { kubectl } from "./kubectl.ts";

@@ -1,5 +1,5 @@
-// One Cluster of three that the files of a run take over from each other, because making one takes half a minute of two
-// processors. Whoever finds it broken gets a new one.
+// A three-member Cluster that several files share, because creating one takes half a minute. A file
+// that finds it unhealthy recreates it.
 
 import type { Test } from "tap";
 import { quoteIdentifier } from "../../src/mysql/quote.ts";

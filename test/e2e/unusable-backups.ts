@@ -9,7 +9,7 @@ import { apply } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { expectWithin } from "./wait.ts";
 
-/** Two backups that nobody needs any more: they are changed in their places. */
+/** Two backups that no later test needs, because they are damaged in place. */
 export type Spoilt = { readonly encrypted: string; readonly readable: string };
 
 export async function saysWhatIsWrong(t: Test, server: S3Server, spoilt: Spoilt): Promise<void> {

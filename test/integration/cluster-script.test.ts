@@ -145,7 +145,7 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     t.match((await runOnNode("node1", ["hostname"])).stdout, /^node1$/m);
   });
 
-  await t.test("cut and heal", async (t) => {
+  await t.test("cut partitions two nodes, and heal reconnects them", async (t) => {
     await cluster(["cut", "node1", "node2"]);
     t.notOk(await calls(), "nothing gets through a cut");
     await cluster(["heal"]);
@@ -162,7 +162,7 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     t.ok(await reaches("node2", "10.200.0.1/6443"));
   });
 
-  await t.test("a node loses its power and gets it back", async (t) => {
+  await t.test("a node is powered off and on", async (t) => {
     await cluster(["stop-node", "node1"]);
     const began = Date.now();
     await kubectl("wait", "--for=condition=Ready=Unknown", "node/node1", "--timeout=40s");
@@ -179,7 +179,7 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     t.pass("Ready, volume mounted, Pod restarted, reachable");
   });
 
-  await t.test("`up` replaces what a killed one left, `down` leaves nothing", async (t) => {
+  await t.test("`up` cleans up after a killed `up`, and `down` leaves nothing behind", async (t) => {
     const volumes = volumeInodes();
     t.equal(volumes.length, 1);
     const archives = images.trim().split("\n");

@@ -133,14 +133,14 @@ t.test("each rule catches a source that breaks it", async (t) => {
   );
 });
 
-t.test("src keeps to the rules", async (t) => {
+t.test("src follows the rules", async (t) => {
   const sources = sourcesUnder("src");
   t.strictSame(importCycles(sources), []);
   t.ok(sources.length > 30, `${sources.length} sources`);
   t.strictSame(sources.flatMap(violations), []);
 });
 
-t.test("fixtures, scripts and tests keep to the rules of names and sizes", async (t) => {
+t.test("fixtures, scripts and tests follow the rules for names and sizes", async (t) => {
   const sources = ["fixtures", "scripts", "test"].flatMap(sourcesUnder);
   t.strictSame(sources.flatMap(fileViolations), []);
 });

@@ -15,14 +15,14 @@ const fine = { hasLost: false, missing: [] };
 const rows = [
   { name: "alive", path: "/healthz", state: fine, status: 200, body: /^ok$/m },
   {
-    name: "alive while its stores are filled",
+    name: "alive while its caches sync",
     path: "/healthz",
     state: { ...fine, missing: ["Pod"] },
     status: 200,
     body: /^ok$/m,
   },
   {
-    name: "to be ended when it leads without the Lease",
+    name: "unhealthy after it lost the Lease",
     path: "/healthz",
     state: { ...fine, hasLost: true },
     status: 503,
@@ -30,13 +30,13 @@ const rows = [
   },
   { name: "ready", path: "/readyz", state: fine, status: 200, body: /^ok$/m },
   {
-    name: "not ready, and says what is missing",
+    name: "unready, with the kinds that have not synced",
     path: "/readyz",
     state: { ...fine, missing: ["Pod", "Lease"] },
     status: 503,
     body: /yet: Pod, Lease$/m,
   },
-  { name: "nothing else", path: "/", state: fine, status: 404, body: /not found/ },
+  { name: "404 for other paths", path: "/", state: fine, status: 404, body: /not found/ },
 ];
 
 for (const { name, path, state, status, body } of rows) {
@@ -88,7 +88,7 @@ function start({ elects = true } = {}) {
 const IN_ORDER = ["told to end", "last pass ended", "Events sent"];
 
 // Guarantee: lease-release
-t.test("runWithLeaderElection() as the leader ends in order when it is told to", async (t) => {
+t.test("runWithLeaderElection() shuts a leader down in order on a signal", async (t) => {
   const { told, gauge, ended, free, pass, stop } = start();
   await settle();
   t.same(told, [], "a standby does nothing");
@@ -103,7 +103,7 @@ t.test("runWithLeaderElection() as the leader ends in order when it is told to",
   t.same(told, [...IN_ORDER, "Lease given up"]);
 });
 
-t.test("runWithLeaderElection() as a standby ends without having begun", async (t) => {
+t.test("runWithLeaderElection() stops a standby without leading", async (t) => {
   const { told, ended, pass, stop } = start();
   await settle();
   stop();
@@ -112,7 +112,7 @@ t.test("runWithLeaderElection() as a standby ends without having begun", async (
   t.same(told, IN_ORDER);
 });
 
-t.test("runWithLeaderElection() without an election begins at once", async (t) => {
+t.test("runWithLeaderElection() starts at once without leader election", async (t) => {
   const { told, ended, pass, stop } = start({ elects: false });
   await settle();
   t.same(told.splice(0), ["begins"]);
@@ -122,7 +122,7 @@ t.test("runWithLeaderElection() without an election begins at once", async (t) =
   t.same(told, IN_ORDER);
 });
 
-t.test("runWithLeaderElection() that lost the Lease ends everything and fails", async (t) => {
+t.test("runWithLeaderElection() stops all tasks and fails when the Lease is lost", async (t) => {
   const { told, ended, free, pass, lost } = start();
   free.resolve();
   await settle();
@@ -133,7 +133,7 @@ t.test("runWithLeaderElection() that lost the Lease ends everything and fails", 
   await t.rejects(ended, { message: /^Lost the leader election Lease/, cause: /not renewed/ });
 });
 
-t.test("runWithLeaderElection() that loses the Lease while it stops has stopped as it was told to", async (t) => {
+t.test("runWithLeaderElection() succeeds if the Lease is lost during a shutdown", async (t) => {
   const { told, ended, free, pass, lost, stop } = start();
   free.resolve();
   await settle();
@@ -145,7 +145,7 @@ t.test("runWithLeaderElection() that loses the Lease while it stops has stopped 
   t.same(told, ["begins", ...IN_ORDER, "Lease given up"]);
 });
 
-t.test("runWithLeaderElection() does not wait for ever for a pass that hangs, and says so", async (t) => {
+t.test("runWithLeaderElection() abandons a hung reconcile after the grace period, and logs that", async (t) => {
   const { told, clock, ended, free, stop } = start();
   free.resolve();
   await settle();
@@ -158,7 +158,7 @@ t.test("runWithLeaderElection() does not wait for ever for a pass that hangs, an
 });
 
 for (const leads of [false, true]) {
-  t.test(`runWithLeaderElection() ends everything when a task fails ${leads ? "while it leads" : "before"}`, async (t) => {
+  t.test(`runWithLeaderElection() stops all tasks when one fails ${leads ? "while it leads" : "before"}`, async (t) => {
     const { told, ended, free, pass } = start();
     if (leads) free.resolve();
     await settle();

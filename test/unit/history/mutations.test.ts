@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import t from "tap";
 import { MUTATIONS } from "../../e2e/history/mutations.ts";
 
-t.test("each change of the history test's mutations.ts fits exactly one place", async (t) => {
+t.test("each mutation of the history test matches exactly one place in the source", async (t) => {
   for (const { file, from } of Object.values(MUTATIONS).flat()) {
     const text = readFileSync(resolve(import.meta.dirname, "../../..", file), "utf8");
     t.equal(text.split(from).length, 2, `${file} contains this once: ${from}`);

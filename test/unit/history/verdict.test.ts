@@ -57,7 +57,7 @@ t.test("the verdict names the problem", async (t) => {
   t.equal(verdict({ refusal: "a gap" }, false), "");
 });
 
-t.test("a window promises its times from its oldest backup and from later ones", async (t) => {
+t.test("a recovery window applies to its oldest backup and to later ones", async (t) => {
   const cases: [string, Target, boolean][] = [
     ["the start", atTime(first, 15), true],
     ["before the start", atTime(first, 14), false],

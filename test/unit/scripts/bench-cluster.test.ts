@@ -7,7 +7,7 @@ import {
 } from "../../../scripts/bench/figures.ts";
 import { type Change, publishedAt } from "../../../scripts/bench/roles-right.ts";
 
-t.test("isMet() holds the median or the worst to the bar", async (t) => {
+t.test("isMet() compares the median or the worst run with the target", async (t) => {
   const figure = (of: Figure["of"], values: number[]): Figure => ({
     what: "",
     of,
@@ -25,7 +25,7 @@ t.test("isMet() holds the median or the worst to the bar", async (t) => {
   for (const [given, met] of rows) t.equal(isMet(given), met, JSON.stringify(given));
 });
 
-t.test("figureTable() says what is missed, and how many rows are wrong", async (t) => {
+t.test("figureTable() reports missed targets and the number of wrong rows", async (t) => {
   const values = [1, 2, 6];
   const figures: Figure[] = [
     { what: "a", of: "median", values, most: 2 },
@@ -38,7 +38,7 @@ t.test("figureTable() says what is missed, and how many rows are wrong", async (
   t.match(lines[4], "| c | 2.00 | 1.00 | 6.00 | | |");
   t.match(lines[5], /\| 3 .*\| 0 \| MISSED \|/);
   t.match(figureTable([], 0), /\| met +\|/);
-  t.notMatch(figureTable([]), /rows/, "nobody wrote");
+  t.notMatch(figureTable([]), /rows/, "no client wrote");
   const ratio: Figure = { what: "d", of: "median", values: [1.1], unit: "×", most: 1.2 };
   t.match(
     figureTable([ratio]).replace(/ +/g, " "),
@@ -46,7 +46,7 @@ t.test("figureTable() says what is missed, and how many rows are wrong", async (
   );
 });
 
-t.test("compareToMedian() compares with the median of the others, and is nothing without them", async (t) => {
+t.test("compareToMedian() compares with the median of the others, and is undefined without them", async (t) => {
   const ratio = (one: number, other: number): number => one / other;
   t.same(compareToMedian([10, 20], [1, 5, 100], ratio), [2, 4]);
   t.same(compareToMedian([10, 20], [], ratio), []);

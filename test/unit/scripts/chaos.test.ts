@@ -11,20 +11,20 @@ function first(count: number, seed: number): Round[] {
   return Array.from({ length: count }, () => rounds.next().value ?? []);
 }
 
-t.test("the same seed is the same run, another one is not", (t) => {
+t.test("a seed always gives the same faults, and another seed gives others", (t) => {
   t.strictSame(first(60, 7), first(60, 7));
   t.notSame(first(60, 7), first(60, 8));
   t.end();
 });
 
-t.test("every kind comes once and alone before any comes again or with another", (t) => {
+t.test("every kind of fault occurs alone before any is repeated or combined", (t) => {
   const begin = first(kinds.length, 7);
   t.ok(begin.every((round) => round.length === 1));
   t.strictSame(begin.flatMap((round) => round.map(({ kind }) => kind)).sort(), kinds);
   t.end();
 });
 
-t.test("later rounds have one or two different kinds, and every kind comes", (t) => {
+t.test("later rounds have one or two different kinds, and every kind occurs", (t) => {
   const later = first(400, 7).slice(kinds.length);
   t.ok(later.every((round) => new Set(round.map(({ kind }) => kind)).size === round.length));
   t.strictSame([...new Set(later.map((round) => round.length))].sort(), [1, 2]);
@@ -36,7 +36,7 @@ t.test("later rounds have one or two different kinds, and every kind comes", (t)
   t.end();
 });
 
-t.test("a fault hits a member that there is and lasts as long as its kind may", (t) => {
+t.test("a fault hits an existing member, for a duration within its kind's range", (t) => {
   for (const { kind, target, holdMs } of first(400, 7).flat()) {
     const [from, to] = KINDS[kind];
     t.ok(target >= 0 && target < 3 && holdMs >= from * 1000 && holdMs <= to * 1000, kind);
@@ -80,7 +80,7 @@ t.test("no fault is held for longer than asked, nor for less than its shortest",
   t.end();
 });
 
-t.test("of chosen kinds each comes once", (t) => {
+t.test("each selected kind occurs once", (t) => {
   const few: Kind[] = ["delete Pod", "full disk", "kill agent"];
   const chosen = schedule(7, 3, { kinds: few });
   const rounds = few.map((): Round => chosen.next().value ?? []);
@@ -88,7 +88,7 @@ t.test("of chosen kinds each comes once", (t) => {
   t.end();
 });
 
-t.test("a verdict is good only if nothing was seen that must not be", (t) => {
+t.test("a verdict passes only if no guarantee was violated", (t) => {
   const good: Verdict = {
     ...{ faults: 15, acknowledged: 9, failed: 3, lost: [], lostDirect: [], twice: [] },
     ...{ reads: 5, stale: 0, direct: 4, splits: 0, twoBehind: 0, firsts: [], unhealed: "" },
