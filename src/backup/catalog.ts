@@ -52,7 +52,7 @@ export async function addBackupToCatalog(
 
 /**
  * Brings the catalog up to date: adds the missing entries, and removes the entries of deleted
- * backups. For example, backups made by operator release 696730c have no entry at first.
+ * backups. For example, backups made by operator release 0.2.0 have no entry at first.
  * @throws StoreError
  */
 export async function syncBackupCatalog(

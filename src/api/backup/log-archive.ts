@@ -16,7 +16,7 @@
 // EPOCH identifies one unbroken transaction history. A Restore or a recovery plan starts a new
 // epoch, because both can discard transactions, and MySQL then reuses the discarded GTIDs.
 //
-// Some JSON fields are optional because an older operator release (696730c) did not write them.
+// Some JSON fields are optional because an older operator release (0.2.0) did not write them.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";

@@ -54,7 +54,7 @@ function renderCluster({ backups, name, namespace, uid }: ListedCluster): string
 
 function footnotesOf({ problem, window }: ListedBackup): string[] {
   const unconfirmed = window?.unconfirmedLatest &&
-    `logs archived by operator release 696730c may allow a restore up to ${window.unconfirmedLatest}; run backup extract --until to check`;
+    `logs archived by operator release 0.2.0 may allow a restore up to ${window.unconfirmedLatest}; run backup extract --until to check`;
   return [problem, unconfirmed, window?.limit && WINDOW_LIMIT_NOTES[window.limit]]
     .filter((note) => note !== undefined);
 }

@@ -91,7 +91,7 @@ function findReachableTime(
   }
   if (head === undefined || firstMissed >= 0) return { time, isAtEnd: false };
   if ("gtids" in head) return { time, isAtEnd: true };
-  // This archive was written by operator release 696730c, whose newest checkpoint (`head`) has a
+  // This archive was written by operator release 0.2.0, whose newest checkpoint (`head`) has a
   // time but no GTID set. Without GTIDs to compare, trust that time only if every log is intact.
   const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
