@@ -146,6 +146,7 @@ const OPERATOR_REASONS = {
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
+  AgentVersionDiffers: "an agent runs another version than the operator",
   EvenMembers: "one member fewer would tolerate as many failures",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",

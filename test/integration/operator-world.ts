@@ -19,7 +19,7 @@ import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger } from "../../src/base/log.ts";
-import { type OperatorConfig, parseCommandLine } from "../../src/cli/config.ts";
+import { OPERATOR_VERSION, type OperatorConfig, parseCommandLine } from "../../src/cli/config.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { pods } from "../../src/api/kinds.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";
@@ -211,6 +211,7 @@ export class World {
       members: [],
       hasData: true,
       mysqldRestarts: 0,
+      agentVersion: OPERATOR_VERSION,
       serverVersion: "9.7.4",
       ...report,
     });

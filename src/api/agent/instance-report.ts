@@ -59,6 +59,7 @@ const memberSchema = z.object({
 
 const instanceReportSchema = z.object({
   observedAt: z.string(), // when the report last changed, in RFC 3339 format
+  agentVersion: z.string().optional(), // absent in reports of release 0.3.0 and older
   serverUuid: z.string().optional(),
   serverVersion: z.string().optional(),
   state: z.enum(INSTANCE_STATES),

@@ -5,6 +5,7 @@
 // restarts, so the primary switches over first. A single member cannot switch over, and keeps its
 // agent until its Pod is recreated.
 
+import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import { clusters } from "../../../api/group.ts";
 import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds.ts";
 import {
@@ -14,12 +15,15 @@ import {
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../api/labels.ts";
+import { parseTime } from "../../../base/clock.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { containerStatusOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 const AGENT_CONTAINER_NAME = "agent";
+
+export type AgentUpgradeState = "outdated" | "changing" | "current";
 
 type Member = Instance & { readonly pod: Pod };
 
@@ -64,6 +68,19 @@ export function planAgentUpgrade(
   if (next !== undefined) return [upgradeAgent(next.pod, target)];
   const candidate = members.find((one) => !primaries.includes(one));
   return candidate === undefined ? [] : requestSwitchover(candidate.name, snapshot);
+}
+
+/**
+ * How far a Pod's agent is from running the image `named`:
+ *   outdated    the Pod specifies another image
+ *   changing    the Pod specifies this image, but its report may come from an earlier container
+ *   current     the report comes from a container of this image
+ */
+export function classifyAgent(pod: Pod, report: InstanceReport, named: string): AgentUpgradeState {
+  if (isOutdated(pod, { named, image: named })) return "outdated";
+  const startedAt = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state?.running?.startedAt;
+  const hasReported = (parseTime(report.observedAt) ?? 0) >= (parseTime(startedAt) ?? Infinity);
+  return hasReported && !isAgentRestarting(pod) ? "current" : "changing";
 }
 
 /**

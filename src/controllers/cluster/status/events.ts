@@ -191,6 +191,7 @@ function eventOnNewReason(
 const WARNINGS_WITH_EVENT = new Set([
   ...Object.keys(FINDING_REASONS),
   "RestartObstacle",
+  "AgentVersionDiffers",
   "BackupsDisabled",
   "ResizePending",
   "VolumeExpansionPending",

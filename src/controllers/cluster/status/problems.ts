@@ -15,6 +15,7 @@ import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
+import { describeAgentVersions } from "./agent-versions.ts";
 
 export type Problem = {
   readonly reason: ConditionReason;
@@ -59,6 +60,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
     ...redundancyWarnings(observed),
+    ...describeAgentVersions(observed).map((message) => warning("AgentVersionDiffers", message)),
   ];
   return problems.toSorted((a, b) =>
     EFFECTS_BY_SEVERITY.indexOf(a.effect) - EFFECTS_BY_SEVERITY.indexOf(b.effect)

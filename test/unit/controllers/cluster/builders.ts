@@ -160,6 +160,7 @@ export function aPod(ordinal: number, options: PodOptions = {}): Pod {
 export function aReport(report: Partial<InstanceReport> = {}): InstanceReport {
   return {
     observedAt: "2026-01-01T12:00:00Z",
+    agentVersion: SETTINGS.operatorVersion,
     serverVersion: "9.7.4",
     state: "Online",
     quorum: true,

@@ -1,0 +1,53 @@
+// Describes agents whose version differs from the operator's, with the cause and the remedy.
+//
+// The message lists no members, so it stays the same while the agents are upgraded one at a time,
+// and an upgrade emits one Event.
+
+import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
+import type { Instance } from "../model/instances.ts";
+import type { ClusterPlan } from "../operations/cluster-plan.ts";
+import { classifyAgent } from "../operations/upgrade-agents.ts";
+
+type AgentVersionInput = {
+  readonly stored: ClusterStatus | undefined;
+  readonly plan: ClusterPlan;
+  readonly instances: readonly Instance[];
+};
+
+/** The version of an agent whose report names none. */
+const UNREPORTED_VERSION = "0.3.0 or older";
+
+/** Returns the message of the warning AgentVersionDiffers, or nothing if all versions are equal. */
+export function describeAgentVersions({ instances, plan, stored }: AgentVersionInput): string[] {
+  if (plan.effective === undefined) return [];
+  const { agentImage, operatorVersion } = plan.effective.context.settings;
+  const differing = instances.flatMap(({ pod, report }) => {
+    if (pod === undefined || report === undefined) return [];
+    const version = report.agentVersion ?? UNREPORTED_VERSION;
+    return version === operatorVersion
+      ? []
+      : [{ version, state: classifyAgent(pod, report, agentImage) }];
+  });
+  if (differing.length === 0) return [];
+
+  const current = differing.find(({ state }) => state === "current");
+  if (current !== undefined) {
+    return [
+      `The operator has version ${operatorVersion}, but the agents' image ${agentImage} has ` +
+      `version ${current.version}. Set --mysql-agent-image or OPERATOR_IMAGE to an image of ` +
+      `version ${operatorVersion}. Give it a new tag, because agents are replaced only when the name changes`,
+    ];
+  }
+  // The cause is unknown while an agent restarts, so the previous message stays.
+  if (differing.some(({ state }) => state === "changing")) {
+    return (stored?.warnings ?? []).filter(({ reason }) => reason === "AgentVersionDiffers")
+      .map(({ message }) => message);
+  }
+  const versions = [...new Set(differing.map(({ version }) => version))].toSorted().join(" and ");
+  const remedy = instances.length === 1
+    ? "A single member keeps its agent until its Pod is recreated. Request a rolling restart when a short outage is acceptable"
+    : "The operator replaces them one at a time, while all members are ONLINE and the Cluster is not paused";
+  return [
+    `The operator has version ${operatorVersion}, but agents of version ${versions} are running. ${remedy}`,
+  ];
+}
