@@ -80,6 +80,7 @@ ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mo
 FROM program AS program-deno
 ENV DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1
 COPY deno.json /app/
+# Jobs write their result to /dev/termination-log, and Deno opens files in /dev only with -A.
 ENTRYPOINT ["/usr/local/bin/deno", "run", "-A", "--quiet", "/app/src/main.ts"]
 
 # The minimal image. Its libraries come from NODE_IMAGE, so it needs no MySQL image.

@@ -1,18 +1,26 @@
-// Summarises the operator image's files by purpose and size, and fails if a file has no known
+// Summarises an image's files by purpose and size, and fails if a file has no known
 // purpose. It reads a tar listing from standard input:
 //
-//   docker export $(docker create IMAGE) | tar -tv | node scripts/image/contents.ts
+//   docker export $(docker create IMAGE) | tar -tv | node scripts/image/contents.ts [--minimal]
 
 import process from "node:process";
 import { text } from "node:stream/consumers";
 
 /** First match wins; paths as in the image. */
-export const PURPOSES: readonly { readonly files: RegExp; readonly what: string }[] = [
-  { files: /^app\/src\//, what: "the operator, the agent and the programs for backups" },
-  { files: /^app\/node_modules\//, what: "the npm packages" },
+type Purposes = readonly { readonly files: RegExp; readonly what: string }[];
+
+const IN_BOTH_IMAGES: Purposes = [
   { files: /^(app\/(package|deno)\.json|app\/LICENSE)$/, what: "version and license" },
   { files: /^usr\/local\/(bin\/(node|deno)|lib\/)/, what: "the runtime" },
   { files: /^var\/cache\/node\//, what: "the compile cache, for a fast start" },
+  { files: /^(usr\/)?lib(64)?\/.*\.so(\.|$)/, what: "libraries that these programs need" },
+  { files: /^etc\/(passwd|group)$/, what: "the account that the programs run as" },
+  { files: /^usr\/share\/sbom\//, what: "the bill of materials (SPDX)" },
+];
+
+export const PURPOSES: Purposes = [
+  { files: /^app\/src\//, what: "the operator, the agent and the programs for backups" },
+  { files: /^app\/node_modules\//, what: "the npm packages" },
   {
     files: /^usr\/(bin\/mysqlsh$|(lib|lib64|libexec|share)\/mysqlsh\/)/,
     what: "MySQL Shell: used by the agents to manage the group",
@@ -22,10 +30,18 @@ export const PURPOSES: readonly { readonly files: RegExp; readonly what: string 
     files: /^usr\/bin\/(mysql|mysqldump)$/,
     what: "mysqldump and mysql: logical backups and their restore",
   },
-  { files: /^(usr\/)?lib(64)?\/.*\.so(\.|$)/, what: "libraries that these programs need" },
   { files: /^etc\/(ssl|pki)\//, what: "certificate authorities, for backup storage" },
-  { files: /^etc\/(passwd|group)$/, what: "the account that the programs run as" },
-  { files: /^usr\/share\/sbom\//, what: "the bill of materials (SPDX)" },
+  ...IN_BOTH_IMAGES,
+];
+
+export const MINIMAL_PURPOSES: Purposes = [
+  {
+    files:
+      /^app\/src\/((main|run-operator|own-image)\.ts$|(access|api|base|cli|controllers|kube|mysql|pki|runtime)\/)/,
+    what: "the operator",
+  },
+  { files: /^app\/node_modules\/(croner|undici|yaml|zod)\//, what: "the npm packages" },
+  ...IN_BOTH_IMAGES,
 ];
 
 export type Contents = {
@@ -38,21 +54,33 @@ export type Contents = {
   readonly useless: readonly string[];
 };
 
-/** `listing` is the output of `tar -tv`. */
-export function contentsOf(listing: string): Contents {
+export type ImageFile = {
+  readonly name: string;
+  readonly size: number;
+  readonly isExecutable: boolean;
+};
+
+/** Lists everything but folders. `listing` is the output of `tar -tv`. */
+export function filesOf(listing: string): ImageFile[] {
+  return listing.split("\n").flatMap((line) => {
+    const [, mode, size = "", name = ""] =
+      /^(\S+) +\S+ +(\d+) +\S+ +\S+ +(?:\.?\/)?(.*?)(?: (?:->|link to) .*)?$/.exec(line) ?? [];
+    if (mode === undefined || mode.startsWith("d")) return [];
+    return [{ name, size: Number(size), isExecutable: mode.includes("x") }];
+  });
+}
+
+export function contentsOf(listing: string, purposes: Purposes = PURPOSES): Contents {
   const useless: string[] = [];
   const sums = new Map<string, { files: number; bytes: number }>();
-  for (const line of listing.split("\n")) {
-    const [, kind, size = "", name = ""] =
-      /^(\S)\S* +\S+ +(\d+) +\S+ +\S+ +(?:\.?\/)?(.*?)(?: (?:->|link to) .*)?$/.exec(line) ?? [];
-    if (kind === undefined || kind === "d") continue;
-    const purpose = PURPOSES.find(({ files }) => files.test(name));
+  for (const { name, size } of filesOf(listing)) {
+    const purpose = purposes.find(({ files }) => files.test(name));
     if (purpose === undefined) {
       useless.push(name);
       continue;
     }
     const sum = sums.get(purpose.what) ?? { files: 0, bytes: 0 };
-    sums.set(purpose.what, { files: sum.files + 1, bytes: sum.bytes + Number(size) });
+    sums.set(purpose.what, { files: sum.files + 1, bytes: sum.bytes + size });
   }
   const parts = [...sums].map(([what, sum]) => ({ what, ...sum }))
     .toSorted((a, b) => b.bytes - a.bytes);
@@ -69,7 +97,8 @@ export function contentsText({ parts, useless }: Contents): string {
 }
 
 if (import.meta.main) {
-  const contents = contentsOf(await text(process.stdin));
+  const purposes = process.argv.includes("--minimal") ? MINIMAL_PURPOSES : PURPOSES;
+  const contents = contentsOf(await text(process.stdin), purposes);
   process.stdout.write(contentsText(contents));
   process.exitCode = contents.useless.length > 0 || contents.parts.length === 0 ? 1 : 0;
 }

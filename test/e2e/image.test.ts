@@ -1,55 +1,49 @@
-// The image as it was built: nothing in it serves nothing, and its bill of materials names what is in it.
+// The full image as it was built: each file has a purpose, and its bill of materials is complete.
+// Also the minimal image on Deno; minimal-image.test.ts covers it on Node.js.
 
-import { execFile } from "node:child_process";
-import { globSync, readFileSync } from "node:fs";
-import { promisify } from "node:util";
+import { globSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
 import t from "tap";
 import { contentsOf } from "../../scripts/image/contents.ts";
+import { checkMinimalImage } from "./minimal-image.ts";
+import { unpackImage } from "./unpacked-image.ts";
 
-const run = async (script: string, ...args: string[]): Promise<string> => {
-  const limits = { maxBuffer: 1 << 28, timeout: 300_000 };
-  return (await promisify(execFile)(
-    "bash",
-    ["-euo", "pipefail", "-c", script, "bash", ...args],
-    limits,
-  ))
-    .stdout;
-};
-
-t.test("the operator's image", async (t) => {
-  const archive = (await run("fixtures/images/build.sh operator")).trim().split("\n").at(-1) ?? "";
-  const read = async (path: string): Promise<unknown> =>
-    JSON.parse(await run('tar -xOf "$1" "$2"', archive, path));
-  const blob = ({ digest }: { digest: string }) => `blobs/${digest.replace(":", "/")}`;
-  type Index = { manifests: [{ digest: string }] };
-  const [first] = (await read("index.json") as Index).manifests;
-  const { layers } = await read(blob(first)) as { layers: { digest: string }[] };
-  const listings = await Promise.all(
-    layers.map((layer) => run('tar -xOf "$1" "$2" | gzip -dcf | tar -tv', archive, blob(layer))),
-  );
-  const { parts, useless } = contentsOf(listings.join(""));
-  t.strictSame(useless, [], "everything serves something");
+t.test("the full image", async (t) => {
+  const { bill, listing, root } = await unpackImage(t, "operator");
+  const { parts, useless } = contentsOf(listing);
+  t.strictSame(useless, [], "each file has a purpose");
   t.ok(parts.length > 8, parts.map(({ what }) => what).join("; "));
-  // Node.js keeps each file there with blanks in place of its types.
-  const cached = layers[listings.findLastIndex((listing) => listing.includes("var/cache/node/"))];
-  const cache = await run('tar -xOf "$1" "$2" | gzip -dcf', archive, blob(cached!));
+
+  // Node.js caches each file with blanks in place of its types.
+  const cache = Buffer.concat(
+    globSync(`${root}/var/cache/node/*/*`).map((file) => readFileSync(file)),
+  );
   for (const file of globSync("src/{main,cli/config,run-*}.ts")) {
     const [firstLine = ""] = readFileSync(file, "utf8").split("\n");
     t.ok(cache.includes(firstLine), `no start has to strip the types from ${file}`);
   }
-  const name = "usr/share/sbom/mysql-operator.spdx.json";
-  const holder = layers[listings.findIndex((listing) => listing.includes(name))];
-  const text = await run(
-    'tar -xOf "$1" "$2" | gzip -dcf | tar -xO "$3"',
-    archive,
-    blob(holder!),
-    name,
-  );
-  type Bill = { packages: { name: string; versionInfo: string }[] };
-  const known = new Map(
-    (JSON.parse(text) as Bill).packages.map((one) => [one.name, one.versionInfo]),
-  );
-  for (const part of ["mysql-operator", "undici", "node", "mysql-shell", "libssl3t64"]) {
-    t.match(known.get(part), /^\d/, part);
+
+  const expected = {
+    "mysql-operator": [
+      ..."node mysql-shell libssl3t64 libatomic1".split(" "),
+      ...readdirSync(join(root, "app/node_modules")).filter((name) => /^\w/.test(name)),
+    ],
+    node: ["v8", "openssl", "uv"],
+    "mysql-shell": process.env["REAL_MYSQLSH"] ? [] : ["node", "mysql2"],
+  };
+  for (const [holder, names] of Object.entries(expected)) {
+    const listed = bill.filter(({ version, within }) => within === holder && /^\d/.test(version));
+    const missing = names.filter((name) => !listed.some((part) => part.name === name));
+    t.strictSame(missing, [], `the bill of materials has the parts of ${holder}`);
   }
+});
+
+t.test("the minimal image on Deno", async (t) => {
+  const image = await unpackImage(t, "operator-minimal-deno");
+  checkMinimalImage(t, image, {
+    runtime: "deno",
+    denied: "NotCapable",
+    unrestricted: ["run", "-A"],
+  });
 });

@@ -1,8 +1,12 @@
 // What an image holds and what for, by a listing; and its bill of materials.
 
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import t from "tap";
 import { billOf } from "../../../scripts/image/bill.ts";
-import { contentsOf, contentsText } from "../../../scripts/image/contents.ts";
+import { contentsOf, contentsText, MINIMAL_PURPOSES } from "../../../scripts/image/contents.ts";
+import { partsOfImage } from "../../../scripts/image/parts.ts";
 
 const LISTING = `drwxr-xr-x 0/0               0 2026-12-23 19:06 app/
 -rw-r--r-- 0/0         1500000 2026-12-23 19:06 app/src/main.ts
@@ -48,5 +52,57 @@ t.test("billOf() is SPDX, and the same for the same parts", async (t) => {
       { SPDXID: "SPDXRef-libc6-" },
     ],
     relationships: { length: 4 },
+  });
+});
+
+t.test("contentsOf() allows less in the minimal image", async (t) => {
+  const foreign = ["app/src/agent/loop.ts", "app/node_modules/mysql2/index.js", "usr/bin/mysql"];
+  const listing = ["app/src/main.ts", ...foreign]
+    .map((name) => `-rw-r--r-- 0/0 9 2026-12-23 19:06 ${name}\n`).join("");
+  t.strictSame(contentsOf(listing, MINIMAL_PURPOSES).useless, foreign);
+  t.strictSame(contentsOf(listing).useless, []);
+});
+
+t.test("partsOfImage() finds what the official MySQL Shell package bundles", async (t) => {
+  const shell = "usr/lib/mysqlsh";
+  const site = `${shell}/lib/python3.13/site-packages`;
+  const files = {
+    "usr/share/sbom/packages": "mysql-shell\t9.7.4\tGPLv2\n",
+    "usr/libexec/mysqlsh/mysql_config_editor": "",
+    "usr/share/mysqlsh/prompt/prompt_16.json": "",
+    [`${shell}/libssh.so.4.10.1`]: "",
+    [`${shell}/ossl-modules/legacy.so`]: "",
+    [`${shell}/plugins/debug/init.py`]: "",
+    [`${shell}/include/python3.13/patchlevel.h`]: '#define PY_VERSION      "3.13.2"\n',
+    [`${shell}/lib/python3.13/os.py`]: "",
+    [`${shell}/lib/python3.13/lib-dynload/_json.cpython-313-x86_64-linux-gnu.so`]: "",
+    [`${site}/PyYAML-6.0.2.dist-info/METADATA`]: "Name: PyYAML\nVersion: 6.0.2\nLicense: MIT\n",
+    [`${site}/PyYAML-6.0.2.dist-info/RECORD`]: "yaml/_yaml.abi3.so,,\n",
+    [`${site}/yaml/_yaml.abi3.so`]: "",
+    [`${site}/six-1.17.0.egg-info`]: "Name: six\nVersion: 1.17.0\n",
+    [`${site}/unrecorded/_vendor/vendor.txt`]: "idna==3.10\n",
+  };
+  const root = mkdtempSync(join(tmpdir(), "image-parts-"));
+  t.teardown(() => rmSync(root, { recursive: true, force: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  const parts = partsOfImage(root, root);
+  const bundled = parts.filter(({ within }) => within?.name === "mysql-shell");
+  t.strictSame(bundled.map(({ name, version }) => `${name} ${version}`.trim()).toSorted(), [
+    "PyYAML 6.0.2",
+    "debug 9.7.4",
+    "idna 3.10",
+    "legacy",
+    "libssh 4.10.1",
+    "mysql_config_editor",
+    "python 3.13.2",
+    "six 1.17.0",
+    "unrecorded",
+  ]);
+  t.match(parts.find(({ name }) => name === "PyYAML"), {
+    license: "MIT",
+    purl: "pkg:pypi/pyyaml@6.0.2",
   });
 });
