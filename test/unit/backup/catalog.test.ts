@@ -1,4 +1,4 @@
-// The catalog of stored backups: what pruning removes by it, and where it lets the recovery window start.
+// The catalog of stored backups: which logs pruning removes, and where the recovery window starts.
 
 import t, { type Test } from "tap";
 import { OldestUsableBackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
@@ -73,7 +73,7 @@ t.test("a backup that is in no catalog and cannot be read keeps all logs", async
   t.equal(await prune(), "10,20,30,40");
 });
 
-t.test("the logs of a former epoch go with its last backup", async (t) => {
+t.test("the logs of a former epoch are pruned with its last backup", async (t) => {
   const { backup, logs, prune, remove } = storage(t);
   await logs("z", [10, 20]);
   await logs("b", [30, 40]);
@@ -88,17 +88,21 @@ t.test("the window starts at the oldest stored backup that reaches the present",
   await logs("a", [10, 20, 30, 40, 50]);
   t.equal(await earliest("a"), undefined);
   await backup("a", 11, { isOld: true });
-  t.equal(await earliest("a"), timeOf(11), "a backup of 696730c");
+  t.equal(await earliest("a"), timeOf(11), "a backup made by 0.2.0");
   for (const at of [25, 35, 45]) await backup("a", at);
-  t.equal(await earliest("a"), timeOf(11), "which the next backup adds to the catalog");
+  t.equal(await earliest("a"), timeOf(11), "the next backup adds it to the catalog");
   t.equal(await earliest("b"), undefined, "not in another epoch");
   await remove(11);
-  t.equal(await earliest("a"), timeOf(25), "not one that is gone");
+  t.equal(await earliest("a"), timeOf(25), "a removed backup is ignored");
   await prune();
   await backup("a", 15);
-  t.equal(await earliest("a"), timeOf(25), "not one whose logs were pruned while it ran");
+  t.equal(
+    await earliest("a"),
+    timeOf(25),
+    "a backup whose logs were pruned while it ran is ignored",
+  );
   await put("c/logs/a/gap", { until: timeOf(40), gtids: upTo(30) });
-  t.equal(await earliest("a"), timeOf(35), "not one before a gap");
+  t.equal(await earliest("a"), timeOf(35), "a backup before a gap is ignored");
   await put("c/logs/a/gap", { until: timeOf(50) });
-  t.equal(await earliest("a"), undefined, "a gap of 696730c has only a time");
+  t.equal(await earliest("a"), undefined, "a gap recorded by 0.2.0 has only a time");
 });

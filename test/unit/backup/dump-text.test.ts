@@ -1,4 +1,4 @@
-// What goes out of a dump before a group gets it, and what says that a dump is whole.
+// Which statements are removed from a dump before it is loaded, and when a dump is complete.
 
 import t from "tap";
 import { assertDumpComplete, DumpEndCheck, DumpLoadFilter } from "../../../src/backup/dump-text.ts";
@@ -22,7 +22,7 @@ const DUMP: readonly [text: string, isKept: boolean][] = [
   ["-- Dump completed", true],
 ];
 
-t.test("only mysqldump's own statements about GTIDs go, however the text is cut", (t) => {
+t.test("only mysqldump's own GTID statements are removed, however the input is split", (t) => {
   const text = Buffer.from(DUMP.map(([part]) => part).join(""));
   const expected = DUMP.filter(([, isKept]) => isKept).map(([part]) => part).join("");
   let wrong: object | undefined;
@@ -38,11 +38,11 @@ t.test("only mysqldump's own statements about GTIDs go, however the text is cut"
     kept += filter.end();
     wrong ??= kept === expected ? undefined : { seed, kept };
   }
-  t.equal(wrong, undefined, "300 ways to cut it");
+  t.equal(wrong, undefined, "300 ways to split it");
   t.end();
 });
 
-t.test("assertDumpComplete()", (t) => {
+t.test("assertDumpComplete() throws if mysqldump failed or left no closing line", (t) => {
   const end = "-- Dump completed on 2026-01-02  3:04:05\n";
   t.doesNotThrow(() => assertDumpComplete({ code: 0, stderr: "" }, end));
   const rows: [string, { code: number | null; stderr: string }, string, RegExp][] = [
@@ -53,7 +53,7 @@ t.test("assertDumpComplete()", (t) => {
       /Got error: 1$/,
     ],
     ["killed", { code: null, stderr: "" }, "", /ended with a signal/],
-    ["no end", { code: 0, stderr: "" }, "INSERT", /ended with exit code 0/],
+    ["no closing line", { code: 0, stderr: "" }, "INSERT", /ended with exit code 0/],
   ];
   for (const [name, given, text, message] of rows) {
     t.throws(() => assertDumpComplete(given, text), { message }, name);

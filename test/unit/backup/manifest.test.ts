@@ -1,4 +1,4 @@
-// What a backup says of itself: cut into chunks and put together again, sealed or not, and refused when it cannot be used.
+// The backup manifest: chunk layout, encoding with and without encryption, and rejected manifests.
 
 import process from "node:process";
 import t from "tap";
@@ -33,7 +33,7 @@ const manifest: Manifest = {
 const key = deriveEncryptionKey("a text of more than 32 characters");
 const other = deriveEncryptionKey("another text of more than 32 characters");
 
-t.test("computeChunkLayout() gives each byte of each file to one place in one chunk", async (t) => {
+t.test("computeChunkLayout() assigns each byte of each file to exactly one chunk", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 300; run++) {
@@ -47,19 +47,23 @@ t.test("computeChunkLayout() gives each byte of each file to one place in one ch
       let offset = 0;
       for (const piece of layout.piecesOf(chunk)) {
         const isNext = piece.offset === offset && piece.position === seen.get(piece.path);
-        if (!isNext) t.fail(`seed ${seed}, run ${run}: a gap`, { files, piece });
+        if (!isNext) {
+          t.fail(`seed ${seed}, run ${run}: pieces are not contiguous`, { files, piece });
+        }
         offset += piece.length;
         seen.set(piece.path, piece.position + piece.length);
       }
       if (offset !== layout.lengthOf(chunk)) t.fail(`seed ${seed}, run ${run}: chunk ${chunk}`);
     }
     const lengths = files.map(({ bytes }) => bytes);
-    if ([...seen.values()].join() !== lengths.join()) t.fail(`seed ${seed}, run ${run}: a rest`);
+    if ([...seen.values()].join() !== lengths.join()) {
+      t.fail(`seed ${seed}, run ${run}: bytes are left over`);
+    }
   }
   t.pass("300 lists of files");
 });
 
-t.test("a manifest comes back as it was, and sealed nobody can read it", async (t) => {
+t.test("a manifest survives a round trip, and an encrypted one needs its key", async (t) => {
   t.strictSame(await decodeManifest(await encodeManifest(manifest)), manifest);
   const sealed = await encodeManifest(manifest, key);
   t.notMatch(sealed.toString(), /customers|db\/main/);
@@ -68,7 +72,7 @@ t.test("a manifest comes back as it was, and sealed nobody can read it", async (
   await t.rejects(decodeManifest(sealed, other), { message: /encryptionKeySecret lacks/ });
 });
 
-t.test("a manifest that is newer or leads out of its folder is refused", async (t) => {
+t.test("a manifest with a newer format or a path outside its folder is refused", async (t) => {
   const text = (changes: object) => Buffer.from(JSON.stringify({ ...manifest, ...changes }));
   await t.rejects(decodeManifest(text({ format: 2 })), {
     message: /newer version.*is 2, this operator/,
@@ -84,7 +88,7 @@ t.test("a manifest that is newer or leads out of its folder is refused", async (
   t.strictSame((await decodeManifest(text({ files: odd }))).files, odd);
 });
 
-t.test("what is sealed opens under its own name and key only, whole only", async (t) => {
+t.test("decryption needs the same name, the same key and undamaged data", async (t) => {
   const data = Buffer.from("text ".repeat(100));
   t.strictSame(
     await decryptAndDecompress(await compressAndEncrypt(data, "a"), "a"),

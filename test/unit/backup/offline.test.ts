@@ -1,4 +1,5 @@
-// `backup list` and `backup extract` on a folder: the table, the files of users, and the output folder.
+// `backup list` and `backup extract` on a folder: the table, key and credentials files, and the
+// output folder.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
@@ -107,7 +108,7 @@ t.test("the table shows every backup, also without its key, and reads no chunk",
   t.match(await list("--prefix=tea"), "No backups were found");
 });
 
-t.test("damage marks one backup and hides no other", async (t) => {
+t.test("a damaged backup is marked, and the others are still listed", async (t) => {
   const { home, list, put } = await stage(t);
   const backups = async () =>
     JSON.parse(await list("--json", `--key-file=${home}/key`)).clusters[0].backups;
@@ -125,7 +126,7 @@ t.test("damage marks one backup and hides no other", async (t) => {
   ]);
 });
 
-t.test("key files work as users save them", async (t) => {
+t.test("key files may have a final newline, CRLF, a byte order mark or UTF-16", async (t) => {
   const { home, list } = await stage(t);
   const windows = `\ufeff${KEY.replace("\n", "\r\n")}\r\n`;
   writeFileSync(`${home}/another`, "x".repeat(32));
@@ -171,7 +172,7 @@ t.test("a profile of a credentials file is read however it is laid out", async (
   t.throws(() => parseCredentials("ID:secret", "dr"), /the file is not an AWS credentials file$/);
 });
 
-t.test("a backup becomes a data directory, and a second run overwrites nothing", async (t) => {
+t.test("extract writes a data directory, and a second run overwrites nothing", async (t) => {
   const { extract, home, output } = await stage(t);
   const printed = await extract(SEALED.slice(5), "--prefix=team", `--key-file=${home}/key`);
   t.match(printed, `Time:     2026-01-02T03:00:02Z\nGTID set: ${UUID}:1-10\n`);
@@ -184,7 +185,7 @@ t.test("a backup becomes a data directory, and a second run overwrites nothing",
   t.strictSame(readdirSync(output).sort(), names);
 });
 
-t.test("a dump becomes plain SQL", async (t) => {
+t.test("extract writes a dump as plain SQL", async (t) => {
   const { extract, output } = await stage(t);
   mkdirSync(`${output}/lost+found`, { recursive: true });
   t.match(await extract(DUMP), `< '${output}/dump.sql'`);
@@ -215,7 +216,7 @@ t.test("a failed extraction names its cause and leaves nothing", async (t) => {
   }
 });
 
-t.test("the code on the format's page opens what is stored", async (t) => {
+t.test("the sample code in backup-format.md decrypts a stored backup", async (t) => {
   const { home } = await stage(t);
   const page = readFileSync(
     new URL("../../../deploy/docs/reference/backup-format.md", import.meta.url),

@@ -1,4 +1,4 @@
-// A data directory to a storage and back.
+// Uploading a data directory to backup storage, and downloading it.
 
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { FakeClock } from "../base/fake-clock.ts";
 const signal = new AbortController().signal;
 const MIB = 1 << 20;
 
-/** Of each file its path and what it holds; of each folder its path. */
+/** Maps each file's path to the hash of its content, and each folder's path to "". */
 function contentOf(directory: string): Record<string, string> {
   const paths = readdirSync(directory, { recursive: true, encoding: "utf8" }).sort();
   return Object.fromEntries(paths.map((path) => {
@@ -23,7 +23,7 @@ function contentOf(directory: string): Record<string, string> {
   }));
 }
 
-t.test("files come back as they were, without what belongs to one server", async (t) => {
+t.test("a data directory survives a round trip, without its server-specific files", async (t) => {
   const large = Array.from({ length: 9 * MIB }, (_, index) => String.fromCharCode(index % 251))
     .join("");
   const kept = {

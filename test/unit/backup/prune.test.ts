@@ -1,18 +1,22 @@
-// Which archived logs go: over random histories, none that a stored backup needs, and never the one by which the archive goes on.
+// Which archived logs are pruned, over random histories: none that a stored backup needs, and never
+// the last closed one, from which archiving continues.
 
 import process from "node:process";
 import t from "tap";
 import { findUnneededArchivedLogs } from "../../../src/backup/prune.ts";
 import { Chance } from "../../model/random.ts";
 
-/** What one log has, in transactions counted from 1; the sets of servers and backups are all that came before a number. */
+/**
+ * A log's range of transactions, counted from 1. A server's or backup's set is all transactions up
+ * to a number.
+ */
 type Log = { name: string; from: number; to: number; isClosed: boolean; isContained: boolean };
 
 function aHistory(chance: Chance): { logs: Log[]; backups: number[] } {
   const logs: Log[] = [];
   let at = 0;
   for (let index = 0; index < 1 + chance.below(12); index++) {
-    // A new primary begins before the archive's end; an old one may have died over its log.
+    // A new primary starts before the archive's end; an old one may have crashed with its log open.
     const from = Math.max(0, at - chance.below(10));
     at += chance.below(20);
     logs.push({ name: `${index}`, from, to: at, isClosed: chance.is(0.7), isContained: false });
@@ -22,7 +26,7 @@ function aHistory(chance: Chance): { logs: Log[]; backups: number[] } {
   return { logs, backups };
 }
 
-t.test("no stored backup misses a log", async (t) => {
+t.test("pruning keeps every log that a stored backup needs", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   let removed = 0;

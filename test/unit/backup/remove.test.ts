@@ -1,4 +1,4 @@
-// What a Backup has stored is removed, with all that its failed tries left behind, and nothing else.
+// Removing a Backup deletes its objects, including those of failed attempts, and nothing else.
 
 import t from "tap";
 import { removeBackup } from "../../../src/backup/remove.ts";
@@ -9,7 +9,7 @@ import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
 
-t.test("removeBackup()", async (t) => {
+t.test("removeBackup() deletes all attempts of one backup, and nothing else", async (t) => {
   const root = t.testdir({});
   const store = new FolderStore(root);
   const other = "c/backups/2026-11111112-a/manifest.json";

@@ -69,7 +69,7 @@ async function stage(t: Test) {
 /** A restore needs 128 MiB beside the backup, so this is enough only without the previous data. */
 const TIGHT = 127.5 * MIB;
 
-t.test("with room for both the previous data stays, and the backup waits for a server", async (t) => {
+t.test("with space for both copies, the previous data stays and the backup is staged beside it", async (t) => {
   const { has, reports, restore } = await stage(t);
   await restore(DELETE);
   const paths = ["data/old.ibd", "data.replaying/new.ibd", "data.restored"];
@@ -77,7 +77,7 @@ t.test("with room for both the previous data stays, and the backup waits for a s
   t.strictSame(reports, []);
 });
 
-t.test("without room for both the deletion is reported first, and by every later try", async (t) => {
+t.test("without space for both copies, the deletion is reported first, and again by every retry", async (t) => {
   const { limitFreeSpace, has, reports, restore } = await stage(t);
   limitFreeSpace(() => TIGHT);
   await restore(DELETE);
@@ -87,7 +87,7 @@ t.test("without room for both the deletion is reported first, and by every later
   t.strictSame(reports, [true, false]);
 });
 
-t.test("what a failed try left behind is no reason to delete the previous data", async (t) => {
+t.test("leftovers of a failed attempt do not cause the previous data to be deleted", async (t) => {
   const { limitFreeSpace, has, restore, root } = await stage(t);
   mkdirSync(`${root}/volume/data.replaying`);
   limitFreeSpace(() => has("data.replaying") ? TIGHT : 2 * TIGHT);
@@ -125,7 +125,7 @@ const FAULTS: readonly Fault[] = [
 ];
 
 for (const { name, error, options, damage, free = TIGHT } of FAULTS) {
-  t.test(`without room for both, ${name} is found before anything is deleted`, async (t) => {
+  t.test(`without space for both copies, ${name} is found before anything is deleted`, async (t) => {
     const { limitFreeSpace, has, reports, restore, root } = await stage(t);
     limitFreeSpace(() => free);
     damage?.(`${root}/storage/${PATH}/data/000000`);
@@ -153,11 +153,11 @@ t.test("a new Cluster uses only data that was restored for the same request", as
   await restore({ until: TIME });
   t.strictSame(["data.restored", "data.replaying"].map(has), [false, true], "another target");
   await fs.rename(`${volume}/data.replaying`, `${volume}/data`);
-  await t.resolves(restore({ until: TIME }), "the member has it already");
+  await t.resolves(restore({ until: TIME }), "the member already has this data");
   await t.rejects(restore(), { message: /not from this restore/ });
 });
 
-t.test("describeWhyServerCannotOpenBackup()", async (t) => {
+t.test("describeWhyServerCannotOpenBackup() names an incompatible version or setting", async (t) => {
   const known = { lowerCaseTableNames: 0, innodbPageSize: 16_384 };
   const rows: [from: string, to: string, settings: object, options: string, said?: RegExp][] = [
     ["9.7.5", "9.7.4", known, ""],

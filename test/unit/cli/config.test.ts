@@ -1,5 +1,4 @@
-// Command lines and what they lead to: values with their defaults, precedence, and refusals that name the
-// flag and say what is allowed.
+// Command-line parsing: defaults, precedence, and errors that name the flag and the allowed values.
 
 import t from "tap";
 import {
@@ -18,7 +17,7 @@ type Line = {
   readonly args: readonly string[];
   readonly env?: Record<string, string>;
   readonly file?: string;
-  /** Of the Pod. */
+  /** The Pod's resolv.conf. */
   readonly resolver?: string;
 };
 
@@ -65,7 +64,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     config: { leaderElect: true, workers: 2 },
   },
   {
-    name: "a boolean off",
+    name: "a boolean set to false",
     args: ["operator", IMAGE, "--leader-elect=false"],
     config: { leaderElect: false },
   },
@@ -83,7 +82,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     },
   },
   {
-    name: "the original's verbosity",
+    name: "the original operator's --v flag",
     args: ["operator", IMAGE, "--v=4"],
     config: { logLevel: "debug" },
   },
@@ -100,20 +99,20 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     },
   },
   {
-    name: "flag before environment before file",
+    name: "a flag overrides the environment, which overrides the file",
     args: ["operator", "--hostname=flag"],
     env: { OPERATOR_IMAGE: "env/op:1", POD_NAME: "env" },
     file: "images: {mysqlAgent: file/op}\nhostname: file\n",
     config: { hostname: "flag", mysqlAgentImage: "env/op:1" },
   },
   {
-    name: "an empty variable counts as none",
+    name: "an empty variable is ignored",
     args: ["operator", IMAGE],
     env: { CLUSTER_DOMAIN: "" },
     config: { clusterDomain: "cluster.local" },
   },
   {
-    name: "in a Pod the domain and the image that it has itself",
+    name: "in a Pod, the domain and the agent image default to the Pod's own",
     args: ["operator"],
     env: { OPERATOR_IMAGE: "", POD_NAME: "operator-0", POD_NAMESPACE: "ops" },
     resolver: "nameserver 10.96.0.10\nsearch ops.svc.corp.example svc.corp.example corp.example\n",
@@ -124,19 +123,19 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     },
   },
   {
-    name: "a domain that is told before the Pod's own",
+    name: "--cluster-domain overrides the Pod's domain",
     args: ["operator", IMAGE, "--cluster-domain=told"],
     resolver: "search ops.svc.corp.example svc.corp.example corp.example",
     config: { clusterDomain: "told" },
   },
   {
-    name: "a machine that is in no Kubernetes",
+    name: "a host outside Kubernetes",
     args: ["operator", IMAGE],
     resolver: "search office.example svcs.example\noptions ndots:5",
     config: { clusterDomain: "cluster.local" },
   },
   {
-    name: "the agent's tag as in the original",
+    name: "MYSQL_AGENT_VERSION as the agent's tag, as in the original operator",
     args: ["operator", "--mysql-agent-image=host:5000/agent"],
     env: { MYSQL_AGENT_VERSION: "0.3.0" },
     config: { mysqlAgentImage: "host:5000/agent:0.3.0" },
@@ -160,7 +159,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     },
   },
   {
-    name: "the agent, from the original's flags",
+    name: "the agent, from the original operator's flags",
     args: [
       "agent",
       "init",
@@ -172,8 +171,8 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     config: { clusterName: "c", podNamespace: "n", podName: "c-1", healthAddress: "127.0.0.1" },
   },
   {
-    // Agents of one version run in Pods of another: neither side may move these.
-    name: "an agent's places and ports as they were released",
+    // Agents of one version run in Pods of another, so these must never change.
+    name: "the agent's paths and ports are those of earlier releases",
     args: ["agent", "run"],
     env: AGENT,
     config: {
@@ -191,7 +190,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
 ];
 
 for (const { name, config, ...line } of values) {
-  t.test(`parseCommandLine() ${name}`, async (t) => {
+  t.test(`parseCommandLine(): ${name}`, async (t) => {
     const command = parse(line);
     if (command.type === "print") throw new Error(command.text);
     const given = command.config as Record<string, unknown>;
@@ -213,7 +212,7 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
     args: ["operator", "--wat=1"],
     says: /--wat: expected one of --namespace, /,
   },
-  { name: "an argument that is no flag", args: ["operator", "x"], says: /argument "x"/ },
+  { name: "an argument that is not a flag", args: ["operator", "x"], says: /argument "x"/ },
   {
     name: "a flag without its value",
     args: ["operator", "--workers"],
@@ -225,47 +224,47 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
     says: /--workers.*from 1 to 100/,
   },
   {
-    name: "no number",
+    name: "an invalid number",
     args: ["operator", IMAGE, "--workers=many"],
     says: /"many" is not a whole number/,
   },
   {
-    name: "no duration",
+    name: "an invalid duration",
     args: ["operator", IMAGE, "--min-resync-period=9"],
     says: /--min-resync-period.*30s/,
   },
   {
-    name: "no boolean",
+    name: "an invalid boolean",
     args: ["operator", IMAGE, "--leader-elect=yes"],
     says: /--leader-elect.*true or false/,
   },
   {
-    name: "no address",
+    name: "an invalid address",
     args: ["operator", IMAGE, "--health-address=8081"],
     says: /--health-address.*:8080/,
   },
   {
-    name: "no port",
+    name: "an invalid port",
     args: ["operator", IMAGE, "--health-address=:99999"],
     says: /--health-address/,
   },
   {
-    name: "no level",
+    name: "an invalid log level",
     args: ["operator", IMAGE, "--log-level=trace"],
     says: /--log-level.*debug, info/,
   },
   {
-    name: "no domain",
+    name: "an invalid domain",
     args: ["operator", IMAGE, "--cluster-domain=a b"],
     says: /--cluster-domain.*DNS domain/,
   },
   {
-    name: "no agent image",
+    name: "a missing agent image",
     args: ["operator"],
     says: /--mysql-agent-image.*required.*OPERATOR_IMAGE/,
   },
   {
-    name: "a bad variable",
+    name: "an invalid environment variable",
     args: ["operator", IMAGE],
     env: { CLUSTER_DOMAIN: "-" },
     says: /--cluster-domain \(from CLUSTER_DOMAIN\)/,
@@ -277,7 +276,7 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
     says: /"minResyncPeriod" in .*mysql-operator-config\.yaml is invalid: "soon"/,
   },
   {
-    name: "a file that is no YAML",
+    name: "a file that is not YAML",
     args: ["operator", IMAGE],
     file: "a: [",
     says: /Cannot read .* as YAML/,
@@ -320,7 +319,7 @@ t.test("durations have their unit in the field's name", async (t) => {
   }
 });
 
-t.test("parseDurationMs() reads what Go writes", async (t) => {
+t.test("parseDurationMs() reads Go's duration format", async (t) => {
   const rows: [string, number | undefined][] = [
     ["0", 0],
     ["250ms", 250],

@@ -9,7 +9,7 @@ function parse(line: string, env: Record<string, string> = {}): ParsedCommand {
   return parseCommandLine({ args: ["backup", ...line.split(" ")], env, readFile: () => undefined });
 }
 
-t.test("values and defaults", async (t) => {
+t.test("list and extract take values from flags, the environment and defaults", async (t) => {
   t.has(parse("list --bucket b"), {
     type: "backupList",
     config: { region: "us-east-1", credentials: "~/.aws/credentials", logFormat: "text" },
@@ -31,7 +31,7 @@ t.test("values and defaults", async (t) => {
   });
 });
 
-t.test("a wrong command line names the flag", async (t) => {
+t.test("the error for an invalid command line names the flag", async (t) => {
   const rows: [string, RegExp][] = [
     ["list", /either --bucket or --folder/],
     ["list --bucket b --folder f", /either --bucket or --folder/],
@@ -50,7 +50,7 @@ t.test("a wrong command line names the flag", async (t) => {
   }
 });
 
-t.test("--help and the format's page name every flag", async (t) => {
+t.test("--help and backup-format.md name every flag", async (t) => {
   const page = readFileSync(
     new URL("../../../deploy/docs/reference/backup-format.md", import.meta.url),
     "utf8",
@@ -62,7 +62,7 @@ t.test("--help and the format's page name every flag", async (t) => {
   t.match(parse("--help"), { text: "backup list --help" });
 });
 
-t.test("the commands on the format's page are valid", async (t) => {
+t.test("the commands in backup-format.md are valid", async (t) => {
   const path = new URL("../../../deploy/docs/reference/backup-format.md", import.meta.url);
   const blocks = readFileSync(path, "utf8").matchAll(/```sh\nmysql-operator backup ([^`]*)\n```/g);
   const types = [...blocks].map(([, line = ""]) => parse(line.replace(/ \\\n */g, " ")).type);

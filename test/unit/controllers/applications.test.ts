@@ -51,16 +51,20 @@ function wantedOf(users: User[], previous?: WantedApplications, version = "1") {
   return buildWantedApplications({ clusterUid: "c", acceptance, passwords, previous, now: 100 });
 }
 
-t.test("which of two objects gets a name", async (t) => {
+t.test("of two objects with one MySQL name, the current holder wins, or else the older", async (t) => {
   const winner = (users: User[], previous?: WantedApplications) =>
     wantedOf(users, previous).users.map(({ drop, uid }) => drop ? `drop ${uid}` : uid);
   const name = { name: "shop" };
   const [older, newer] = [aUser("z", name, { creationTimestamp: "1" }), aUser("a", name)];
   t.strictSame(winner([newer, older]), ["z"], "the older one");
-  t.strictSame(winner([newer, older], wantedOf([newer])), ["a"], "the one that has it");
+  t.strictSame(winner([newer, older], wantedOf([newer])), ["a"], "the current holder");
   const dropped = aUser("a", { ...name, ...DELETE }, DELETING);
   t.strictSame(winner([dropped]), ["drop a"]);
-  t.strictSame(winner([dropped, older], wantedOf([dropped])), ["z"], "nothing claimed is dropped");
+  t.strictSame(
+    winner([dropped, older], wantedOf([dropped])),
+    ["z"],
+    "a name that another object claims is not dropped",
+  );
   t.strictSame(winner([aUser("a", name, DELETING)]), [], "Retain is honoured until the end");
   const databases = ["shop", "Shop"].map((one) => aUser(one, { name: one }));
   t.equal(decideAcceptance({ cluster, databases, users: [] }, undefined).databases.length, 1);
@@ -134,7 +138,7 @@ t.test("the agents' Role names every object", async (t) => {
   ]);
 });
 
-t.test("which Secret the agents may read", async (t) => {
+t.test("agents may read only a User's own Secret or one labelled for their Cluster", async (t) => {
   const secret = (name: string, metadata: object) => (
     { apiVersion: "v1", kind: "Secret", metadata: { name, ...metadata } }
   );

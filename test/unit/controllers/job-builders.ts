@@ -15,7 +15,10 @@ export function aJob(name: string, end: End = "running", message = ""): Job {
   };
 }
 
-/** Its try number `age`, whose container has ended with a code and a message if any is given. */
+/**
+ * The Pod of a Job's attempt number `age`. With `end`, its container has exited with that code and
+ * message.
+ */
 export function aTry(
   container: string,
   age: number,
@@ -36,7 +39,7 @@ export function aTry(
   };
 }
 
-/** One that waits for a node. */
+/** A Pod that cannot be scheduled. */
 export function unscheduled(message: string): Pod {
   const pod = aTry("any", 9);
   const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];

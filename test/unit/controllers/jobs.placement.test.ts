@@ -27,7 +27,7 @@ function jobsFor(spec: Cluster["spec"] & object) {
   };
 }
 
-t.test("a Job stays on the members' nodes, and a restore puts the volume where they may run", async (t) => {
+t.test("a Job has the members' node affinity, and a restore Job also their Pod affinity", async (t) => {
   const podAntiAffinity = { [REQUIRED]: [near("noisy")] };
   const podAffinity = { [REQUIRED]: [near("shop"), near("db")] };
   const { plain, restore } = jobsFor({
@@ -56,7 +56,7 @@ t.test("a Job's Pod has spec.podMetadata, and nothing selects it as a member", a
   t.equal(jobsFor({}).plain.spec?.readinessGates, undefined);
 });
 
-t.test("a Job that an injected container keeps running says so", async (t) => {
+t.test("a Job that an injected container keeps running is reported", async (t) => {
   const pod = aTry("backup", 1, [0, "done"]);
   const containerStatuses = [pod, aTry("istio-proxy", 1)]
     .flatMap(({ status }) => status?.containerStatuses ?? []);

@@ -1,4 +1,4 @@
-// Why a Pod does not come up, as the Cluster quotes it.
+// Why a Pod fails to start, as the Cluster's status reports it.
 
 import t from "tap";
 import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../src/api/kinds.ts";
@@ -19,7 +19,7 @@ const UNKNOWN =
 2026-12-22T09:30:14.4Z 0 [ERROR] [MY-010119] [Server] Aborting
 initialize: mysqld --initialize-insecure failed with exit code 1; its messages are above`;
 
-t.test("failureCauseFromLog() finds what mysqld died of", async (t) => {
+t.test("failureCauseFromLog() finds the error that made mysqld exit", async (t) => {
   t.equal(
     failureCauseFromLog(UNKNOWN),
     "MY-000067 unknown variable 'default_authentication_plugin=x'.",
@@ -39,7 +39,7 @@ const ended = (exitCode: number, reason: string, message = "") => ({
 const server = (status: Partial<ContainerStatus>): Pod =>
   aPod(0, { containers: status, agent: { started: true, state: { running: {} }, lastState: {} } });
 
-t.test("describePodProblem() says the same between two tries", async (t) => {
+t.test("describePodProblem() gives the same cause throughout a crash loop", async (t) => {
   const why = /^its Pod's container mysql exited with code 1: MY-000067 unknown variable/;
   const last = ended(1, "Error", UNKNOWN);
   const tries: Partial<ContainerStatus>[] = [
@@ -93,7 +93,7 @@ t.test("the last warning about each object is quoted", async (t) => {
   ]);
 });
 
-t.test("without the right to list Events nothing is quoted, and the work goes on", async (t) => {
+t.test("without permission to list Events, no warning is quoted and no error is thrown", async (t) => {
   const [statefulSet] = liveObjects(aCluster()).filter(({ kind }) => kind === "StatefulSet");
   const list = () => Promise.reject(new ApiError("list events", 403, { status: {} }));
   const client = { of: () => ({ list }) } as unknown as KubeClient;

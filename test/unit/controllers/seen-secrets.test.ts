@@ -1,4 +1,4 @@
-// What of Secrets is remembered, for how long, and that no value is.
+// What is cached about Secrets and for how long. Their values never are.
 
 import t from "tap";
 import { type Secret, secrets } from "../../../src/api/kinds.ts";
@@ -9,7 +9,7 @@ import { FakeClock } from "../base/fake-clock.ts";
 const never = new AbortController().signal;
 const MINUTE = 60_000;
 
-t.test("a Secret that was there is not asked for again for a while", async (t) => {
+t.test("an existing Secret's key names are cached until they expire, and its values never", async (t) => {
   const clock = new FakeClock();
   const password = Buffer.from("hunter2").toString("base64");
   const applied = {
@@ -40,13 +40,13 @@ t.test("a Secret that was there is not asked for again for a while", async (t) =
   t.notMatch(JSON.stringify(remembered), password, "no value is kept");
   t.equal(asked, 1, "remembered");
   server.delete("main");
-  t.ok(await get("main"), "for a while it may be gone");
-  t.equal(await get("main", true), undefined, "unless it must be new");
+  t.ok(await get("main"), "a deleted Secret stays in the cache");
+  t.equal(await get("main", true), undefined, "unless the cache is bypassed");
   t.equal(await get("main"), undefined, "what is missing is not remembered");
   server.set("main", { apiVersion: "v1", kind: "Secret", metadata: { name: "main" } });
   t.strictSame((await get("main"))?.data, {});
   asked = 0;
   await clock.advance(10 * MINUTE);
   await get("main");
-  t.equal(asked, 1, "after a while it is looked at again");
+  t.equal(asked, 1, "it is read again after the entry expires");
 });

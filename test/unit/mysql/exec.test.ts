@@ -1,4 +1,4 @@
-// Real processes: what happens to one that ends, is missing, talks without end, or does not want to end.
+// Real child processes that exit, are missing, write too much output, or ignore SIGINT.
 
 import { readdirSync } from "node:fs";
 import process from "node:process";
@@ -20,7 +20,7 @@ t.test("exec() returns output and exit code", async (t) => {
   t.match(result, { code: 3, signal: null, stdout: "out\n", stderr: "err\n", timedOut: false });
 });
 
-t.test("exec() passes the given environment and input, and nothing of its own", async (t) => {
+t.test("exec() passes the given environment and input, and inherits no variable", async (t) => {
   process.env["EXEC_TEST_SECRET"] = "inherited";
   t.teardown(() => delete process.env["EXEC_TEST_SECRET"]);
   const request = sh("env | sort; cat", { env: { PATH: "/usr/bin:/bin", A: "1" }, stdin: "input" });
@@ -32,39 +32,49 @@ t.test("exec() passes the given environment and input, and nothing of its own", 
   t.notMatch(stdout, /EXEC_TEST_SECRET/, "nothing of the parent's");
 });
 
-t.test("exec() tells a missing program from a failing one", async (t) => {
+t.test("exec() reports a missing program as an error without an exit code", async (t) => {
   const result = await exec({ ...sh(""), file: "/no/such/program" }, NEVER);
   t.match(result, { code: null, error: /ENOENT/ });
 });
 
-t.test("exec() keeps no more than its limit", async (t) => {
+t.test("exec() truncates output at its limit", async (t) => {
   const result = await exec(sh("head -c 100000 /dev/zero >&2"), NEVER);
   t.equal(result.stderr.length, 64 << 10);
 });
 
-t.test("exec() interrupts when time is up", async (t) => {
+t.test("exec() sends SIGINT on timeout", async (t) => {
   const script = "trap 'echo finished; exit 0' INT; while :; do sleep 0.1; done";
   const result = await exec(sh(script, { timeoutMs: 300 }), NEVER);
   t.match(result, { code: 0, stdout: "finished\n", timedOut: true });
 });
 
-t.test("exec() kills what does not mind an interrupt", async (t) => {
+t.test("exec() kills a process that ignores SIGINT", async (t) => {
   const script = "trap '' INT; while :; do sleep 0.1; done";
   const result = await exec(sh(script, { timeoutMs: 200, killAfterMs: 200 }), NEVER);
   t.match(result, { code: null, signal: "SIGKILL", timedOut: true });
 });
 
-t.test("exec() interrupts when it is aborted", async (t) => {
+t.test("exec() sends SIGINT when it is aborted", async (t) => {
   const result = await exec(sh("exec sleep 60"), AbortSignal.abort());
   t.match(result, { code: null, signal: "SIGINT", timedOut: false });
 });
 
 const PINGS: readonly [name: string, code: number, stderr: string, state: string][] = [
-  ["alive", 0, "", "alive"],
-  ["refused by the server", 0, "mysqladmin: ... Access denied for user", "alive"],
-  ["nobody listens", 1, "error: 'Can't connect to MySQL server on '127.0.0.1:3306' (111)'", "down"],
-  ["it went away", 1, "ERROR 2013 (HY000): Lost connection", "down"],
-  ["no secure connection", 1, "ERROR 2061 (HY000): Authentication plugin ...", "unusable"],
+  ["the server answers", 0, "", "alive"],
+  ["the server denies access", 0, "mysqladmin: ... Access denied for user", "alive"],
+  [
+    "nothing listens on the port",
+    1,
+    "error: 'Can't connect to MySQL server on '127.0.0.1:3306' (111)'",
+    "down",
+  ],
+  ["the connection is lost", 1, "ERROR 2013 (HY000): Lost connection", "down"],
+  [
+    "authentication needs a secure connection",
+    1,
+    "ERROR 2061 (HY000): Authentication plugin ...",
+    "unusable",
+  ],
 ];
 
 for (const [name, code, stderr, state] of PINGS) {
@@ -75,7 +85,7 @@ for (const [name, code, stderr, state] of PINGS) {
   });
 }
 
-t.test("buildPingCommand() has no password", (t) => {
+t.test("buildPingCommand() puts no password in arguments or environment", (t) => {
   const places = { file: "mysqladmin", optionFile: "/run/client.cnf", path: "/usr/bin" };
   const { args, env } = buildPingCommand({ host: "127.0.0.1", port: 3306 }, places);
   t.equal(args[0], "--defaults-file=/run/client.cnf");

@@ -5,29 +5,33 @@ import type { Row, Session } from "../../../src/mysql/session.ts";
 const row = (memberId: string | null): Row => ({ uuid: "a", memberId, state: "ONLINE" });
 const [own, other, outside] = [row("a"), row("b"), row(null)];
 
-/** What the server answers, look by look. */
+/** The server's responses to successive queries. */
 const LOOKS = [
   { name: "a member of a group", answers: [[own, other]], members: ["a", "b"] },
-  { name: "a server outside of any group", answers: [[outside]], members: [] },
+  { name: "a server outside any group", answers: [[outside]], members: [] },
   {
-    name: "a view that changes while it is read, and hides the own row",
+    name: "queries again if a view change hides the local server's row",
     answers: [[other], [own]],
     members: ["a"],
   },
   {
-    name: "a view that changes while it is read, and has a row twice",
+    name: "queries again if a view change duplicates a row",
     answers: [[own, own, other], [own, other]],
     members: ["a", "b"],
   },
-  { name: "the same again and again", answers: [[other], [other], [other]], members: ["b"] },
+  {
+    name: "accepts an inconsistent view after three queries",
+    answers: [[other], [other], [other]],
+    members: ["b"],
+  },
 ];
 
 for (const { name, answers, members } of LOOKS) {
-  t.test(name, async (t) => {
+  t.test(`readMemberFacts(): ${name}`, async (t) => {
     const left = [...answers];
     const session = { query: () => Promise.resolve(left.shift()) } as unknown as Session;
     const found = await readMemberFacts(session);
     t.strictSame(found.members.map(({ uuid }) => uuid), members);
-    t.strictSame(left, [], "as many looks as it takes");
+    t.strictSame(left, [], "every scripted response was read");
   });
 }

@@ -10,7 +10,7 @@ const entry = (statement: string, { use = "", extra = "", set = "" } = {}) =>
   `# Query_time: 1.500000  Lock_time: 0.250000 Rows_sent: 1  Rows_examined: 900${extra}\n` +
   `${use && `use ${use};\n`}SET ${set}timestamp=1767323045;\n${statement};\n`;
 
-t.test("an entry's fields", (t) => {
+t.test("parseSlowLog() reads every field of an entry", (t) => {
   t.strictSame(parseSlowLog(FILE_HEAD + entry("SELECT 1,\n 2", { use: "orders" })), [{
     at: "2026-01-02T03:04:05.000006Z",
     user: "shop",
@@ -27,7 +27,7 @@ t.test("an entry's fields", (t) => {
   t.end();
 });
 
-t.test("random statements come back whole, and a cut file loses only its end", (t) => {
+t.test("random statements are parsed intact, and a truncated file loses only its last entry", (t) => {
   const parts = [
     "SELECT",
     "\n",

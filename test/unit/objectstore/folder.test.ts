@@ -1,4 +1,4 @@
-// A folder as a place for objects.
+// The object store on a local folder.
 
 import { readdirSync, writeFileSync } from "node:fs";
 import t from "tap";
@@ -7,7 +7,7 @@ import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 
 const signal = new AbortController().signal;
 
-t.test("objects are whole, listed by the beginning of their keys, and gone when deleted", async (t) => {
+t.test("a folder stores objects, lists only complete ones by key prefix, and deletes them", async (t) => {
   const root = t.testdir({});
   const store = new FolderStore(root);
   const listed = async (prefix: string) => {
@@ -31,7 +31,7 @@ t.test("objects are whole, listed by the beginning of their keys, and gone when 
   await t.rejects(store.get("../secret", signal), { code: "OBJECT_STORE" });
 });
 
-t.test("an error of the volume says what to do", async (t) => {
+t.test("a file system error names the remedy", async (t) => {
   const root = t.testdir({ a: "a file" });
   const store = new FolderStore(root);
   await t.rejects(store.put("a/b", toUploadBody(Buffer.from("")), signal), {

@@ -37,7 +37,7 @@ function shortBody(response: ServerResponse): void {
   response.write("short", () => response.destroy());
 }
 
-t.test("no call succeeds on a response that is not its result", async (t) => {
+t.test("no call succeeds on a response that is not a valid S3 result for it", async (t) => {
   const rows: [name: string, Scripted, succeeding: string[]][] = [
     ["a proxy's 404", PLAIN_404, []],
     ["NoSuchBucket", { status: 404, body: error("NoSuchBucket") }, []],
@@ -79,7 +79,7 @@ t.test("after a proxy's 404 an object is missing only if a listing says so", asy
   t.equal(String(await listed.store.get("a", signal)), "text");
 });
 
-t.test("a PUT without an ETag counts if the object can be read back", async (t) => {
+t.test("a PUT without an ETag succeeds if the object can be read back", async (t) => {
   const { asked, store } = await serve(t, [
     { status: 200, headers: {} },
     { status: 200, body: "text", headers: { "x-amz-request-id": "1" } },
@@ -101,7 +101,7 @@ t.test("a listing that cannot be trusted is an error that names the cause", asyn
     [404, error("NoSuchKey"), /the endpoint must not contain the bucket/],
   ];
   for (const [status, body, message] of rows) {
-    // The last response ends a client that would ask for ever.
+    // The last response stops a client that would otherwise loop forever.
     const { store } = await serve(t, [...Array(50).fill({ status, body }), { status: 403 }]);
     await t.rejects(listObjectKeys(store, "a/", signal), { message }, message.source);
   }
@@ -122,5 +122,9 @@ t.test("a part must be exactly the range that was asked for", async (t) => {
   }
   const { store } = await serve(t, [part(`${first}-${last}/${last + 1}`)]);
   t.equal(String(await store.getPart("a", first, signal)), "text");
-  await t.rejects(store.get("a", signal), { message: /4 bytes of the range/ }, "not the whole");
+  await t.rejects(
+    store.get("a", signal),
+    { message: /4 bytes of the range/ },
+    "a partial response is not a complete object",
+  );
 });

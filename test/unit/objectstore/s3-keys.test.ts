@@ -1,5 +1,5 @@
-// Where the keys for S3 come from: a mounted Secret that is renewed, or a role that a cloud lends, here played by a server on
-// this machine.
+// Where S3 credentials come from: a mounted Secret that may be rotated, or a cloud role, simulated
+// by a local server.
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -27,7 +27,7 @@ async function serve(t: Test, answer: (body: string, authorization: string) => s
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
-t.test("keys of a Secret are read anew each time, without the editor's line breaks", async (t) => {
+t.test("credentials are reread from the Secret on each use, without trailing line breaks", async (t) => {
   const directory = t.testdir({ accessKey: "a\n", secretKey: "s\r\n" });
   const keys = createS3CredentialsProvider({ directory, region, env: {}, clock: new FakeClock() });
   t.strictSame((await keys()).secretKey.reveal(), "s");
@@ -40,7 +40,7 @@ t.test("keys of a Secret are read anew each time, without the editor's line brea
   await t.rejects(keys(), { message: /needs the keys accessKey and secretKey/ });
 });
 
-t.test("a web identity lends keys, and again before they end", async (t) => {
+t.test("web identity credentials are cached, and renewed before they expire", async (t) => {
   const directory = t.testdir({ token: "jwt\n" });
   const clock = new FakeClock();
   let lent = 0;
@@ -72,7 +72,7 @@ t.test("a web identity lends keys, and again before they end", async (t) => {
   });
 });
 
-t.test("a Pod's identity lends keys", async (t) => {
+t.test("credentials are fetched from the Pod identity endpoint", async (t) => {
   const directory = t.testdir({ token: "proof" });
   const clock = new FakeClock();
   const url = await serve(t, (_, authorization) =>
@@ -92,7 +92,7 @@ t.test("a Pod's identity lends keys", async (t) => {
   );
 });
 
-t.test("without any of them it is said what to name", async (t) => {
+t.test("without any credentials, the error names credentialsSecret", async (t) => {
   t.throws(() => createS3CredentialsProvider({ region, env: {}, clock: new FakeClock() }), {
     message: /credentialsSecret/,
   });

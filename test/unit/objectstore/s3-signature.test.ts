@@ -44,7 +44,7 @@ t.test("buildSignedHeaders() gives the documented signatures", async (t) => {
   }
 });
 
-t.test("buildSignedHeaders() signs the token of keys that end", async (t) => {
+t.test("buildSignedHeaders() signs the session token of temporary credentials", async (t) => {
   const keys = { ...with_.keys, sessionToken: new Secret("a token") };
   const headers = buildSignedHeaders(request, { ...with_, keys });
   t.equal(headers["x-amz-security-token"], "a token");

@@ -1,4 +1,4 @@
-// What is read of S3's answers, also when texts need escapes and services write them in their own ways.
+// Parsing S3's XML responses, including escapes and differences between services.
 
 import process from "node:process";
 import t from "tap";
@@ -9,7 +9,7 @@ import {
 } from "../../../src/objectstore/s3-xml.ts";
 import { Chance } from "../../model/random.ts";
 
-t.test("parseObjectListing() reads a page and where the next one begins", async (t) => {
+t.test("parseObjectListing() reads a page and its continuation token", async (t) => {
   const page =
     `<?xml version="1.0"?>\n<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
     <Name>b</Name><Prefix>x</Prefix><IsTruncated>true</IsTruncated>
@@ -28,7 +28,7 @@ const ENTITIES: readonly [string, string][] = [["&", "&amp;"], ["<", "&lt;"], ["
   "&quot;",
 ], ["'", "&#39;"]];
 
-t.test("findXmlElementText() gives back any text that was escaped, by name or by number", async (t) => {
+t.test("findXmlElementText() decodes named and numeric entities", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 500; run++) {
@@ -53,7 +53,7 @@ t.test("findXmlElementText() gives back any text that was escaped, by name or by
   t.equal(findXmlElementText("<Other/>", "Key"), "");
 });
 
-t.test("a listing is accepted only whole, wherever it is cut", async (t) => {
+t.test("a truncated listing is rejected, wherever it is cut", async (t) => {
   for (let seed = 1; seed <= 20; seed++) {
     const chance = new Chance(seed);
     const items = Array.from(

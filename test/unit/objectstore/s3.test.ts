@@ -1,4 +1,5 @@
-// What the client does when the service is away, busy, or says no: by a server on this machine that is told its answers.
+// What the S3 client does when the service is down, busy or refuses a request, against a scripted
+// local server.
 
 import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
@@ -29,7 +30,7 @@ async function* onePart(): AsyncGenerator<Buffer> {
   yield TEXT.data;
 }
 
-t.test("what passes is tried again until it is done", async (t) => {
+t.test("transient failures are retried until the request succeeds", async (t) => {
   const drop = (response: ServerResponse) => response.destroy();
   const busy = [{ status: 503 }, { status: 500 }, { status: 429 }, drop];
   const headers = { "x-amz-server-side-encryption": "AES256" };
@@ -40,7 +41,7 @@ t.test("what passes is tried again until it is done", async (t) => {
   t.match(asked[4]?.headers, { "content-length": "4", "x-amz-server-side-encryption": "AES256" });
 });
 
-t.test("a refusal is told at once, with what to do", async (t) => {
+t.test("a permanent error is reported at once, with its remedy", async (t) => {
   const rows: [number, string, RegExp][] = [
     [403, "SignatureDoesNotMatch", /403 SignatureDoesNotMatch a text; correct secretKey/],
     [403, "InvalidAccessKeyId", /correct accessKey/],
@@ -55,14 +56,14 @@ t.test("a refusal is told at once, with what to do", async (t) => {
   }
 });
 
-t.test("a service that stays away is given up when the patience is over", async (t) => {
+t.test("retries stop after the timeout if the service stays unavailable", async (t) => {
   const { asked, clock, store } = await serve(t, [{ status: 503, body: error("SlowDown") }]);
   await t.rejects(store.get("a", signal), { message: /GET a in bucket b at http:.*503 SlowDown/ });
   t.ok(asked.length > 5 && asked.length < 30, `${asked.length} tries`);
   t.ok(clock.monotonic() > 40_000 && clock.monotonic() <= 60_000, `${clock.monotonic()} ms`);
 });
 
-t.test("a listing has all its pages, and what is not there is undefined", async (t) => {
+t.test("a listing includes all pages, and a missing object is undefined", async (t) => {
   const more = "<IsTruncated>true</IsTruncated><NextContinuationToken>n+/=</NextContinuationToken>";
   const { asked, store } = await serve(t, [
     { status: 200, body: listing(["a/1"], more) },
@@ -76,7 +77,7 @@ t.test("a listing has all its pages, and what is not there is undefined", async 
   t.equal(await store.get("a/3", signal), undefined);
 });
 
-t.test("keys that could leave their place are refused before anything is sent", async (t) => {
+t.test("malformed keys and path traversal are refused before any request", async (t) => {
   const { asked, store } = await serve(t, [{ status: 200 }]);
   for (const key of ["../a", "a//b", "/a", "a b", "", "a/.."]) {
     await t.rejects(store.get(key, signal), { code: "OBJECT_STORE" }, JSON.stringify(key));
@@ -84,7 +85,7 @@ t.test("keys that could leave their place are refused before anything is sent", 
   t.equal(asked.length, 0);
 });
 
-t.test("transient errors are retried whatever their status is", async (t) => {
+t.test("transient error codes are retried regardless of the HTTP status", async (t) => {
   const rows: [number, string][] = [
     [400, "RequestTimeout"],
     [409, "OperationAborted"],
@@ -127,7 +128,7 @@ t.test("every PUT has a signed Content-MD5, as Object Lock demands", async (t) =
   for (const { headers } of puts) t.match(headers.authorization, /SignedHeaders=content-md5;/);
 });
 
-t.test("a credential service that is busy is asked again", async (t) => {
+t.test("a request to a busy credential service is retried", async (t) => {
   const credentials =
     "<Credentials><AccessKeyId>k</AccessKeyId><SecretAccessKey>s</SecretAccessKey>" +
     "<SessionToken>t</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials>";
@@ -193,7 +194,7 @@ t.test("a redirect is followed only within the same service", async (t) => {
   t.equal(other.asked.length, 0, "the other server got nothing");
 });
 
-t.test("an endpoint that is an IP address asks for path style at once", async (t) => {
+t.test("an IP address as endpoint fails at once, and the error suggests forcePathStyle", async (t) => {
   const { clock, store } = await serve(t, [OK], { place: { forcePathStyle: false } });
   await t.rejects(store.get("a", signal), { message: /set forcePathStyle: true/ });
   t.equal(clock.monotonic(), 0);

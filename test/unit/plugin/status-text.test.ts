@@ -7,7 +7,7 @@ const condition = (type: string, status: string, reason: string, message: string
   ...{ type, status, reason, message, lastTransitionTime: "" },
 });
 
-t.test("a Cluster in trouble", (t) => {
+t.test("status shows a degraded Cluster's members, pending plan and Events", (t) => {
   const cluster = {
     metadata,
     status: {
@@ -53,7 +53,7 @@ Lag not shown: no right
   t.end();
 });
 
-t.test("a Cluster that nobody has seen", (t) => {
+t.test("status says when a Cluster has not been reconciled yet", (t) => {
   t.equal(
     renderClusterStatus({ metadata } as never, none),
     "db/main: not reconciled yet\n",
@@ -61,7 +61,7 @@ t.test("a Cluster that nobody has seen", (t) => {
   t.end();
 });
 
-t.test("the recovery window, and archiving unless it is off or healthy", async (t) => {
+t.test("status shows the recovery window, and Archiving only if it is unhealthy", async (t) => {
   const text = (archiving: object, recoveryWindow?: object): string =>
     renderClusterStatus(
       { metadata, status: { conditions: [archiving], recoveryWindow } } as never,

@@ -117,7 +117,7 @@ const OBSTACLES: Record<string, SourceFacts> = {
   "that the source has purged": facts({}, { donor: aServer({ executed: `${UUID}:1-2` }) }),
 };
 
-t.test("each obstacle has its remedy", async (t) => {
+t.test("each obstacle is reported with its remedy", async (t) => {
   for (const [text, given] of Object.entries(OBSTACLES)) {
     const found = decideSourceCopy(given).obstacles.map((one) => one.includes(text) ? text : one);
     t.strictSame(found, [text], text);
@@ -135,9 +135,9 @@ const METHODS: readonly (readonly [string, SourceFacts, string])[] = [
   ["a requested dump", facts({}, DUMP), "Dump"],
   ["no BACKUP_ADMIN", facts({ grants: [DUMP_GRANT] }), "Dump"],
   ["no plugin", facts({ plugins: [] }), "Dump"],
-  ["the series before", facts({}, runs("9.7.4")), "Dump"],
+  ["a source of the previous series", facts({}, runs("9.7.4")), "Dump"],
   ["an early 8.0", facts(set({ version: "8.0.36" }), runs("8.0.40")), "Dump"],
-  ["another processor", facts(set({ version_compile_machine: "aarch64" })), "Dump"],
+  ["another CPU architecture", facts(set({ version_compile_machine: "aarch64" })), "Dump"],
   ["an IPv6 address", facts({}, { from: { method: "Auto", host: "::1" } }), "Dump"],
 ];
 
@@ -147,7 +147,7 @@ t.test("a source without obstacles is cloned if possible", async (t) => {
   }
 });
 
-t.test("a Cluster's clone needs its series, and may share its server IDs", async (t) => {
+t.test("cloning a Cluster needs the same MySQL series, and allows the same server IDs", async (t) => {
   t.strictSame(classifyClusterClone(facts(set({ server_id: "1000" }))), []);
   t.match(classifyClusterClone(facts({}, runs("9.7.4"))), [/spec.version to "8.4.2"/]);
 });

@@ -1,4 +1,4 @@
-// Which events run in a copy, by what the primary had before and after it.
+// Which scheduled events are enabled in a copy, given their state on the primary before and after.
 
 import t from "tap";
 import {
@@ -22,8 +22,8 @@ t.test("an event runs in the copy if it ran at the copy's point in time", async 
     boolean,
   ];
   const rows: Row[] = [
-    ["enabled all along", on(1), 1, on(1), true],
-    ["disabled all along", off(1), 1, off(1), false],
+    ["enabled throughout", on(1), 1, on(1), true],
+    ["disabled throughout", off(1), 1, off(1), false],
     ["created during the copy", [], 2, on(2), true],
     ["created disabled during the copy", [], 2, off(2), false],
     ["enabled during the copy", off(1), 2, on(2), true],
@@ -34,7 +34,7 @@ t.test("an event runs in the copy if it ran at the copy's point in time", async 
     ["enabled within the second of the first reading", off(1), 1, on(1), true],
     ["changed during the copy and again after it", off(1), 2, on(3), true],
     ["a new primary has not enabled it yet", on(1), 1, replicated(1), true],
-    ["it came by replication and was never enabled", replicated(1), 1, replicated(1), false],
+    ["replicated and never enabled", replicated(1), 1, replicated(1), false],
   ];
   for (const [name, before, copiedAt, after, runs] of rows) {
     const running = selectScheduledEventsToEnable({ before, after, copy: replicated(copiedAt) });

@@ -1,4 +1,4 @@
-// Whose data is copied, as a table of situations.
+// Which member a backup is cloned from.
 
 import t from "tap";
 import { chooseDonor, type GroupMemberRow } from "../../../../src/backup/create/donor.ts";
@@ -8,12 +8,12 @@ const row = (host: string, changes: Partial<GroupMemberRow> = {}): GroupMemberRo
 );
 const primary = row("main-0", { role: "PRIMARY" });
 
-t.test("chooseDonor()", async (t) => {
+t.test("chooseDonor() prefers an ONLINE secondary of the same version", async (t) => {
   const rows: [string, GroupMemberRow[], string | RegExp][] = [
     ["a secondary before the primary", [primary, row("main-1")], "main-1"],
     ["the primary when it is alone", [primary], "main-0"],
     [
-      "nobody who is still coming",
+      "a RECOVERING member is skipped",
       [primary, row("main-1", { state: "RECOVERING" }), row("main-2")],
       "main-2",
     ],

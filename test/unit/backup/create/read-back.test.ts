@@ -1,4 +1,4 @@
-// What a storage accepted is read back before anything reports success.
+// Uploaded objects are read back before success is reported.
 
 import t from "tap";
 import { checkBackupStorageAccess } from "../../../../src/backup/create/create.ts";

@@ -1,5 +1,5 @@
-// The window of `backup list`, and that a restore reaches whatever it promises. Transaction N is
-// committed at second N, and the backup has 1 to 10.
+// The recovery window that `backup list` shows: a restore must reach every time in it. Transaction
+// N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
 import type { ArchiveCheckpoint } from "../../../../src/api/backup/log-archive.ts";
@@ -18,7 +18,7 @@ type Log = {
   /** Each transaction is one chunk. This one is not in the storage. */
   lost?: number | undefined;
   lacksBegin?: boolean;
-  /** Written by release 696730c; "cloned": the server's sets lack what came before this log. */
+  /** Written by release 0.2.0; "cloned": the server's sets lack what came before this log. */
   old?: "plain" | "cloned" | undefined;
 };
 type Archive = { logs: Log[]; alive?: number | undefined; isSuperseded?: boolean };
@@ -86,7 +86,7 @@ function refusalOf(
   }
 }
 
-/** Checks the promise against PointInTimeRecoveryPlanner, and describes the window in seconds. */
+/** Checks the window against PointInTimeRecoveryPlanner, and describes the window in seconds. */
 function judge(archive: Archive): { window: string; refusals: string[] } {
   const built = build(archive);
   const { earliest, latest, limit, unconfirmedLatest } = deriveRecoveryWindow(built.index, BACKUP);
@@ -107,7 +107,7 @@ const CASES: [string, Archive, string][] = [
   ["no archive", { logs: [] }, "none, noArchive"],
   ["up to the newest checkpoint", { logs: [first, second], alive: 40 }, "to 40"],
   ["an archive that ends before the backup", { logs: [{ from: 1, to: 5 }], alive: 6 }, "none"],
-  ["an ended history", { logs: [first], alive: 40, isSuperseded: true }, "to 40, superseded"],
+  ["a superseded history", { logs: [first], alive: 40, isSuperseded: true }, "to 40, superseded"],
   ["a gap", { logs: [first, { from: 25, to: 30 }], alive: 40 }, "to 20.5, gap"],
   ["a gap right after the backup", { logs: [second], alive: 40 }, "none, gap"],
   [
@@ -127,28 +127,37 @@ const CASES: [string, Archive, string][] = [
     logs: [{ ...first, lost: 12 }, { from: 5, to: 30 }],
     alive: 40,
   }, "to 40"],
-  ["logs in another order", { logs: [second, first, { from: 31, to: 35 }], alive: 40 }, "to 40"],
-  ["696730c: unbroken", { logs: [oldFirst, oldSecond], alive: 40 }, "to 40"],
-  ["696730c: a hole", { logs: [oldFirst, { ...oldSecond, lost: 25 }], alive: 40 }, "none, gap"],
-  ["696730c: a gap", { logs: [oldFirst, { ...oldSecond, from: 25 }], alive: 40 }, "none, gap"],
+  ["logs out of order", { logs: [second, first, { from: 31, to: 35 }], alive: 40 }, "to 40"],
+  ["0.2.0 archive: unbroken", { logs: [oldFirst, oldSecond], alive: 40 }, "to 40"],
   [
-    "696730c: only an open first log",
+    "0.2.0 archive: a lost chunk",
+    { logs: [oldFirst, { ...oldSecond, lost: 25 }], alive: 40 },
+    "none, gap",
+  ],
+  [
+    "0.2.0 archive: a gap",
+    { logs: [oldFirst, { ...oldSecond, from: 25 }], alive: 40 },
+    "none, gap",
+  ],
+  [
+    "0.2.0 archive: only an open first log",
     { logs: [{ ...oldFirst, closed: false }], alive: 40 },
     "none, perhaps 40",
   ],
-  ["696730c: a clone that overlaps", {
+  ["0.2.0 archive: a clone that overlaps", {
     logs: [oldFirst, { from: 18, to: 30, closed: true, old: "cloned" }],
     alive: 40,
   }, "to 40"],
-  ["696730c: a clone that hides a gap", {
+  ["0.2.0 archive: a clone that hides a gap", {
     logs: [oldFirst, { from: 25, to: 30, closed: true, old: "cloned" }],
     alive: 40,
   }, "none, perhaps 40"],
-  ["696730c, continued by this version", { logs: [oldFirst, second], alive: 40 }, "to 40"],
+  ["0.2.0 archive, continued by this version", { logs: [oldFirst, second], alive: 40 }, "to 40"],
 ];
 
 for (const [name, archive, window] of CASES) {
-  t.test(name, async (t) => t.strictSame(judge(archive), { window, refusals: [] }));
+  t.test(`recovery window: ${name}`, async (t) =>
+    t.strictSame(judge(archive), { window, refusals: [] }));
 }
 
 t.test("no time in the window of a random archive is refused", async (t) => {

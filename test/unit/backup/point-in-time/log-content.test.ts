@@ -1,4 +1,4 @@
-// Where an archived log is cut: random logs, broken off anywhere, and read in pieces of any size.
+// Where an archived log is cut: random logs, truncated anywhere, and read in pieces of any size.
 
 import t from "tap";
 import { BinaryLogTransactionCollector } from "../../../../src/backup/point-in-time/log-content.ts";
@@ -27,7 +27,7 @@ const setOf = (some: Written[]) =>
     ),
   );
 
-t.test("a log is cut between transactions, wherever it breaks off", async (t) => {
+t.test("a log is cut between transactions, wherever it is truncated", async (t) => {
   const wrong = [];
   for (let seed = 1; seed <= SEEDS; seed++) {
     const chance = new Chance(seed);
@@ -50,7 +50,7 @@ t.test("a log is cut between transactions, wherever it breaks off", async (t) =>
   t.strictSame(wrong, []);
 });
 
-t.test("bytes that are missing from the middle of a log are damage", async (t) => {
+t.test("bytes missing from the middle of a log are reported as damage", async (t) => {
   const unnoticed = [];
   for (let seed = 1; seed <= SEEDS; seed++) {
     const chance = new Chance(seed);

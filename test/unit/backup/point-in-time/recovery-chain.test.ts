@@ -1,4 +1,4 @@
-// Which set a recovery must reach, or why it is refused. Transaction N is committed at second N, and the backup has 1 to 10.
+// Which GTID set a recovery must reach, or why it is refused. Transaction N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
 import type { BinaryLogArchiveIndex } from "../../../../src/backup/point-in-time/archive-index.ts";
@@ -14,7 +14,7 @@ type Log = {
   closed?: boolean;
   /** The last transaction that the storage still has. */
   stored?: number;
-  /** As release 696730c wrote it, with this as the set before it. */
+  /** Written by release 0.2.0, with this as the last transaction of its previous GTID set. */
   old?: number;
 };
 type Case = {
@@ -85,16 +85,16 @@ const CASES: [string, Case, string | RegExp][] = [
   ["before a gap", { logs: gap, alive: 40, until: 15 }, "1-15 at 15"],
   ["in a gap", { logs: gap, alive: 40, until: 22 }, /has a gap.*:21-30\. .* is .*:20Z$/],
   ["latest after a gap", { logs: gap, alive: 40, until: LATEST }, /has a gap/],
-  ["before a lost end", { logs: short, alive: 40, until: 23 }, "1-23 at 23"],
-  ["in a lost end", { logs: short, alive: 40, until: 27 }, /lacks its bytes.* is .*:25Z$/],
+  ["before a log's lost tail", { logs: short, alive: 40, until: 23 }, "1-23 at 23"],
+  ["in a log's lost tail", { logs: short, alive: 40, until: 27 }, /lacks its bytes.* is .*:25Z$/],
   ["latest without the checkpoint", { logs: two, until: LATEST }, /checkpoint is missing/],
   [
-    "latest of an ended history",
+    "latest of a superseded history",
     { logs: two, alive: 40, until: LATEST, isSuperseded: true },
     /ended this backup's history.* is .*:40Z$/,
   ],
   [
-    "a time of an ended history",
+    "a time of a superseded history",
     { logs: two, alive: 40, until: 35, isSuperseded: true },
     "1-30 at 35",
   ],
@@ -103,22 +103,22 @@ const CASES: [string, Case, string | RegExp][] = [
     alive: 40,
     until: LATEST,
   }, "1-30 at 40"],
-  ["logs that are named in another order", {
+  ["logs whose names sort out of order", {
     logs: [{ from: 21, to: 25 }, { from: 1, to: 20 }, { from: 26, to: 30 }],
     alive: 40,
     until: 23,
   }, "1-23 at 23"],
   [
-    "old format: idle until alive",
+    "0.2.0 archive: an idle time before the last heartbeat",
     { logs: [{ from: 1, to: 20, old: 0 }], alive: 40, until: 35 },
     "1-20 at 35",
   ],
-  ["old format: a clone that overlaps", {
+  ["0.2.0 archive: a clone that overlaps", {
     logs: [{ from: 1, to: 20, old: 0 }, { from: 18, to: 30, old: 0 }],
     alive: 40,
     until: LATEST,
   }, "1-30 at 40"],
-  ["old format: a clone that does not", {
+  ["0.2.0 archive: a clone that does not overlap", {
     logs: [{ from: 1, to: 20, old: 0 }, { from: 25, to: 30, old: 0 }],
     alive: 40,
     until: 27,
@@ -126,7 +126,7 @@ const CASES: [string, Case, string | RegExp][] = [
 ];
 
 for (const [name, given, expected] of CASES) {
-  t.test(name, async (t) => {
+  t.test(`recovery target: ${name}`, async (t) => {
     if (typeof expected === "string") t.equal(recover(given), expected);
     else t.match(recover(given), expected);
   });

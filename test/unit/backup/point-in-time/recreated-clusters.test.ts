@@ -20,14 +20,18 @@ const rows: [string, { root: string; start: string; gtids: string }, boolean][] 
   ["on kept volumes", { root: "team/db.main.2", start: "100000", gtids: `${UUID}:1-20` }, true],
   ["from an older backup", { root: "team/db.main.2", start: "110000", gtids: `${UUID}:1-3` }, true],
   ["empty", { root: "team/db.main.2", start: "110000", gtids: `${OTHER_UUID}:1-20` }, false],
-  ["a copy beside it", { root: "team/db.main.2", start: "095959", gtids: `${UUID}:1-20` }, false],
+  ["a copy that runs in parallel", {
+    root: "team/db.main.2",
+    start: "095959",
+    gtids: `${UUID}:1-20`,
+  }, false],
   ["another name", { root: "team/db.main-2.2", start: "110000", gtids: `${UUID}:1-20` }, false],
   ["another prefix", { root: "db.main.2", start: "110000", gtids: `${UUID}:1-20` }, false],
   ["its own archive", { root: ROOT, start: "100000", gtids: `${UUID}:1-20` }, false],
 ];
 
 for (const [name, { gtids, root, start }, expected] of rows) {
-  t.test(`a later Cluster: ${name}`, async (t) => {
+  t.test(`whether a later Cluster supersedes an archive: ${name}`, async (t) => {
     const store = new FolderStore(t.testdir({}));
     const log = `e-0/20260102${start}-0a1b2c3d.000001`;
     const put = (key: string, record: object) =>

@@ -1,4 +1,4 @@
-// Whether a Backup fits its Cluster's archive, and how a single Backup says that it does not.
+// Whether a Backup matches its Cluster's archive, and how a mismatch is reported.
 
 import t from "tap";
 import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup/backup.ts";
@@ -9,7 +9,7 @@ import type { EventContent } from "../../../../src/controllers/write/recorder.ts
 import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, archiving } from "../schedule/builders.ts";
 
-t.test("isSameStorage()", async (t) => {
+t.test("isSameStorage() compares locations, not credentials or spelling", async (t) => {
   const s3 = (more: object = {}) => ({ s3: { bucket: "b", ...more } });
   const at = (endpoint: string) => s3({ endpoint });
   const claim = (path?: string) => ({ persistentVolumeClaim: { claimName: "b", path } });
@@ -17,7 +17,7 @@ t.test("isSameStorage()", async (t) => {
     ["other credentials", s3(), s3({ credentialsSecret: { name: "k" }, region: "x" }), true],
     ["another spelling", at("Store.example"), at("https://store.example:443/"), true],
     ["AWS by name", s3(), at("s3.eu-central-1.amazonaws.com"), true],
-    ["an endpoint that is no URL", at("[:"), at("[:"), true],
+    ["an endpoint that is not a URL", at("[:"), at("[:"), true],
     ["one folder of a claim", claim("x"), claim("x"), true],
     ["another bucket", s3(), s3({ bucket: "c" }), false],
     ["another prefix", s3(), s3({ prefix: "x" }), false],
@@ -55,7 +55,7 @@ t.test("a stored Backup names each mismatch in its condition", async (t) => {
   });
 });
 
-t.test("a single Backup gets a Warning for each, a scheduled one leaves that to its schedule", async (t) => {
+t.test("a manual Backup gets a Warning for each mismatch, and a scheduled one gets none", async (t) => {
   const seen: string[] = [];
   const emit = (_: unknown, { reason, type }: EventContent) => void seen.push(`${type} ${reason}`);
   const stores = { of: () => new Map([["db/main", cluster]]) };

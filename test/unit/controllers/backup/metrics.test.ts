@@ -4,7 +4,7 @@ import t from "tap";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { registerBackupMetrics } from "../../../../src/controllers/backup/metrics.ts";
 
-t.test("the newest complete backup and the last drill have a time for each Cluster", async (t) => {
+t.test("metrics give the times of each Cluster's newest complete backup and last restore test", async (t) => {
   const backup = (cluster: string, timeCompleted?: string) => ({
     metadata: { name: "b", namespace: "db" },
     spec: { cluster: { name: cluster } },
@@ -28,5 +28,9 @@ t.test("the newest complete backup and the last drill have a time for each Clust
   t.match(metrics.render(), new RegExp(`backup_complete_seconds${labels} 60\n`));
   t.match(metrics.render(), new RegExp(`backup_verified_seconds${labels} 120\n`));
   made = [];
-  t.match(metrics.render(), new RegExp(`backup_complete_seconds${labels} 60\n`), "it grows old");
+  t.match(
+    metrics.render(),
+    new RegExp(`backup_complete_seconds${labels} 60\n`),
+    "the time remains after the Backups are deleted",
+  );
 });

@@ -1,4 +1,4 @@
-// What a pass over a Backup does, as a table of situations, and the Job that it makes.
+// What a reconcile of a Backup does in each situation, and the Job that it creates.
 
 import t from "tap";
 import {
@@ -58,18 +58,18 @@ const ran = (end: Parameters<typeof aJob>[1], pods: BackupReconcileInput["pods"]
   snapshot({ jobs: [aJob("nightly-backup", end)], pods });
 const failed = aTry("backup", 1, [1, "cannot list bucket b: 403"]);
 
-t.test("planBackup()", async (t) => {
+t.test("planBackup() gives the reason, message and Job for each situation", async (t) => {
   const rows: [
     string,
     BackupReconcileInput,
     { reason: string; message: RegExp; create?: string },
   ][] = [
-    ["nothing is in the way", snapshot(), {
+    ["nothing blocks it", snapshot(), {
       reason: "Running",
       message: /^Job nightly-backup is taking the backup$/,
       create: "nightly-backup",
     }],
-    ["the Cluster is not there", snapshot({ cluster: undefined }), {
+    ["the Cluster does not exist", snapshot({ cluster: undefined }), {
       reason: "ClusterNotReady",
       message: /Cluster db\/main does not exist/,
     }],
@@ -87,7 +87,7 @@ t.test("planBackup()", async (t) => {
       create: "nightly-backup",
     }],
     [
-      "a dump of the server's own tables",
+      "a dump of a system database",
       snapshot({ backup: aDump("mysql") }),
       {
         reason: "InvalidSpec",
@@ -100,7 +100,7 @@ t.test("planBackup()", async (t) => {
       { reason: "InvalidSpec", message: /dumps cannot be encrypted/ },
     ],
     [
-      "a dump without a view that nobody can read",
+      "a dump that leaves out an unreadable view",
       ran("complete", [
         aTry("backup", 2, [0, renderBackupResult({ ...result, leftOut: ["a.v"] })]),
       ]),
@@ -117,28 +117,28 @@ t.test("planBackup()", async (t) => {
       reason: "Running",
       message: /is taking the backup$/,
     }],
-    ["its Job tries again", ran("running", [aTry("backup", 2), failed]), {
+    ["its Job retries", ran("running", [aTry("backup", 2), failed]), {
       reason: "Retrying",
       message: /retrying after the error: cannot list bucket b: 403$/,
     }],
-    ["no node has room for its Pod", ran("running", [unscheduled("0/3 nodes")]), {
+    ["its Pod cannot be scheduled", ran("running", [unscheduled("0/3 nodes")]), {
       reason: "Running",
       message: /blocked: its Pod cannot be scheduled: Unschedulable: 0\/3 nodes/,
     }],
     [
-      "its volume is about to be made",
+      "its volume is about to be created",
       ran("running", [unscheduled("waiting for ephemeral volume controller")]),
       {
         reason: "Running",
         message: /is taking the backup$/,
       },
     ],
-    ["its Job has given up", ran("failed", [failed]), {
+    ["its Job has failed", ran("failed", [failed]), {
       reason: "JobFailed",
       message: /has failed: cannot list bucket b: 403\. Fix the cause/,
     }],
     [
-      "its Job was too slow, and its Pods are gone",
+      "its Job exceeded the deadline, and its Pods are gone",
       snapshot({ jobs: [aJob("nightly-backup", "failed", "was active longer")] }),
       {
         reason: "JobFailed",
@@ -167,7 +167,7 @@ t.test("planBackup()", async (t) => {
   }
 });
 
-t.test("the status has what the Job said, and keeps when it began", async (t) => {
+t.test("the status records the Job's result and start time", async (t) => {
   const stored = ran("complete", [aTry("backup", 1, [0, renderBackupResult(result)])]);
   const plan = planBackup(stored);
   t.strictSame(plan && deriveBackupStatus(stored, plan), {
@@ -182,11 +182,11 @@ t.test("the status has what the Job said, and keeps when it began", async (t) =>
     storedSize: "3.0 MiB",
   });
   const long = renderBackupResult({ ...result, gtidExecuted: "u:1-5,".repeat(1000) });
-  t.ok(long.length < 4096, "what Kubernetes keeps of it is whole");
+  t.ok(long.length < 4096, "the result fits into a termination message");
   t.equal(formatByteSize(1023 * 2 ** 30), "1.0 TiB");
 });
 
-t.test("its Job has a server of the members on a volume of its own, and no password in sight", async (t) => {
+t.test("a backup Job runs its own server on a temporary volume, and mounts its credentials", async (t) => {
   const job = planBackup(snapshot())?.create;
   const pod = job?.spec.template?.spec;
   t.strictSame(pod?.initContainers?.map(({ name }) => name), [
@@ -206,16 +206,16 @@ t.test("its Job has a server of the members on a volume of its own, and no passw
     args[args.indexOf("--path") + 1],
     "a/b/db.main.uid-of-m/backups/20260102T030405Z-11111111",
   );
-  t.match(args.at(-1), /"caBundle":"\$\$\(HOME\)"/, "Kubernetes puts nothing in place of it");
+  t.match(args.at(-1), /"caBundle":"\$\$\(HOME\)"/, "Kubernetes does not expand it");
   for (const name of ["operator-storage-keys", "root-password"]) {
     t.ok(container?.volumeMounts?.some((mount) => mount.name === name), name);
   }
   const server = pod?.initContainers?.at(-1);
-  t.equal(server?.restartPolicy, "Always", "it ends with the Pod");
+  t.equal(server?.restartPolicy, "Always", "the server stops with the Pod");
   t.notOk(server?.volumeMounts?.some(({ name }) => name === "operator-storage-keys"));
 });
 
-t.test("the Job of a dump has a key as the original had it, and no volume but those it needs", async (t) => {
+t.test("a dump Job has one container, a key in the original operator's style, and a volume for each mount", async (t) => {
   const job = planBackup(snapshot({ backup: aDump("$(a)") })).create;
   const { containers = [], initContainers = [], volumes = [] } = job?.spec.template?.spec ?? {};
   const [container] = containers;
@@ -228,7 +228,7 @@ t.test("the Job of a dump has a key as the original had it, and no volume but th
   t.strictSame(container?.volumeMounts?.filter(({ name }) => !names.has(name)), []);
 });
 
-t.test("its Pod has no volume twice, also if the members have an archive elsewhere", async (t) => {
+t.test("a backup Pod has no duplicate volume when the members archive to other storage", async (t) => {
   const archive = {
     storageProvider: { s3: { bucket: "c", credentialsSecret: { name: "others" } } },
   };
@@ -244,7 +244,7 @@ t.test("its Pod has no volume twice, also if the members have an archive elsewhe
   t.equal(keys?.secret?.secretName, "keys");
 });
 
-t.test("Jobs have names that Kubernetes takes, whatever the Backup is called", async (t) => {
+t.test("a Job's name is valid for any Backup name", async (t) => {
   for (const name of ["a", "x".repeat(56), `${"x".repeat(40)}.${"y".repeat(200)}`]) {
     const backup = aBackup();
     backup.metadata.name = name;
@@ -258,7 +258,7 @@ t.test("a finished Job releases its volume after 15 minutes", async (t) => {
   t.equal(planBackup(snapshot()).create?.spec.ttlSecondsAfterFinished, 900);
 });
 
-t.test("a dump has a key of its own, keeps an earlier one, and records its hash", async (t) => {
+t.test("a dump has a unique key, keeps one that is already recorded, and records its hash", async (t) => {
   const dump = { executor: { mysqldump: { databases: [{ name: "shop" }] } } };
   const keyOf = (backup: Backup) => {
     const args = planBackup(snapshot({ backup })).create?.spec.template.spec?.containers[0]?.args;

@@ -27,7 +27,7 @@ function samples(spec: object, status: object, others: Record<string, object[]> 
     .map(([, name, value]) => `${name} ${value}`).sort();
 }
 
-t.test("registerPointInTimeRecoveryMetrics()", async (t) => {
+t.test("recovery metrics give the recovery window and whether a backup is usable", async (t) => {
   const recoveryWindow = { earliest: at(20), latest: at(30) };
   const reason = (type: string, reason: string) => ({ conditions: [{ type, reason }] });
   const rows: [string, string[], string[]][] = [

@@ -93,7 +93,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
   };
 }
 
-/** Everything that a Cluster needs as it is after its plan was carried out, with uids as a server gives. */
+/** All objects of a Cluster after its writes, with UIDs as the API server assigns them. */
 export function liveObjects(cluster: Cluster): KubeObject[] {
   const fresh = { ...cluster };
   delete fresh.status;

@@ -1,4 +1,4 @@
-// Which Clusters a watched object concerns, what is counted, and what passwords look like.
+// Which Clusters a watched object belongs to, the Cluster count metrics, and generated passwords.
 
 import t from "tap";
 import { CLUSTER_LABEL } from "../../../../src/api/labels.ts";
@@ -29,8 +29,8 @@ const rows: [string, object, string[]][] = [
     "db/main",
     "db/owner",
   ]],
-  ["an owner that does not control", owner("Cluster", ours, false), []],
-  ["a Cluster of another group", owner("Cluster", "example.com/v1"), []],
+  ["an owner that is not the controller", owner("Cluster", ours, false), []],
+  ["a Cluster of another API group", owner("Cluster", "example.com/v1"), []],
   ["neither", {}, []],
 ];
 
@@ -45,7 +45,7 @@ for (const [name, metadata, expected] of rows) {
   });
 }
 
-t.test("clusterWatches() names no Secrets, and nothing but Clusters without the label", async (t) => {
+t.test("clusterWatches() watches no Secrets, and selects every kind but Cluster by label", async (t) => {
   for (const namespaces of [[], ["db", "other"]]) {
     for (const source of clusterWatches(namespaces)) {
       t.not(source.type.kind, "Secret");
@@ -55,14 +55,14 @@ t.test("clusterWatches() names no Secrets, and nothing but Clusters without the 
   }
 });
 
-t.test("a Cluster whose newest state cannot be read is left alone, and said so", async (t) => {
+t.test("a Cluster that cannot be parsed is not reconciled, and this is logged", async (t) => {
   const streams = new Streams();
   const lines: string[] = [];
   const write = (line: string) => void lines.push(line);
   const clock = new FakeClock();
   const log = createLogger({ level: "warn", format: "text", write, clock });
   const metrics = new MetricRegistry();
-  const client = streams.client(); // a pass would ask it for what it does not know, and fail differently
+  const client = streams.client(); // a reconcile would fail on it with another error
   const watched = clusterWatches([]);
   const stores = new Stores({ name: "cluster", client, watched, clock, log, metrics });
   const controller = createClusterController({
@@ -86,7 +86,7 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   );
 });
 
-t.test("ClusterCountMetrics counts under the original names", async (t) => {
+t.test("ClusterCountMetrics uses the original operator's metric names", async (t) => {
   const metrics = new MetricRegistry();
   const counter = new ClusterCountMetrics(metrics, "op");
   const values = () =>
@@ -104,7 +104,7 @@ t.test("ClusterCountMetrics counts under the original names", async (t) => {
   t.strictSame(values(), { clusters: 0, clusters_created: 1, clusters_deleted: 1 });
 });
 
-t.test("generatePassword() is long, without characters that need quoting, and new each time", async (t) => {
+t.test("generatePassword() returns a long, unique password that needs no quoting", async (t) => {
   const drawn = Array.from({ length: 100 }, () => generatePassword());
   for (const password of drawn) t.match(password.reveal(), /^[A-Za-z0-9]{24}$/);
   t.equal(new Set(drawn.map((password) => password.reveal())).size, drawn.length);

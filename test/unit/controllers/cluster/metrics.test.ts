@@ -3,7 +3,7 @@ import { clusters } from "../../../../src/api/group.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { registerConditionMetrics } from "../../../../src/controllers/cluster/metrics.ts";
 
-t.test("conditions as they are when somebody asks", (t) => {
+t.test("condition and warning metrics show the state at the time of the scrape", (t) => {
   const metrics = new MetricRegistry();
   let stored: object[] = [];
   const stores = {
@@ -25,7 +25,11 @@ t.test("conditions as they are when somebody asks", (t) => {
     `mysql_operator_cluster_condition{namespace="db",cluster="${cluster}",type="Available",reason="${reason}"} ${value}`;
   t.strictSame(seen(), [line("a", "Available", 1), line("b", "NoPrimary", 0)]);
   stored = [cluster("a", "False", "NoQuorum")];
-  t.strictSame(seen(), [line("a", "NoQuorum", 0)], "what was before and what is gone is not shown");
+  t.strictSame(
+    seen(),
+    [line("a", "NoQuorum", 0)],
+    "earlier reasons and deleted Clusters are not shown",
+  );
   const warnings = [{ reason: "OutOfMemory", message: "a-0" }, {
     reason: "OutOfMemory",
     message: "a-1",

@@ -1,4 +1,5 @@
-// What is done with a Cluster in each situation: the verdict and the writes in their order.
+// What a reconcile of a Cluster does in each situation: its classification, and its writes in
+// order.
 
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
@@ -67,15 +68,20 @@ const foreignService = (metadata: Partial<KubeObject["metadata"]>): KubeObject =
 });
 
 const rows: Row[] = [
-  { name: "a new Cluster: everything", snapshot: aSnapshot(), state: "free", actions: ALL },
   {
-    name: "a steady Cluster: nothing",
+    name: "a new Cluster gets all its objects",
+    snapshot: aSnapshot(),
+    state: "free",
+    actions: ALL,
+  },
+  {
+    name: "a steady Cluster needs no write",
     snapshot: aSnapshot({ live: liveObjects(plain) }),
     state: "free",
     actions: [],
   },
   {
-    name: "a Cluster that is being deleted: nothing",
+    name: "a Cluster that is being deleted gets no write",
     snapshot: aSnapshot({
       cluster: { ...plain, metadata: { ...plain.metadata, deletionTimestamp: "now" } },
     }),
@@ -83,14 +89,14 @@ const rows: Row[] = [
     actions: [],
   },
   {
-    name: "a spec that is not valid: nothing, with path and remedy",
+    name: "an invalid spec gets no write, and the message names the field",
     snapshot: aSnapshot({ cluster: aCluster({ members: 99 }) }),
     state: "invalid",
     actions: [],
     message: /spec\.members: /,
   },
   {
-    name: "a name that is not valid: nothing",
+    name: "an invalid name gets no write",
     snapshot: aSnapshot({
       cluster: { ...plain, metadata: { ...plain.metadata, name: "9-lives" } },
     }),
@@ -99,32 +105,32 @@ const rows: Row[] = [
     message: /metadata\.name/,
   },
   {
-    name: "a pause before anything is made: nothing",
+    name: "a Cluster that is paused from the start gets no write",
     snapshot: aSnapshot({ cluster: aCluster({ paused: true }) }),
     state: "paused",
     actions: [],
   },
   {
-    name: "a pause wins over somebody else's object",
+    name: "a pause takes precedence over a foreign object",
     snapshot: aSnapshot({ cluster: aCluster({ paused: true }), live: [foreignService({})] }),
     state: "paused",
     actions: [],
   },
   {
-    name: "somebody else's object: nothing at all, not even the others",
+    name: "a foreign object blocks all writes",
     snapshot: aSnapshot({ live: [foreignService({})] }),
     state: "blocked",
     actions: [],
     message: /^Service db\/main already exists and is not managed by Cluster\. /,
   },
   {
-    name: "somebody else's object with our label is still somebody else's",
+    name: "a foreign object with the Cluster's label is still foreign",
     snapshot: aSnapshot({ live: [foreignService({ labels: { [CLUSTER_LABEL]: "main" } })] }),
     state: "blocked",
     actions: [],
   },
   {
-    name: "an object of a Cluster of this name that was deleted: wait for its removal",
+    name: "an object of a deleted Cluster of the same name blocks until it is removed",
     snapshot: aSnapshot({
       live: [foreignService({
         ownerReferences: [{
@@ -141,7 +147,7 @@ const rows: Row[] = [
     message: /Waiting for garbage collection to remove/,
   },
   {
-    name: "a Secret that the spec names is missing: everything but the StatefulSet and that Secret",
+    name: "a missing referenced Secret is not generated, and holds back the StatefulSet",
     snapshot: aSnapshot({
       cluster: aCluster({ rootPasswordSecret: { name: "given" } }),
       missingReferences: ["Secret db/given does not exist"],
@@ -151,13 +157,13 @@ const rows: Row[] = [
     message: /db\/given/,
   },
   {
-    name: "a generated Secret is gone before there is a group: a new one",
+    name: "a generated Secret that is lost before the group exists is regenerated",
     snapshot: aSnapshot({ live: without(plain, "Secret main-agent") }),
     state: "free",
     actions: ["create Secret main-agent"],
   },
   {
-    name: "a generated Secret is gone and the group exists: none",
+    name: "a generated Secret that is lost after the group exists is not regenerated",
     snapshot: aSnapshot({ cluster: running, live: without(running, "Secret main-agent") }),
     state: "waiting",
     actions: [],
@@ -177,7 +183,7 @@ const rows: Row[] = [
     actions: [],
   },
   {
-    name: "a Secret that somebody labelled, before there is a group, is somebody else's",
+    name: "a Secret that a user labelled before the group exists is foreign",
     snapshot: aSnapshot({
       live: changed(plain, "Secret main-agent", ({ metadata }) => {
         delete metadata.ownerReferences;
@@ -188,7 +194,7 @@ const rows: Row[] = [
     actions: [],
   },
   {
-    name: "all that was made has lost its owner, by a restored backup: it is taken back",
+    name: "objects that lost their owner reference, as in a restored backup, are adopted",
     snapshot: aSnapshot({
       live: liveObjects(plain).map((
         { metadata: { ownerReferences: _, ...metadata }, ...object },
@@ -201,13 +207,13 @@ const rows: Row[] = [
     actions: ALL.filter((write) => write.startsWith("apply")),
   },
   {
-    name: "a deleted Service is made again",
+    name: "a deleted Service is recreated",
     snapshot: aSnapshot({ live: without(plain, "Service main-replicas") }),
     state: "free",
     actions: ["apply Service main-replicas"],
   },
   {
-    name: "a field of ours that somebody changed is put back",
+    name: "a manual change to a managed field is reverted",
     snapshot: aSnapshot({
       live: changed(plain, "PodDisruptionBudget main", (object) => {
         Object.assign(object, { spec: { maxUnavailable: 3 } });
@@ -228,7 +234,7 @@ const rows: Row[] = [
     actions: [],
   },
   {
-    name: "what is no longer wanted is taken away",
+    name: "a field that is no longer desired is removed",
     snapshot: aSnapshot({
       cluster: aCluster({}),
       live: liveObjects(aCluster({ services: { primary: { annotations: { lb: "internal" } } } })),
@@ -237,7 +243,7 @@ const rows: Row[] = [
     actions: ["apply Service main-primary"],
   },
   {
-    name: "more members: rights first, then replicas",
+    name: "scale-up updates the Role before the StatefulSet",
     snapshot: aSnapshot({
       cluster: aCluster({ members: 5 }, bootstrapped()),
       live: liveObjects(aCluster({ members: 3 }, bootstrapped())),
@@ -246,7 +252,7 @@ const rows: Row[] = [
     actions: ["apply Role main-agent", "apply StatefulSet main"],
   },
   {
-    name: "fewer members: nothing shrinks before somebody has left the group",
+    name: "scale-down writes nothing until a member has left the group",
     snapshot: aSnapshot({
       cluster: aCluster({ members: 1 }, bootstrapped()),
       live: liveObjects(aCluster({ members: 3 }, bootstrapped())),
@@ -273,13 +279,13 @@ const rows: Row[] = [
     actions: ["apply ConfigMap main-config", "apply StatefulSet main"],
   },
   {
-    name: "a group whose data lives in its Pods: none that is not ready may be evicted any more",
+    name: "once a group without volumes exists, its unready Pods are protected from eviction",
     snapshot: aSnapshot({ cluster: running, live: liveObjects(plain) }),
     state: "free",
     actions: ["apply PodDisruptionBudget main"],
   },
   {
-    name: "smaller volumes: refused, the rest goes on",
+    name: "smaller volumes are refused, and other changes still apply",
     snapshot: aSnapshot({
       cluster: aCluster({ ...claim("1Gi"), podMetadata: { labels: { a: "b" } } }, bootstrapped()),
       live: liveObjects(aCluster(claim("2Gi"), bootstrapped())),
@@ -289,7 +295,7 @@ const rows: Row[] = [
     refusal: /volumeClaimTemplate.*only become larger.*storage/,
   },
   {
-    name: "the same amount in other words is no change",
+    name: "the same quantity in another notation is not a change",
     snapshot: aSnapshot({
       cluster: aCluster({ resources: { server: { requests: { cpu: "1000m", memory: "1Gi" } } } }),
       live: changed(
@@ -308,7 +314,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, snapshot, ...expected } of rows) {
-  t.test(`planCluster() ${name}`, async (t) => {
+  t.test(`planCluster(): ${name}`, async (t) => {
     const { verdict, actions, effective } = planCluster(snapshot, OPTIONS);
     t.equal(verdict.state, expected.state);
     const written = actions.map(({ type, object }) =>
@@ -342,5 +348,9 @@ t.test("planCluster() gives a reason for every write", async (t) => {
   const unwanted = liveObjects(aCluster({ services: { primary: { annotations: { old: "1" } } } }));
   const [removal] = planCluster(aSnapshot({ live: unwanted }), OPTIONS).actions;
   t.equal(removal?.reason, "a field was removed from the desired object");
-  t.equal(last?.object.metadata.uid, "uid-of-StatefulSet main", "only to this very object");
+  t.equal(
+    last?.object.metadata.uid,
+    "uid-of-StatefulSet main",
+    "the write is conditional on the object's UID",
+  );
 });

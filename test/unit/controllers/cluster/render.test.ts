@@ -1,6 +1,6 @@
 // The rendered objects: golden files, and what must hold for every Cluster.
 //
-// UPDATE_FIXTURES=1 writes the golden files anew; the change is then reviewed as a diff.
+// UPDATE_FIXTURES=1 rewrites the golden files; the change is then reviewed as a diff.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ for (
     everything: EVERYTHING,
   })
 ) {
-  t.test(`${name}.yaml is what is rendered`, async (t) => {
+  t.test(`the rendered objects match ${name}.yaml`, async (t) => {
     const text = renderAll(contextOf(spec)).map((object) =>
       stringify(JSON.parse(JSON.stringify(object)), { aliasDuplicateObjects: false, lineWidth: 0 })
     ).join("---\n");
@@ -82,7 +82,7 @@ t.test("the order of keys in the spec changes nothing", async (t) => {
 });
 
 for (const [name, spec] of Object.entries({ minimal: {}, everything: EVERYTHING })) {
-  t.test(`${name}: every container fulfils the restricted standard`, async (t) => {
+  t.test(`${name}: every container meets the restricted Pod Security Standard`, async (t) => {
     const pod = renderStatefulSet(contextOf(spec)).spec.template.spec;
     const containers = [...pod.initContainers ?? [], ...pod.containers];
     t.strictSame(
@@ -123,7 +123,7 @@ for (const [name, spec] of Object.entries({ minimal: {}, everything: EVERYTHING 
   });
 }
 
-t.test("the agents' rights are on named objects, without wildcards", async (t) => {
+t.test("the agents' permissions are limited to named objects, without wildcards", async (t) => {
   for (const spec of [{}, EVERYTHING, { multiPrimary: true }]) {
     const role = renderSupportingObjects(contextOf(spec)).find(({ kind }) => kind === "Role");
     const { rules } = role as KubeObject & {

@@ -1,5 +1,5 @@
-// A Cluster begins anew with a physical backup: what a pass over its Restore does, as a table of situations in their order, and
-// what the Cluster's own controller makes of it.
+// In-place restore of a physical backup: each stage of the Restore's reconcile, in order, and what
+// the Cluster's controller does meanwhile.
 
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
@@ -28,7 +28,7 @@ import {
   waits,
 } from "./in-place-builders.ts";
 
-t.test("a Cluster begins anew, step by step", async (t) => {
+t.test("an in-place Restore stops the members, restores the data and starts a new group", async (t) => {
   const rows: [
     string,
     RestoreReconcileInput,
@@ -38,24 +38,24 @@ t.test("a Cluster begins anew, step by step", async (t) => {
   ][] = [
     ["no Cluster", given({ cluster: undefined }), "ClusterNotReady", /does not exist/, ""],
     [
-      "it is paused",
+      "the Cluster is paused",
       given({ cluster: aClusterWith({}, {}, { paused: true }) }),
       ...["ClusterNotReady", /is paused/, ""] as const,
     ],
     [
-      "it has no volumes",
+      "the Cluster has no volumes",
       given({
         statefulSet: { ...statefulSet, spec: { ...statefulSet.spec, volumeClaimTemplates: [] } },
       }),
       ...["Refused", /no volumes: create a new Cluster/, ""] as const,
     ],
     [
-      "the storage's Secret is missing: nobody is stopped for that",
+      "a missing storage Secret stops no member",
       given({ missing: ["Secret x"] }),
       ...["ReferenceMissing", /Secret x/, ""] as const,
     ],
     [
-      "the members are to stop",
+      "the members are asked to stop",
       given({}),
       "Running",
       /^Stopping the members of .*main$/,
@@ -67,17 +67,17 @@ t.test("a Cluster begins anew, step by step", async (t) => {
       ...["ClusterNotReady", /is in use by Restore other/, ""] as const,
     ],
     [
-      "they stop",
+      "the members are stopping",
       given({ cluster: waits, statefulSet: stopped, members: [member] }),
       ...["Running", /^Stopping the members of .*main$/, ""] as const,
     ],
     [
-      "none is there, and the StatefulSet would still make one",
+      "no Pod is left, but the StatefulSet is not scaled to zero",
       given({ cluster: waits }),
       ...["Running", /^Stopping the members of .*main$/, ""] as const,
     ],
     [
-      "none is there",
+      "all members have stopped",
       given({ cluster: waits, statefulSet: stopped }),
       ...["Running", /^Job back-load is restoring the data/, "Job"] as const,
     ],
@@ -101,17 +101,17 @@ t.test("a Cluster begins anew, step by step", async (t) => {
       ...["JobFailed", /no room.*keeps the data of its members/, ""] as const,
     ],
     [
-      "somebody has let the members start meanwhile",
+      "the user removed the annotation that keeps the members stopped",
       given({ jobs: [aCopy("complete")] }),
       ...["JobFailed", /was removed, but the Restore needs it.*keeps the data/, ""] as const,
     ],
     [
-      "the data is there, and so is a member",
+      "the data is restored, but a member is running",
       given({ cluster: waits, jobs: [aCopy("complete")], members: [member] }),
       ...["Running", /waiting for all members to stop/, ""] as const,
     ],
     [
-      "the data is there",
+      "the data is restored",
       given({ cluster: waits, jobs: [aCopy("complete")] }),
       ...["Running", /members are starting/, "status"] as const,
     ],
@@ -121,7 +121,7 @@ t.test("a Cluster begins anew, step by step", async (t) => {
       ...["Running", /members are starting/, ""] as const,
     ],
     [
-      "it takes writes again",
+      "the Cluster accepts writes again",
       given({ cluster: begun({ at: MADE }, holds("Available")), jobs: [aCopy("complete")] }),
       ...["Restored", /data of Backup nightly.*data\.before-33333333/, ""] as const,
     ],
@@ -132,11 +132,11 @@ t.test("a Cluster begins anew, step by step", async (t) => {
     t.match(plan.message, message, name);
     const { metadata, status } = patch?.body ?? {};
     const written = [create && "Job", metadata && "annotation", status && "status"].join("");
-    t.equal(written, write, `${name}: written is`);
+    t.equal(written, write, `${name}: the write`);
   }
 });
 
-t.test("the group before ends in one write, on the Cluster as it was looked at", async (t) => {
+t.test("the previous group is ended by one status write to the observed Cluster", async (t) => {
   const { patch } = planRestore(given({ cluster: waits, jobs: [aCopy("complete")] }), 0);
   t.equal(patch?.object, waits);
   t.equal(patch?.subresource, "status");
@@ -151,7 +151,7 @@ t.test("the group before ends in one write, on the Cluster as it was looked at",
   });
 });
 
-t.test("members that start then know which data is over, as long as the Cluster lives", async (t) => {
+t.test("the Pod template carries the Restore's UID, also after the new group exists", async (t) => {
   const cluster = begun({ at: MADE, groupName: "new" });
   const [template] = liveObjects(cluster).flatMap((object) =>
     object.kind === "StatefulSet" ? [(object as StatefulSet).spec.template] : []
@@ -160,7 +160,7 @@ t.test("members that start then know which data is over, as long as the Cluster 
   t.match(env?.find(({ name }) => name === "MYSQL_RESTORE_UID"), { value: "33333333" });
 });
 
-t.test("the Job leaves the data of before where it is", async (t) => {
+t.test("the Job restores beside the previous data, and is kept as a record", async (t) => {
   const restore = aRestore({ previousData: "Delete", until: { time: MADE } });
   const { create } = planRestore(
     given({ cluster: waits, statefulSet: stopped, restore }),
@@ -173,7 +173,7 @@ t.test("the Job leaves the data of before where it is", async (t) => {
       /--until 2026-01-02T03:04:05Z --beside 33333333 --previous-data Delete/,
     );
   }
-  t.equal(create?.spec.ttlSecondsAfterFinished, undefined, "it is the record of the try");
+  t.equal(create?.spec.ttlSecondsAfterFinished, undefined, "the Job is the record of the attempt");
 });
 
 const isRestoring = ({ name }: { name: string }) => name === "unpack";
@@ -232,12 +232,12 @@ t.test("a stored time that does not exist is refused before the members stop", a
   t.match(message, "spec.until.time 2026-02-30T10:00:00Z: this date or time does not exist");
 });
 
-t.test("activeRestoreName(), and the end of it", async (t) => {
+t.test("activeRestoreName() is set only while the Restore runs, and then the annotation is removed", async (t) => {
   const rows: [string, Cluster, Restore | undefined, boolean][] = [
-    ["it is under way", waits, aRestore(), true],
+    ["the Restore is running", waits, aRestore(), true],
     ["it was deleted", waits, undefined, false],
     ["it has failed", waits, aRestore({}, holds("Failed")), false],
-    ["the data is there", { ...begun(), metadata: waits.metadata }, aRestore(), false],
+    ["the data is restored", { ...begun(), metadata: waits.metadata }, aRestore(), false],
   ];
   for (const [name, cluster, restoring, expected] of rows) {
     t.equal(activeRestoreName({ cluster, restoring }) !== undefined, expected, name);
@@ -254,7 +254,7 @@ t.test("activeRestoreName(), and the end of it", async (t) => {
   );
 });
 
-t.test("latest is refused before members stop if the archive has moved", async (t) => {
+t.test("until.latest is refused before members stop if the archive has moved", async (t) => {
   const archivingTo = (bucket: string) =>
     aClusterWith({}, {}, { archive: { storageProvider: { s3: { bucket } } } });
   const own = `${clusterStorageRoot("", waits.metadata)}/backups/x`;

@@ -1,4 +1,4 @@
-// What a pass over a Restore does, as a table of situations, and the Job that it makes.
+// What a reconcile of a Restore does in each situation, and the Job that it creates.
 
 import t from "tap";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
@@ -9,13 +9,13 @@ import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, aRestore, holds, MADE, snapshot } from "./builders.ts";
 
-t.test("planRestore()", async (t) => {
+t.test("planRestore() gives the reason and message for each stage of loading a dump", async (t) => {
   const minutes = 60_000;
   const rows: [string, RestoreReconcileInput, string, RegExp, number?][] = [
-    ["nothing is in the way", snapshot(), "Running", /^Job back-load is loading the dump$/],
+    ["nothing blocks it", snapshot(), "Running", /^Job back-load is loading the dump$/],
     ["no Backup", snapshot({ backup: undefined }), "BackupNotReady", /db\/nightly does not exist/],
     [
-      "the Backup is under way",
+      "the Backup is running",
       snapshot({ backup: aBackup(holds("Running")) }),
       "BackupNotReady",
       /not complete yet/,
@@ -27,7 +27,7 @@ t.test("planRestore()", async (t) => {
       /has failed.*Use another/,
     ],
     [
-      "a moment is asked of a dump",
+      "point-in-time recovery is requested for a dump",
       snapshot({ restore: aRestore({ until: { time: MADE } }) }),
       "Refused",
       /is a dump, which does not support point-in-time recovery: remove spec\.until/,
@@ -41,14 +41,20 @@ t.test("planRestore()", async (t) => {
     ],
     ["a Secret is missing", snapshot({ missing: ["Secret x"] }), "ReferenceMissing", /Secret x/],
     [
-      "the original operator has begun it",
+      "the original operator started it",
       snapshot({ restore: aRestore({ scheduledMember: "main-0" }) }),
       "Refused",
       /another operator started this Restore/,
     ],
-    ["nobody expects it any more", snapshot(), "Refused", /within an hour.*create another/, 61],
     [
-      "it waited too long",
+      "it did not start within an hour",
+      snapshot(),
+      "Refused",
+      /within an hour.*create another/,
+      61,
+    ],
+    [
+      "it waited for its Cluster for over an hour",
       snapshot({ cluster: undefined }),
       "Refused",
       /within an hour.*main does not exist/,
@@ -62,7 +68,7 @@ t.test("planRestore()", async (t) => {
       600,
     ],
     [
-      "all is loaded",
+      "the dump is loaded",
       snapshot({ jobs: [aJob("back-load", "complete")] }),
       "Loaded",
       /fully loaded/,
@@ -86,7 +92,7 @@ t.test("planRestore()", async (t) => {
       /has failed: the dump is damaged, so nothing was loaded\. Fix the cause/,
     ],
     [
-      "somebody deletes its Job",
+      "its Job was deleted",
       snapshot({ restore: aRestore({}, { timeStarted: MADE }) }),
       "JobFailed",
       /unknown how much was restored/,
@@ -96,11 +102,11 @@ t.test("planRestore()", async (t) => {
     const plan = planRestore(given, Date.parse(MADE) + after * minutes);
     t.equal(plan.reason, reason, name);
     t.match(plan.message, message, name);
-    t.equal(plan.create !== undefined, name === "nothing is in the way", name);
+    t.equal(plan.create !== undefined, name === "nothing blocks it", name);
   }
 });
 
-t.test("a dump is loaded once: its Job tries nothing again, and stays", async (t) => {
+t.test("a dump is loaded once: its Job never retries, and is kept", async (t) => {
   const { create } = planRestore(snapshot(), Date.parse(MADE));
   t.equal(create?.spec.backoffLimit, 0);
   t.equal(create?.spec.ttlSecondsAfterFinished, undefined);
@@ -115,7 +121,7 @@ t.test("a dump is loaded once: its Job tries nothing again, and stays", async (t
   });
 });
 
-t.test("isFinishedOrDeleting()", async (t) => {
+t.test("isFinishedOrDeleting() is true for a complete, failed or deleted Restore", async (t) => {
   const deleted = aRestore();
   deleted.metadata.deletionTimestamp = MADE;
   const rows: [string, Restore, boolean][] = [
@@ -136,7 +142,7 @@ t.test("the Job gets the hash that the Backup recorded", async (t) => {
   t.match(create?.spec.template?.spec?.containers[0]?.args?.join(" "), " --sha256 ab ");
 });
 
-t.test("a dump is loaded only into a Cluster that is active and stays so", async (t) => {
+t.test("a dump is loaded only into an active Cluster that is not being demoted", async (t) => {
   const source = { host: "old", credentialsSecret: { name: "login" } };
   const rows = [
     [true, "Standby", "Refused"],

@@ -1,4 +1,4 @@
-// An in-place Restore keeps the previous data until a server has run on the backup, and reports the truth about both.
+// An in-place Restore keeps the previous data until a server has run on the backup, and reports the state of both.
 
 import t from "tap";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
@@ -41,7 +41,7 @@ t.test("no retry is announced after a permanent failure", async (t) => {
   }
 });
 
-/** A failed try whose container `unpack` is in this state. */
+/** The Pod of a failed attempt whose container `unpack` is in this state. */
 function unpacked(state: object): Pod {
   const pod = aTry(RESTORE_CONTAINER, 1, [1, "MY-011087"]);
   return {
@@ -50,14 +50,14 @@ function unpacked(state: object): Pod {
   };
 }
 
-t.test("a failed Restore says what is left of the previous data", async (t) => {
+t.test("a failed Restore reports whether the previous data still exists", async (t) => {
   const kept = unpacked({ terminated: { exitCode: 0, message: "" } });
   const deleted = unpacked({
     terminated: { exitCode: 137, message: `${PREVIOUS_DATA_DELETED_MESSAGE}\n` },
   });
   const lost = unpacked({ terminated: { exitCode: 137, reason: "ContainerStatusUnknown" } });
   const rows: [name: string, previousData: string, pods: Pod[], tries: number, said: RegExp][] = [
-    ["there was room", "Delete", [kept], 1, /MY-011087.*keeps the data/],
+    ["there was enough space", "Delete", [kept], 1, /MY-011087.*keeps the data/],
     ["the download never began", "Delete", [unpacked({ waiting: {} })], 1, /keeps the data/],
     ["it was deleted", "Delete", [deleted, lost], 2, /previous data is gone/],
     ["a node was lost", "Delete", [lost], 1, /may be gone/],
@@ -76,7 +76,7 @@ t.test("a failed Restore says what is left of the previous data", async (t) => {
   }
 });
 
-t.test("Restored needs a Cluster on the restored data, and a wait names its cause", async (t) => {
+t.test("Restored needs a Cluster that runs on the restored data, and a wait names its cause", async (t) => {
   const crashing = {
     ...aTry("initialize", 1, [1, "[ERROR] [MY-1] [Server] no"]),
     metadata: member.metadata,

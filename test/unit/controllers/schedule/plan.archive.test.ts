@@ -1,4 +1,5 @@
-// A BackupSchedule beside an archive: backups out of turn, mismatches, and drills that replay.
+// A BackupSchedule with an archive: unscheduled backups, mismatches, and restore tests that replay
+// logs.
 
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
@@ -13,7 +14,7 @@ const backups = ["08", "09", "10"].map((day) => aBackup(day, "Complete"));
 const ELSEWHERE = { storageProvider: { s3: { bucket: "logs" } } };
 const restoredAt = (at: string) => ({ bootstrap: { groupName: "h", at } });
 
-t.test("one backup out of turn for one cause", async (t) => {
+t.test("each cause of NoBackup triggers only one unscheduled backup", async (t) => {
   const first = pass({ backups, cluster: archiving("NoBackup") });
   t.equal(
     first.plan.actions[0]?.object.metadata.annotations?.[UNSCHEDULED_BACKUP_ANNOTATION],
@@ -37,7 +38,7 @@ t.test("one backup out of turn for one cause", async (t) => {
   }
 });
 
-t.test("when a backup out of turn is made", async (t) => {
+t.test("an unscheduled backup starts at once, unless another backup may close the gap", async (t) => {
   const cluster = archiving("NoBackup");
   const slow = aBackup("10", "Complete");
   const justDone = { ...slow, status: { ...slow.status, timeCompleted: "2026-01-10T11:59:50Z" } };
@@ -70,7 +71,7 @@ t.test("when a backup out of turn is made", async (t) => {
   for (const [name, given, made] of rows) t.strictSame(pass(given).made, made, name);
 });
 
-t.test("a schedule says that it does not match the archive", async (t) => {
+t.test("a schedule reports that it does not match the archive", async (t) => {
   const useless = pass({ backups, cluster: archiving("NoBackup", {}, ELSEWHERE) });
   t.strictSame([useless.made, useless.warnings], [[], ["ArchiveElsewhere"]]);
   t.match(useless.healthy, {
@@ -117,7 +118,7 @@ function programsOf({ spec }: Job): string[] {
     );
 }
 
-t.test("a drill replays the archive that continues its backup", async (t) => {
+t.test("a restore test replays the archive that continues its backup", async (t) => {
   const job = drillJob();
   const target = `--path ${ROOT}/backups/p-10-1 --until latest`;
   t.strictSame(programsOf(job), [`backup restore ${target}`, `backup replay ${target}`]);
@@ -165,7 +166,7 @@ t.test("Verified names the time reached, or the refusal, and outlasts the Job", 
   });
 });
 
-t.test("drills alternate between both ends of the recovery window", async (t) => {
+t.test("restore tests alternate between both ends of the recovery window", async (t) => {
   const dayOf = (given: Given) => /p-(\d+)-1/.exec(programsOf(drillJob(given))[0] ?? "")?.[1];
   const afterNewest = { status: { lastVerifiedFrom: "Newest" as const } };
   t.equal(dayOf({ jobs: [drillJob({}, "complete")] }), "09", "the oldest inside the window");

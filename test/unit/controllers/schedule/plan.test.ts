@@ -1,4 +1,4 @@
-// What a pass over a BackupSchedule makes and says, as a table of situations.
+// What a reconcile of a BackupSchedule creates and reports in each situation.
 
 import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
@@ -18,7 +18,7 @@ import {
 
 const needing = archiving("NoBackup");
 
-/** As the schedule makes it when that backup is the newest. */
+/** The restore test's Job, as the schedule creates it when that backup is the newest. */
 function drillOf(day: string, end: End): Job {
   const { plan } = pass({ ...drill, backups: [aBackup(day, "Complete")] });
   const { metadata, spec } = plan.actions[0]?.object as Job;
@@ -40,60 +40,65 @@ const justStarted = (job: Job): Job => (
   { ...job, metadata: { ...job.metadata, creationTimestamp: "2026-01-10T11:59:00Z" } }
 );
 
-t.test("planSchedule() and what the status says", async (t) => {
+t.test("planSchedule() creates due backups, restore tests and removals, and reports its health", async (t) => {
   const rows: [string, Given, string[], string][] = [
     ["nothing is due", { backups: three }, [], "Stored"],
-    ["one is due", { last: YESTERDAY, backups: three.slice(0, 2) }, [
+    ["a backup is due", { last: YESTERDAY, backups: three.slice(0, 2) }, [
       "create nightly-20260110030000",
     ], "Stored"],
     [
-      "the archive needs one",
+      "the archive needs a backup",
       { backups: three, cluster: needing },
       ["create nightly-20260110120000"],
       "Stored",
     ],
     [
-      "it needs one, and has just got one",
+      "the archive needs a backup, and one has just been taken",
       { last: "2026-01-10T11:55:00Z", backups: three, cluster: needing },
       [],
       "Stored",
     ],
-    ["several were missed: one is made", { last: "2026-01-02T03:00:00Z" }, [
+    ["several missed backups lead to one", { last: "2026-01-02T03:00:00Z" }, [
       "create nightly-20260110030000",
     ], "Running"],
-    ["the one before still runs", { last: YESTERDAY, backups: [aBackup("09")] }, [], "BackupLate"],
     [
-      "the one before is being deleted",
+      "the previous backup still runs",
+      { last: YESTERDAY, backups: [aBackup("09")] },
+      [],
+      "BackupLate",
+    ],
+    [
+      "the previous backup is being deleted",
       { last: YESTERDAY, backups: [leaving(aBackup("09"))] },
       ["create nightly-20260110030000"],
       "BackupLate",
     ],
     [
-      "the next one has just been made",
+      "the next backup has just been created",
       { backups: [...three, { ...aBackup("11"), status: {} }] },
       [],
       "Stored",
     ],
     [
-      "the next one waits for its Cluster",
+      "the next backup waits for its Cluster",
       { backups: [...three, aBackup("11", undefined, "no member")] },
       [],
       "BackupLate",
     ],
     [
-      "it is too late",
+      "the starting deadline has passed",
       { last: YESTERDAY, spec: { startingDeadlineSeconds: 600 } },
       [],
       "BackupLate",
     ],
     ["suspended", { last: YESTERDAY, spec: { suspend: true } }, [], "Suspended"],
     [
-      "the last one has failed",
+      "the last backup has failed",
       { backups: [...three.slice(0, 2), aBackup("10", "Failed", "403")] },
       [],
       "BackupFailed",
     ],
-    ["no schedule", { spec: { schedule: "soon" } }, [], "InvalidSpec"],
+    ["an invalid cron expression", { spec: { schedule: "soon" } }, [], "InvalidSpec"],
     [
       "mysqldump",
       {
@@ -108,46 +113,50 @@ t.test("planSchedule() and what the status says", async (t) => {
       "InvalidSpec",
     ],
     [
-      "a drill is due",
+      "a restore test is due",
       { ...drill, backups: three },
       ["create nightly-drill-20260110040000"],
       "Stored",
     ],
     [
-      "a drill was made",
+      "the restore test has already started",
       { ...drill, backups: three, lastDrill: "2026-01-10T04:00:00Z" },
       [],
       "Stored",
     ],
     [
-      "a drill waits for a backup",
+      "a restore test waits for a complete backup",
       { ...drill, backups: [aBackup("10", "Failed")] },
       [],
       "BackupFailed",
     ],
     [
-      "one is too old",
+      "a backup has expired",
       { ...retention, backups: three },
       ["create nightly-20260108030000-removal"],
       "Stored",
     ],
     [
-      "its files are being removed",
+      "an expired backup's files are being removed",
       { ...retention, backups: three, jobs: [justStarted(removal("running"))] },
       [],
       "Stored",
     ],
-    ["its files are gone", { ...retention, backups: three, jobs: [removal("complete")] }, [
+    ["an expired backup's files are gone", {
+      ...retention,
+      backups: three,
+      jobs: [removal("complete")],
+    }, [
       "delete nightly-20260108030000",
     ], "Stored"],
     [
-      "its files could not be removed",
+      "an expired backup's files could not be removed",
       { ...retention, backups: three, jobs: [removal("failed")] },
       ["create retry-1-nightly-20260108030000-removal"],
       "RemovalFailed",
     ],
     [
-      "it is too old, and a new Cluster starts from it",
+      "a new Cluster starts from an expired backup",
       {
         ...retention,
         backups: three,
@@ -159,31 +168,31 @@ t.test("planSchedule() and what the status says", async (t) => {
       "Stored",
     ],
     [
-      "it is too old, and a Restore has asked for it",
+      "a running Restore uses an expired backup",
       { ...retention, backups: three, restores: [aRestore("Running")] },
       [],
       "Stored",
     ],
     [
-      "it is too old, and the Restore of it is over",
+      "the Restore of an expired backup is complete",
       { ...retention, backups: three, restores: [aRestore("Complete")] },
       ["create nightly-20260108030000-removal"],
       "Stored",
     ],
     [
-      "it is too old, and a drill reads it",
+      "a restore test reads an expired backup",
       { ...retention, backups: three, jobs: [drillOf("08", "running")] },
       [],
       "Stored",
     ],
     [
-      "it is too old, and the drill of it has failed",
+      "the restore test of an expired backup has failed",
       { ...retention, backups: three, jobs: [drillOf("08", "failed")] },
       ["create nightly-20260108030000-removal"],
       "Stored",
     ],
     [
-      "it is too old, and its Cluster is gone: nobody removes it",
+      "an expired backup stays if its Cluster's StatefulSet is gone",
       {
         ...retention,
         backups: three,
@@ -199,14 +208,14 @@ t.test("planSchedule() and what the status says", async (t) => {
   }
 });
 
-t.test("the first backup is made at once, under the time of the schedule's own creation", async (t) => {
+t.test("the first backup starts at once, and is named after the schedule's creation time", async (t) => {
   const schedule = aSchedule({});
   const { actions, handled } = pass({ schedule }).plan;
   t.match(actions, [{ object: { metadata: { name: "nightly-20260101100000" } } }]);
   t.strictSame(handled, { lastBackup: "2026-01-01T10:00:00Z" });
 });
 
-t.test("the status has the newest backup, the next time, and what the last drill found", async (t) => {
+t.test("the status shows the newest backup, the next due time, and the last restore test's result", async (t) => {
   const job = aJob("nightly-drill-20260110040000", "complete");
   const done = { ...job, status: { ...job.status, completionTime: "2026-01-10T04:02:00Z" } };
   const passed = pass({ backups: three, jobs: [done] });
@@ -226,7 +235,7 @@ t.test("the status has the newest backup, the next time, and what the last drill
   t.equal(pass({}).verified?.reason, "NoDrill");
 });
 
-t.test("a removal knows the storage's keys, and can do without one for encryption", async (t) => {
+t.test("a removal Job mounts the storage credentials, and the encryption key is optional", async (t) => {
   const backups = three.map((backup) =>
     ({ ...backup, spec: { ...backup.spec, encryptionKeySecret: { name: "gone" } } }) as Backup
   );

@@ -1,4 +1,4 @@
-// Retention as it is carried out: failures and retries, backups in use, and earlier histories.
+// Removal of expired backups: failures and retries, backups in use, and earlier histories.
 
 import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
@@ -52,7 +52,7 @@ t.test("a failing removal is reported and retried", async (t) => {
   const rows: [string, Job[], string[], string][] = [
     ["the first retry", [failed], [`create retry-1-${FIRST}`], "RemovalFailed"],
     ["it runs", retry("running", 1), [], "RemovalFailed"],
-    ["the wait grows", retry("failed", 20), [], "RemovalFailed"],
+    ["the backoff grows", retry("failed", 20), [], "RemovalFailed"],
     ["the second retry", retry("failed", 31), [`create retry-2-${FIRST}`], "RemovalFailed"],
     ["the first Job is gone", retry("failed", 31).slice(1), [`create ${FIRST}`], "RemovalFailed"],
     ["it has succeeded", retry("complete", 1), ["delete nightly-20260108030000"], "AsExpected"],
@@ -66,7 +66,7 @@ t.test("a failing removal is reported and retried", async (t) => {
   t.strictSame(suspended.warnings, ["RemovalFailed"], "Suspended does not hide it");
 });
 
-t.test("a backup stays while any watched namespace restores it", async (t) => {
+t.test("a backup is kept while a restore in any watched namespace uses it", async (t) => {
   const elsewhere = <T extends KubeObject>(object: T, name = object.metadata.name): T => (
     { ...object, metadata: { ...object.metadata, namespace: "other", name } }
   );
@@ -97,7 +97,7 @@ t.test("a backup stays while any watched namespace restores it", async (t) => {
   }
 });
 
-t.test("backups of an earlier history stay for 30 days", async (t) => {
+t.test("backups of an earlier history are kept for 30 days", async (t) => {
   const START = "2026-01-09T12:00:00Z";
   const since = (at: string): Cluster =>
     aCluster(DATA_VOLUME, { bootstrap: { groupName: "h", at } });

@@ -1,4 +1,4 @@
-// Which Backups go: a table, and over random histories what must never happen.
+// Which Backups expire: a table of cases, and an invariant over random histories.
 
 import process from "node:process";
 import t from "tap";
@@ -37,11 +37,11 @@ const expired = (backups: Backup[], keepLast: number, keepDays?: number, now = N
   findExpiredBackups(backups, { retention: { keepLast, keepDays }, now })
     .map(({ metadata }) => metadata.name).sort();
 
-t.test("findExpiredBackups()", async (t) => {
+t.test("findExpiredBackups() applies keepLast and keepDays", async (t) => {
   const five = [0, 1, 2, 3, 4].map((days) => aBackup(`d${days}`, days));
   const rows: [string, string[], string[]][] = [
     ["the last two stay", expired(five, 2), ["d2", "d3", "d4"]],
-    ["those of three days stay, too", expired(five, 2, 3), ["d4"]],
+    ["those within keepDays stay too", expired(five, 2, 3), ["d4"]],
     ["the newest stays, however old", expired([aBackup("old", 900), aBackup("older", 901)], 1, 7), [
       "older",
     ]],
@@ -50,18 +50,30 @@ t.test("findExpiredBackups()", async (t) => {
       expired([aBackup("a", 2), aBackup("f", 1, "Failed")], 1),
       [],
     ],
-    ["a failed one goes after that", expired([aBackup("a", 1), aBackup("f", 2, "Failed")], 1), [
-      "f",
-    ]],
-    ["failed ones never count", expired([...five, aBackup("f", 0, "Failed")], 5), []],
-    ["one that runs is left alone", expired([...five, aBackup("r", 9, "Running")], 5), []],
-    ["one out of turn pushes out no regular one", expired([outOfTurn(0), ...five.slice(1)], 4), []],
     [
-      "one out of turn goes after keepLast regular ones",
+      "a failed one expires after the next is complete",
+      expired([aBackup("a", 1), aBackup("f", 2, "Failed")], 1),
+      [
+        "f",
+      ],
+    ],
+    [
+      "failed ones do not count towards keepLast",
+      expired([...five, aBackup("f", 0, "Failed")], 5),
+      [],
+    ],
+    ["one that runs is left alone", expired([...five, aBackup("r", 9, "Running")], 5), []],
+    [
+      "an unscheduled one displaces no scheduled one",
+      expired([outOfTurn(0), ...five.slice(1)], 4),
+      [],
+    ],
+    [
+      "an unscheduled one expires after keepLast scheduled ones",
       expired([...five.slice(0, 2), outOfTurn(2)], 2),
       ["extra"],
     ],
-    ["with none but those out of turn, all stay", expired([outOfTurn(0), outOfTurn(1)], 1), []],
+    ["if all are unscheduled, all stay", expired([outOfTurn(0), outOfTurn(1)], 1), []],
     ["a clock ten years ahead leaves the last ones", expired(five, 2, 3, NOW + 3650 * DAY), [
       "d2",
       "d3",
@@ -74,7 +86,7 @@ t.test("findExpiredBackups()", async (t) => {
   t.strictSame(findExpiredBackups(five, options), [], "without retention all stay");
 });
 
-t.test("whatever the history, the newest complete backups stay", async (t) => {
+t.test("the newest complete backups are kept in any random history", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 500; run++) {

@@ -8,7 +8,7 @@ const at = (text: string): number => Date.parse(text);
 const since = at("2026-01-01T00:00:30Z");
 const shown = (time: number | undefined) => time === undefined ? "none" : formatTime(time);
 
-t.test("parseSchedule() finds the last and the next time", async (t) => {
+t.test("parseSchedule() finds the last and the next due time", async (t) => {
   const rows: [string, string, string, string, string][] = [
     ["0 3 * * *", "UTC", "2026-01-02T02:59:59Z", "2026-01-01T03:00:00Z", "2026-01-02T03:00:00Z"],
     ["0 3 * * *", "UTC", "2026-01-02T03:00:00Z", "2026-01-02T03:00:00Z", "2026-01-03T03:00:00Z"],
@@ -20,7 +20,7 @@ t.test("parseSchedule() finds the last and the next time", async (t) => {
       "2026-01-02T15:00:00Z",
     ],
     ["0 4 * * SUN", "UTC", "2026-01-07T00:00:00Z", "2026-01-04T04:00:00Z", "2026-01-11T04:00:00Z"],
-    // The hour that does not exist, and the one that there is twice.
+    // The hour that daylight saving time skips, and the one that it repeats.
     [
       "30 2 * * *",
       "Europe/Berlin",
@@ -46,7 +46,7 @@ t.test("parseSchedule() finds the last and the next time", async (t) => {
   }
 });
 
-t.test("what is no schedule is refused with what would be one", async (t) => {
+t.test("an invalid schedule is refused, and the error says why", async (t) => {
   const rows: [string, string, RegExp][] = [
     ["0 0 0 * * *", "UTC", /has 6 fields; minute, hour/],
     ["daily", "UTC", /has 1 fields/],

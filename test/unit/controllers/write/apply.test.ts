@@ -1,5 +1,5 @@
-// How a plan's writes are carried out, against a server that keeps objects and their versions, and that may have an
-// admission webhook. test/integration/operator-outdated.test.ts does the same with the real one.
+// How writes are performed, against a fake API server with resource versions and an optional
+// admission webhook. test/integration/operator-outdated.test.ts does the same with a real one.
 
 import t from "tap";
 import { type Pod, pods, type Service, services } from "../../../../src/api/kinds.ts";
@@ -29,7 +29,7 @@ const service = (type: string, more: object = {}): Service =>
     spec: { type, ...more },
   });
 
-/** Keeps one Service, whose type an admission webhook sets as it likes. */
+/** Stores one Service, whose type an admission webhook may override. */
 function start(decreed?: string) {
   const clock = new FakeClock();
   const server = { version: 1, stored: service("ClusterIP"), applied: 0, decreed };
@@ -61,14 +61,14 @@ function start(decreed?: string) {
   return { clock, server, pass };
 }
 
-t.test("a write that an admission webhook changes back is not repeated in every pass", async (t) => {
+t.test("a write that an admission webhook reverts is not repeated in every reconcile", async (t) => {
   const { clock, server, pass } = start("ClusterIP");
   await pass(service("NodePort"));
   for (let i = 0; i < 100; i++) t.equal(await pass(service("NodePort")), 0);
   t.equal(server.applied, 1);
 
   await pass(service("NodePort", { clusterIP: "None" }));
-  t.equal(server.applied, 2, "but once more when something else is wanted");
+  t.equal(server.applied, 2, "it is repeated when the desired object changes");
   server.stored = { ...server.stored, status: { loadBalancer: {} } };
   server.version++;
   await pass(service("NodePort", { clusterIP: "None" }));
@@ -76,14 +76,18 @@ t.test("a write that an admission webhook changes back is not repeated in every 
   server.stored = { ...server.stored, spec: { type: "ClusterIP" } };
   server.version++;
   await pass(service("NodePort", { clusterIP: "None" }));
-  t.equal(server.applied, 3, "when somebody has changed the object");
+  t.equal(server.applied, 3, "it is repeated when another client changes the object");
   server.decreed = undefined;
   await clock.advance(10 * MINUTE);
-  t.equal(await pass(service("NodePort", { clusterIP: "None" })), 1, "and after a while");
+  t.equal(
+    await pass(service("NodePort", { clusterIP: "None" })),
+    1,
+    "it is repeated after ten minutes",
+  );
   t.equal(server.stored.spec.type, "NodePort");
 });
 
-t.test("a write that lasts is repeated as often as somebody undoes it", async (t) => {
+t.test("a write is repeated each time another client reverts it", async (t) => {
   const { server, pass } = start();
   for (let i = 1; i <= 3; i++) {
     t.equal(await pass(service("NodePort")), 1);
@@ -93,7 +97,7 @@ t.test("a write that lasts is repeated as often as somebody undoes it", async (t
   t.equal(server.applied, 3);
 });
 
-t.test("nothing is removed that was not read from the API server", async (t) => {
+t.test("an object without a UID and resourceVersion is never deleted or evicted", async (t) => {
   const { clock } = start();
   const asked: unknown[] = [];
   const performer: WriteContext = {
@@ -123,7 +127,7 @@ t.test("nothing is removed that was not read from the API server", async (t) => 
   t.strictSame(asked, []);
 });
 
-t.test("what Kubernetes cannot change in place is noted, other failures are not", async (t) => {
+t.test("a resize that Kubernetes refuses is recorded on the Pod, and other errors fail the write", async (t) => {
   const { clock } = start();
   const metadata = { name: "main-0", namespace: "db", uid: "u", resourceVersion: "1" };
   const object = { apiVersion: "v1", kind: "Pod", metadata, spec: { containers: [] } } as Pod;

@@ -1,4 +1,4 @@
-// When a live object counts as different from the desired one, and how that is said.
+// When a live object differs from the desired one, and how the difference is described.
 
 import t from "tap";
 import { describeFirstDifference } from "../../../../src/controllers/write/difference.ts";
@@ -14,25 +14,25 @@ const quantities = (cpu: string | number) => ({ resources: { requests: { cpu } }
 const rows: [string, object, object, string | undefined][] = [
   ["the same", { a: 1 }, { a: 1 }, undefined],
   [
-    "defaults and other writers' fields do not count",
+    "defaults and other writers' fields are ignored",
     { a: { b: 1 } },
     { a: { b: 1, c: 2 }, d: 3 },
     undefined,
   ],
-  ["undefined is not desired", { a: undefined }, {}, undefined],
+  ["an undefined field is ignored", { a: undefined }, {}, undefined],
   ["another value", { spec: { replicas: 3 } }, { spec: { replicas: 1 } }, "spec.replicas 1 → 3"],
   ["a missing value", { spec: { type: "x" } }, { spec: {} }, 'spec.type nothing → "x"'],
   ["a missing map", { spec: { a: { b: 1 } } }, { spec: {} }, "spec.a is missing"],
-  ["an empty map may be stored as nothing", { spec: { a: {} } }, { spec: {} }, undefined],
-  ["an item too many", { a: [1] }, { a: [1, 2] }, "a has 2 → 1 items"],
+  ["an empty map equals a missing one", { spec: { a: {} } }, { spec: {} }, undefined],
+  ["an extra item", { a: [1] }, { a: [1, 2] }, "a has 2 → 1 items"],
   [
-    "an item is called by its name",
+    "a list item is identified by its name",
     { containers: [{ name: "mysql", image: "b" }] },
     { containers: [{ name: "mysql", image: "a", extra: true }] },
     'containers.mysql.image "a" → "b"',
   ],
   [
-    "what others added to a list that is merged by keys does not count",
+    "items that others added to a keyed list are ignored",
     { ports: [{ name: "mysql", port: 3306, protocol: "TCP" }] },
     {
       ports: [
@@ -43,7 +43,7 @@ const rows: [string, object, object, string | undefined][] = [
     undefined,
   ],
   [
-    "a missing item of such a list",
+    "a missing item of a keyed list",
     { containers: [{ name: "mysql", image: "a" }] },
     { containers: [{ name: "proxy", image: "a" }] },
     "containers.mysql is missing",
@@ -52,18 +52,23 @@ const rows: [string, object, object, string | undefined][] = [
   ["quantities by value", quantities("1000m"), quantities("1"), undefined],
   ["a number as quantity", quantities(2), quantities("2"), undefined],
   ["another quantity", quantities("2"), quantities("1"), 'resources.requests.cpu "1" → "2"'],
-  ["the same text elsewhere is no quantity", { a: "1000m" }, { a: "1" }, 'a "1" → "1000m"'],
   [
-    "further owners do not count",
+    "text outside resources is not compared as a quantity",
+    { a: "1000m" },
+    { a: "1" },
+    'a "1" → "1000m"',
+  ],
+  [
+    "additional owners are ignored",
     { metadata: { ownerReferences: [{ uid: "a" }] } },
     { metadata: { ownerReferences: [{ uid: "a" }, { uid: "b" }] } },
     undefined,
   ],
-  ["long values are cut", { a: "x".repeat(200) }, { a: "" }, `a "" → "${"x".repeat(58)}…`],
+  ["long values are truncated", { a: "x".repeat(200) }, { a: "" }, `a "" → "${"x".repeat(58)}…`],
 ];
 
 for (const [name, desired, live, expected] of rows) {
-  t.test(`describeFirstDifference() ${name}`, async (t) => {
+  t.test(`describeFirstDifference(): ${name}`, async (t) => {
     t.equal(describeFirstDifference(desired, live), expected);
   });
 }

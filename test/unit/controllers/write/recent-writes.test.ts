@@ -1,4 +1,4 @@
-// A store that lags behind our own writes is overlaid with their answers, and believed again afterwards.
+// While a store lags behind the operator's writes, their responses are used instead.
 
 import t from "tap";
 import { WriteResponseCache } from "../../../../src/controllers/write/recent-writes.ts";
@@ -12,7 +12,7 @@ const at = (resourceVersion: string, uid = "u"): KubeObject => ({
 });
 
 // Guarantee: read-own-writes
-t.test("latest() gives our own result while the store has an older version", async (t) => {
+t.test("latest() returns the operator's own write while the store has an older version", async (t) => {
   const recent = new WriteResponseCache(new FakeClock());
   const [first, second, third] = [at("8"), at("9"), at("10")];
   t.equal(recent.latest(first), first, "nothing was written");
@@ -23,15 +23,15 @@ t.test("latest() gives our own result while the store has an older version", asy
   t.equal(recent.latest(at("9")), third);
 });
 
-t.test("latest() is not misled by somebody else's change from before our write", async (t) => {
+t.test("latest() ignores another client's change that preceded the operator's write", async (t) => {
   const recent = new WriteResponseCache(new FakeClock());
   const ours = at("7");
-  recent.note(ours); // decided on 5, while somebody wrote 6
+  recent.note(ours); // based on version 5, while another client wrote 6
   t.equal(recent.latest(at("6")), ours);
   t.equal(recent.latest(at("6")), ours, "and remembers what it wrote");
 });
 
-t.test("latest() believes a store that has caught up or moved on, and forgets", async (t) => {
+t.test("latest() returns the stored object once the store has caught up, and forgets the write", async (t) => {
   for (const version of ["2", "9"]) {
     const recent = new WriteResponseCache(new FakeClock());
     recent.note(at("2"));
@@ -42,14 +42,14 @@ t.test("latest() believes a store that has caught up or moved on, and forgets", 
   }
 });
 
-t.test("latest() believes a store whose versions have no order", async (t) => {
+t.test("latest() returns the stored object if versions cannot be compared", async (t) => {
   const recent = new WriteResponseCache(new FakeClock());
   recent.note(at("b"));
   const stored = at("a");
   t.equal(recent.latest(stored), stored);
 });
 
-t.test("latest() believes a server that begins with lower versions again, after a minute", async (t) => {
+t.test("latest() accepts lower resource versions again after a minute", async (t) => {
   const clock = new FakeClock();
   const recent = new WriteResponseCache(clock);
   recent.note(at("1000"));
@@ -60,7 +60,7 @@ t.test("latest() believes a server that begins with lower versions again, after 
   t.equal(recent.latest(stored), stored);
 });
 
-t.test("latest() tells objects of one name apart", async (t) => {
+t.test("latest() distinguishes objects of the same name by UID", async (t) => {
   const recent = new WriteResponseCache(new FakeClock());
   recent.note(at("2"));
   const another = at("1", "another");

@@ -1,5 +1,4 @@
-// What is told, how often and how many times it is tried, with a clock that the test moves and a server
-// that notes what it is told.
+// Which Events are sent, their rate limit and their retries, with a fake clock and API server.
 
 import t from "tap";
 import { silentLogger as log } from "../../../../src/base/log.ts";
@@ -72,8 +71,8 @@ t.test("an Event names its object, its reporter and its times", async (t) => {
   });
 });
 
-// An admission webhook or another controller that puts back what we change, at once and for ever.
-t.test("two that undo each other's changes are told of ten times, then every ten minutes", async (t) => {
+// As when an admission webhook or another controller keeps reverting the operator's changes.
+t.test("a repeated Event is sent ten times, then once every ten minutes", async (t) => {
   const { clock, writes, say } = start(t);
   for (let i = 0; i < 1000; i++) await say(`Service main (spec.type ${i})`, "Synced");
   t.equal(writes.length, 10);
@@ -83,9 +82,9 @@ t.test("two that undo each other's changes are told of ten times, then every ten
   }
   t.ok(writes.length > 10 && writes.length <= 16, `${writes.length}`);
   await say("There is no primary", "Unavailable");
-  t.equal(writes.at(-1)?.message, "There is no primary", "whatever else happens is told as ever");
+  t.equal(writes.at(-1)?.message, "There is no primary", "other reasons are not limited");
   await say("Service other", "Synced", cluster("other"));
-  t.equal(writes.at(-1)?.message, "Service other", "and what happens to others");
+  t.equal(writes.at(-1)?.message, "Service other", "other objects are not limited");
 });
 
 t.test("a frequent cause does not suppress another cause of the same reason", async (t) => {
@@ -101,7 +100,7 @@ t.test("a frequent cause does not suppress another cause of the same reason", as
 });
 
 // Guarantee: non-blocking-events
-t.test("a server that does not answer holds nobody up, and memory is bounded", async (t) => {
+t.test("an unreachable API server blocks no caller, and the queue is bounded", async (t) => {
   const { clock, writes, state, recorder, say } = start(t);
   state.failure = () => new Error("connection refused");
   for (let i = 0; i < 5000; i++) {
@@ -116,22 +115,22 @@ t.test("a server that does not answer holds nobody up, and memory is bounded", a
   t.equal(
     new Set(writes.map(({ name }) => name)).size,
     257,
-    "one in work, 256 queued, the rest lost",
+    "one in flight, 256 queued, the rest dropped",
   );
   await say("afterwards");
   t.equal(writes.at(-1)?.message, "afterwards");
 });
 
-t.test("only the last thousand things that were told of are remembered", async (t) => {
+t.test("the rate limiter remembers a bounded number of objects", async (t) => {
   const { writes, say } = start(t);
   for (let i = 0; i < 11; i++) await say("again");
   t.equal(writes.length, 10);
   for (let i = 0; i < 1024; i++) await say("text", "Something", cluster(`c${i}`));
   await say("again");
-  t.equal(writes.at(-1)?.message, "again", "forgotten, so told again");
+  t.equal(writes.at(-1)?.message, "again", "forgotten, so sent again");
 });
 
-t.test("after two minutes without an answer an Event is lost, the next is tried", async (t) => {
+t.test("an Event is dropped after two minutes of failures, and the next is sent", async (t) => {
   const { clock, writes, state, say } = start(t);
   state.failure = ({ message }) =>
     message === "first" ? new Error("connection refused") : undefined;
@@ -141,18 +140,18 @@ t.test("after two minutes without an answer an Event is lost, the next is tried"
   t.same(writes.map(({ message }) => message), [...Array(12).fill("first"), "second"]);
 });
 
-t.test("what is said just when everything has been sent is sent too", async (t) => {
+t.test("an Event that is emitted just as the queue empties is still sent", async (t) => {
   for (let turns = 0; turns < 20; turns++) {
     const { writes, recorder } = start(t);
     recorder.emit(cluster(), { type: "Normal", reason: "First", message: "text" });
     for (let turn = 0; turn < turns; turn++) await Promise.resolve();
     recorder.emit(cluster(), { type: "Normal", reason: "Second", message: "text" });
     await settle();
-    t.equal(writes.length, 2, `${turns} turns later`);
+    t.equal(writes.length, 2, `${turns} microtasks later`);
   }
 });
 
-t.test("a refusal is the end of that Event", async (t) => {
+t.test("an Event that the API server refuses is not retried", async (t) => {
   const { clock, writes, state, say } = start(t);
   state.failure = () => refusal(403, "Forbidden");
   await say();
@@ -160,7 +159,7 @@ t.test("a refusal is the end of that Event", async (t) => {
   t.equal(writes.length, 1);
 });
 
-t.test("an Event whose answer was lost is there already: that is no failure", async (t) => {
+t.test("AlreadyExists after a lost response counts as success", async (t) => {
   const { clock, writes, state, say } = start(t);
   state.failure = () => writes.length === 1 ? new Error("cut off") : refusal(409, "AlreadyExists");
   await say();
@@ -169,7 +168,7 @@ t.test("an Event whose answer was lost is there already: that is no failure", as
   t.equal(writes[1]?.name, writes[0]?.name, "the same Event, not a second one");
 });
 
-t.test("operators that tell of one object in the same millisecond give their Events other names", async (t) => {
+t.test("two operators give different names to Events for one object in the same millisecond", async (t) => {
   const names = [0.1, 0.9].map(async (random) => {
     const { created, say } = start(t, { random: () => random });
     for (let i = 0; i < 3; i++) await say();
@@ -178,7 +177,7 @@ t.test("operators that tell of one object in the same millisecond give their Eve
   t.equal(new Set((await Promise.all(names)).flat()).size, 6);
 });
 
-t.test("flush() waits for what is queued, not longer than it is told", async (t) => {
+t.test("flush() waits for queued Events, up to its timeout", async (t) => {
   const { clock, writes, state, recorder, say } = start(t);
   await say("first");
   await recorder.flush(1000);
@@ -194,7 +193,7 @@ t.test("flush() waits for what is queued, not longer than it is told", async (t)
 });
 
 for (const cut of [".", "-"]) {
-  t.test(`names and messages have the length that the server takes, cut at a ${cut}`, async (t) => {
+  t.test(`names and messages are truncated to the API server's limits, also at a "${cut}"`, async (t) => {
     const { created, say } = start(t);
     await say("ü".repeat(2000), "Long", cluster(`${"a".repeat(239)}${cut}${"b".repeat(13)}`));
     const { metadata: { name } = { name: "" }, message = "" } = created[0] ?? {};

@@ -46,7 +46,7 @@ t.test("passwordFromSecret() leaves out one final line break", (t) => {
   t.end();
 });
 
-t.test("renderInitSql() gives the agent nothing on application schemas", (t) => {
+t.test("renderInitSql() grants the agent no write access to application schemas", (t) => {
   const grants = renderInitSql(ACCOUNTS).split("\n").filter((line) => /TO 'mysqlagent'/.test(line));
   for (const grant of grants) {
     t.match(grant, / ON (\*\.\*|mysql\.\*|mysql_innodb_cluster_metadata\w*\.\*) TO /);
@@ -55,7 +55,7 @@ t.test("renderInitSql() gives the agent nothing on application schemas", (t) => 
   t.end();
 });
 
-t.test("renderOptionFile()", (t) => {
+t.test("renderOptionFile() quotes credentials, requires TLS and refuses line breaks", (t) => {
   const text = renderOptionFile({ user: "mysqlagent", password: String.raw`a"b\c#d` });
   t.equal(
     text,
@@ -71,7 +71,7 @@ t.test("renderOptionFile()", (t) => {
   t.end();
 });
 
-t.test("MySQL Shell knows every line of the option file", (t) => {
+t.test("MySQL Shell supports every option in the option file", (t) => {
   for (const caFile of [undefined, "/ca.crt"]) {
     const text = renderOptionFile({ user: "u", password: "p", caFile });
     const names = parseOptionFile(text).map((option) => /^--([^=]+)/.exec(option)?.[1] ?? option);

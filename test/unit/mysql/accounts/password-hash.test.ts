@@ -1,4 +1,4 @@
-// That a server accepts these hashes, and makes the same ones, is in contract/mysql-accounts.test.ts.
+// contract/mysql-accounts.test.ts checks that a server accepts these hashes and computes the same.
 
 import { createHash } from "node:crypto";
 import t from "tap";
@@ -22,7 +22,7 @@ t.test("a hash matches its password only, and needs no escaping", (t) => {
   t.end();
 });
 
-t.test("hashes of other plugins and formats", (t) => {
+t.test("passwordMatchesHash() checks mysql_native_password, and gives no verdict on unknown formats", (t) => {
   const native = "*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19";
   t.equal(passwordMatchesHash("mysql_native_password", native, "password"), true);
   t.equal(passwordMatchesHash("mysql_native_password", native, "another"), false);

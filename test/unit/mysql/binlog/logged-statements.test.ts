@@ -18,7 +18,7 @@ function after(...statements: string[]): Record<string, boolean> {
   );
 }
 
-t.test("the status of events follows the statements", async (t) => {
+t.test("logged statements determine which scheduled events are enabled", async (t) => {
   const both = { "shop/on": true, "shop/off": false };
   const rows: [string[], Record<string, boolean>][] = [
     [[`CREATE DEFINER=\`root\`@\`%\` EVENT e ${DAILY} DO DO 0`], { ...both, "shop/e": true }],
@@ -50,7 +50,7 @@ t.test("the status of events follows the statements", async (t) => {
   }
 });
 
-t.test("only statements about nothing but the old group's accounts and metadata are skipped", async (t) => {
+t.test("replay skips only statements that concern just the old group's accounts or metadata", async (t) => {
   const account = "'mysql_innodb_cluster_1000'@'%'";
   const own = "mysql_innodb_cluster_metadata";
   const rows: [string, boolean][] = [

@@ -37,29 +37,35 @@ const ROWS: readonly [
 ][] = [
   ["no logs", volume(0), {}],
   ["exactly the share", volume(16), {}],
-  ["above the share, the oldest go", volume(19), { keepFrom: 4 }],
+  ["above the share, the oldest logs are purged", volume(19), { keepFrom: 4 }],
   ["readers that are up to date", volume(19, { readers: [peer(19), archive(18)] }), {
     keepFrom: 4,
   }],
-  ["a reader within the share is no finding", volume(16, { readers: [peer(1)] }), {}],
+  ["a reader within the share is not reported", volume(16, { readers: [peer(1)] }), {}],
   ["an absent member keeps its logs", volume(30, { readers: [peer(3), archive(30)] }), {
     keepFrom: 3,
     retainedFor: ["main-2"],
   }],
-  ["a reader that never answered keeps all", volume(30, { readers: [archive(0)] }), {
+  ["a reader that never answered keeps all logs", volume(30, { readers: [archive(0)] }), {
     retainedFor: ["the archive"],
   }],
   ["exactly the reserve is free", volume(40, { readers: [peer(1)] }), { retainedFor: ["main-2"] }],
-  ["at risk, no more than necessary goes", volume(42, { readers: [peer(1), archive(3)] }), {
-    keepFrom: 3,
-    givenUp: ["main-2"],
-    retainedFor: ["main-2", "the archive"],
-  }],
-  ["unneeded logs end the risk", volume(42, { readers: [peer(5)] }), {
+  [
+    "below the reserve, no more than necessary is purged",
+    volume(42, { readers: [peer(1), archive(3)] }),
+    {
+      keepFrom: 3,
+      givenUp: ["main-2"],
+      retainedFor: ["main-2", "the archive"],
+    },
+  ],
+  ["purging unneeded logs restores the reserve", volume(42, { readers: [peer(5)] }), {
     keepFrom: 5,
     retainedFor: ["main-2"],
   }],
-  ["much data: unneeded logs go below the share", volume(10, { data: 1376 }), { keepFrom: 6 }],
+  ["much data: unneeded logs are purged even within the share", volume(10, { data: 1376 }), {
+    keepFrom: 6,
+  }],
   [
     "much data: needed logs within the share stay",
     volume(10, { data: 1376, readers: [archive(2)] }),
@@ -67,11 +73,11 @@ const ROWS: readonly [
       keepFrom: 2,
     },
   ],
-  ["almost full: needed logs go too", volume(10, { data: 1664, readers: [archive(1)] }), {
+  ["almost full: needed logs are purged too", volume(10, { data: 1664, readers: [archive(1)] }), {
     keepFrom: 3,
     givenUp: ["the archive"],
   }],
-  ["full of other things: the last two logs stay", volume(2, { free: 0, readers: [peer(1)] }), {}],
+  ["full of other files: the last two logs stay", volume(2, { free: 0, readers: [peer(1)] }), {}],
   ["the current log stays whatever its size", volume(0, { logs: sized(1500), free: 0 }), {}],
   ["large logs of an earlier release", volume(0, { logs: sized(1024, 700, 1), free: 0 }), {
     keepFrom: 9,
@@ -84,7 +90,7 @@ const ROWS: readonly [
   }],
   ["outside the group all logs stay", volume(42, { isInGroup: false }), {}],
   [
-    "outside the group and full, only what all have goes",
+    "outside the group and full, only logs that all readers have are purged",
     volume(56, {
       isInGroup: false,
       readers: [peer(3)],
@@ -94,14 +100,14 @@ const ROWS: readonly [
 ];
 
 for (const [name, facts, expected] of ROWS) {
-  t.test(name, (t) => {
+  t.test(`decideBinlogPurge(): ${name}`, (t) => {
     const nothing = { keepFrom: undefined, givenUp: [], retainedFor: [] };
     t.strictSame(decideBinlogPurge(facts), { ...nothing, ...expected });
     t.end();
   });
 }
 
-t.test("share, file size and reserve of a volume", (t) => {
+t.test("the logs' share, file size and reserve follow from the volume's size", (t) => {
   t.strictSame(computeBinlogSpaceLimits(2 * GIB), {
     share: 512 * MIB,
     file: 32 * MIB,
@@ -125,6 +131,10 @@ t.test("space is low below half of the reserve", async (t) => {
   t.equal(isVolumeSpaceLow(volume(2, { free: 255 * MIB })), true);
   t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 3 * GIB })), false);
   t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 2 * GIB })), true);
-  t.equal(isVolumeSpaceLow(volume(56, { free: 500 * GIB })), false, "a host folder with room");
+  t.equal(
+    isVolumeSpaceLow(volume(56, { free: 500 * GIB })),
+    false,
+    "a host folder with free space",
+  );
   t.equal(isVolumeSpaceLow(volume(57, { free: 500 * GIB })), true, "logs fill a host folder's PVC");
 });

@@ -42,7 +42,7 @@ function settings(text: string): Map<string, string | undefined> {
   return new Map(lines.map((line) => line.split(" = ") as [string, string | undefined]));
 }
 
-t.test("renderMyCnf() is what fixtures/my-cnf has", (t) => {
+t.test("renderMyCnf() matches the golden files in fixtures/my-cnf", (t) => {
   const golden = (name: string) => readFileSync(new URL(name, GOLDEN), "utf8");
   t.equal(renderMyCnf({ place: PLACE }).text, golden("plain.cnf"));
   const mysqld = { max_connections: 900, innodb_io_capacity: "2000" };
@@ -52,7 +52,7 @@ t.test("renderMyCnf() is what fixtures/my-cnf has", (t) => {
   t.end();
 });
 
-t.test("renderMyCnf() lets the later layer win", (t) => {
+t.test("renderMyCnf() applies defaults, my.cnf, spec.mysqld and enforced settings in that order", (t) => {
   const place = PLACE;
   const of = (userText: string, mysqld = {}) =>
     settings(renderMyCnf({ place, userText, mysqld }).text);
@@ -64,7 +64,7 @@ t.test("renderMyCnf() lets the later layer win", (t) => {
   t.end();
 });
 
-t.test("renderMyCnf() says which settings it left out", (t) => {
+t.test("renderMyCnf() reports the settings that it ignores", (t) => {
   const { ignored, text } = renderMyCnf({ place: PLACE, userText: USER_TEXT, mysqld: { port: 1 } });
   t.match(ignored, [
     { line: 10, message: /other files are not read/ },
@@ -78,7 +78,7 @@ t.test("renderMyCnf() says which settings it left out", (t) => {
   t.end();
 });
 
-t.test("old names and prefixes of mysqld get around nothing", (t) => {
+t.test("old variable names and option prefixes do not bypass enforced settings", (t) => {
   const refused = [
     "log_slave_updates=OFF",
     "skip-log-replica-updates",
@@ -107,7 +107,7 @@ t.test("old names and prefixes of mysqld get around nothing", (t) => {
   t.end();
 });
 
-t.test("what we enforce stands behind all that a user writes", (t) => {
+t.test("enforced settings come after all user settings", (t) => {
   const { text } = renderMyCnf({ place: PLACE, userText: USER_TEXT, mysqld: { zzz: 1 } });
   const lines = text.split("\n");
   const first = lines.findIndex((line) => line.startsWith("# enforced"));
@@ -116,7 +116,7 @@ t.test("what we enforce stands behind all that a user writes", (t) => {
   t.end();
 });
 
-t.test("every one of several settings of one name stays", (t) => {
+t.test("a repeated option keeps all its values", (t) => {
   const userText =
     "[mysqld]\nperformance-schema-instrument='a=ON'\nperformance-schema-instrument='b=ON'";
   const { text } = renderMyCnf({ place: PLACE, userText });
@@ -124,7 +124,7 @@ t.test("every one of several settings of one name stays", (t) => {
   t.end();
 });
 
-t.test("an 8.0 gets what the AdminAPI demands of it", (t) => {
+t.test("MySQL 8.0 gets the WRITESET tracking that the AdminAPI requires", (t) => {
   const line = "binlog_transaction_dependency_tracking = WRITESET";
   t.match(renderMyCnf({ place: { ...PLACE, series: "8.0" } }).text, line);
   t.notMatch(renderMyCnf({ place: PLACE }).text, line);
@@ -138,7 +138,7 @@ t.test("renderMyCnf() gives the same text for the same input in another order", 
   t.end();
 });
 
-t.test("renderMyCnf() lets no client in from the start, and keeps the user's init_connect", (t) => {
+t.test("renderMyCnf() starts the server fenced, and keeps the user's init_connect", (t) => {
   const of = (userText: string) =>
     settings(renderMyCnf({ place: PLACE, userText: `[mysqld]\n${userText}` }).text);
   t.equal(of("").get("init_connect"), "CLOSED_BY_THE_AGENT;");
@@ -156,13 +156,13 @@ t.test("renderMyCnf() lets no client in from the start, and keeps the user's ini
   t.end();
 });
 
-t.test("a value cannot smuggle in another line", (t) => {
+t.test("a value cannot inject another line", (t) => {
   const { text } = renderMyCnf({ place: PLACE, mysqld: { a_one: "1\nserver_id=9" } });
   t.match(text, /^a_one = 1 server_id=9$/m);
   t.end();
 });
 
-t.test("whySettingIsForbidden()", (t) => {
+t.test("a forbidden variable is recognised in any spelling", (t) => {
   for (
     const name of ["server_id", "server-id", "LOOSE-server_id", "skip-log-bin", "replicate-do-db"]
   ) {
@@ -177,7 +177,7 @@ t.test("whySettingIsForbidden()", (t) => {
   t.end();
 });
 
-t.test("enforcedSettings are sorted, explained and no default of ours", (t) => {
+t.test("enforcedSettings are sorted, have reasons, and do not overlap the defaults", (t) => {
   const names = enforcedSettings.map(({ name }) => name.replace(/^loose_/, ""));
   const sortable = enforcedSettings.map(({ name }) => name);
   t.same(sortable, sortable.toSorted(), "sorted");
@@ -201,7 +201,7 @@ t.test("deploy/docs/configure.md lists every default with its value", (t) => {
   t.end();
 });
 
-t.test("a refused variable of Group Replication points only to a field that exists", (t) => {
+t.test("the refusal of a Group Replication variable names only fields that exist", (t) => {
   const fields = [
     "group_replication_autorejoin_tries",
     "group_replication_consistency",

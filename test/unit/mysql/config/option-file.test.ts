@@ -8,21 +8,21 @@ function taken(text: string): string[] {
   );
 }
 
-t.test("parseOptionFile() takes what mysqld takes", (t) => {
+t.test("parseOptionFile() reads the same options as mysqld", (t) => {
   const cases: [what: string, text: string, expected: string[]][] = [
     ["groups of the server", "[mysqld]\na=1\n[server]\nb=2\n[client]\nc=3", ["a=1", "b=2"]],
     ["a group in upper case", "[MYSQLD]\na=1", ["a=1"]],
-    ["a space behind the group's name, not before it", "[mysqld ]\na=1\n[ mysqld]\nb=2", ["a=1"]],
+    ["a space after the group's name, not before it", "[mysqld ]\na=1\n[ mysqld]\nb=2", ["a=1"]],
     ["only its own series", "[mysqld-9.7]\na=1\n[mysqld-8.0]\nb=2\n[mysqld-9]\nc=3", ["a=1"]],
-    ["a comment behind a flag", "[mysqld]\nskip-name-resolve # DNS is slow", ["skip-name-resolve"]],
-    ["a comment behind a value", "[mysqld]\na = 1 # one", ["a=1"]],
+    ["a comment after a flag", "[mysqld]\nskip-name-resolve # DNS is slow", ["skip-name-resolve"]],
+    ["a comment after a value", "[mysqld]\na = 1 # one", ["a=1"]],
     ["a # in quotes", '[mysqld]\na = "x # y" # z', ["a=x # y"]],
-    ["a semicolon is no comment behind a value", "[mysqld]\na=1;2", ["a=1;2"]],
-    ["lines of comment", "[mysqld]\n# a=1\n  ;b=2\n\nc=3", ["c=3"]],
+    ["a semicolon after a value does not start a comment", "[mysqld]\na=1;2", ["a=1;2"]],
+    ["comment lines", "[mysqld]\n# a=1\n  ;b=2\n\nc=3", ["c=3"]],
     ["repeated settings, in their order", "[mysqld]\na=1\na=2", ["a=1", "a=2"]],
     ["escapes", "[mysqld]\na='it\\'s\\sone\\\\ \\q'", ["a=it's one\\ \\q"]],
     ["an empty value", "[mysqld]\na=\nb=''", ["a=", "b="]],
-    ["the line ends of Windows and of an old Mac", "[mysqld]\r\na=1\rb=2\r\n", ["a=1", "b=2"]],
+    ["CRLF and CR line endings", "[mysqld]\r\na=1\rb=2\r\n", ["a=1", "b=2"]],
     ["a byte order mark", "\uFEFF[mysqld]\na=1", ["a=1"]],
     ["nothing", "", []],
   ];
@@ -53,7 +53,7 @@ t.test("parseOptionFile() names the line that has no effect", (t) => {
   t.end();
 });
 
-t.test("lines of other programs may be anything", (t) => {
+t.test("lines in other programs' groups are not checked", (t) => {
   t.strictSame(parseOptionFile("[mysqldump]\nsome thing : else\n", "9.7").remarks, []);
   t.end();
 });

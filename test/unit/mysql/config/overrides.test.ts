@@ -40,7 +40,7 @@ const VALUES: readonly [name: string, wanted: string, actual: string, isSame: bo
   ["init_connect", "SET @a = 'x'", "SET @a = 'X'", false],
 ];
 
-t.test("spellings of a value", async (t) => {
+t.test("different spellings of a variable's value are equivalent", async (t) => {
   for (const [name, wanted, actual, isSame] of VALUES) {
     t.equal(
       isEquivalentVariableValue({ name, min: "0", max: "0" }, wanted, actual),
@@ -61,7 +61,7 @@ t.test("spellings of a value", async (t) => {
   t.notOk(isEquivalentVariableValue(pool, "200M", String(2 ** 27)));
 });
 
-t.test("any size equals its bytes and not their double", async (t) => {
+t.test("a size with a suffix equals its number of bytes, and not twice that", async (t) => {
   const chance = new Chance(1);
   const type = { name: "sort_buffer_size", min: "0", max: "0" };
   const wrong = Array.from(
@@ -184,7 +184,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-t.test("what counts as an override", async (t) => {
+t.test("only a value that conflicts with the spec or an enforced setting is reported as an override", async (t) => {
   for (
     const [title, { ours = "", says, spec = { max_connections: 500 }, variable, written }] of Object
       .entries(CASES)

@@ -114,7 +114,7 @@ function generateDump(chance: Chance): { text: string; expected: string[]; insid
   return { text, expected, inside };
 }
 
-t.test("properties of 500 random dumps", async (t) => {
+t.test("random dumps are split and rewritten correctly, and truncation is detected", async (t) => {
   const failures = { read: [] as number[], rewritten: [] as number[], cut: [] as number[] };
   for (let seed = 1; seed <= 500; seed++) {
     const chance = new Chance(seed);

@@ -40,7 +40,7 @@ t.test("parseGtidSet() keeps sources, tags and intervals", (t) => {
   t.end();
 });
 
-t.test("texts", (t) => {
+t.test("GTID sets are normalised, and shortened for messages", (t) => {
   t.equal(normaliseGtidSet(`${A}:1,\n ${B}:2`), `${A}:1,${B}:2`);
   t.equal(describeGtidSet(""), "(empty)");
   t.equal(
@@ -75,7 +75,7 @@ for (const [sets, union] of UNIONS) {
   });
 }
 
-t.test("filterGtidsBySource() takes the tags of a source with it, and nothing of others", (t) => {
+t.test("filterGtidsBySource() keeps one source with its tags, and drops other sources", (t) => {
   const [a, b] = ["0".repeat(8), "1".repeat(8)].map((head) =>
     `${head}-1111-1111-1111-111111111111`
   );

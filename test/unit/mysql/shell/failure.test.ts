@@ -54,7 +54,7 @@ const TABLE: readonly [name: string, kind: ShellFailureKind | "ok", code?: numbe
   ["V05", "other", 3190],
 ];
 
-/** Every failure that was recorded with the agent's own command lines, and with those of day two. */
+/** Every recorded failure of the agent's command lines and of day-two operations. */
 const RECORDED: Readonly<Record<ShellFailureKind, string>> = {
   alreadyMember: "L02 L07",
   // The label belongs to another member, a table has no key, a replication channel, certificates.
@@ -63,14 +63,14 @@ const RECORDED: Readonly<Record<ShellFailureKind, string>> = {
   denied: "K04 Z06 Z11",
   usage: "K01 L28 L43 O60",
   unreachable: "K03 L10 L23 L24 O30 O33",
-  // Over by itself (4094 while the primary changes, a lock, no quorum), or nothing
-  // that a number tells: the agent looks at the servers.
+  // Transient (4094 during a switchover, a lock, no quorum), or without a telling error number: the
+  // agent then checks the servers.
   other: "K02 K05 K06 L09 L13 L17 L18 L22 L31 L32 L52 M07 M08 M11 N01 N04 N08 N13 N20 " +
     "O29 O71 O82 Y02 Y03 Y04 Y05 Y06 Y09 Y10 Y11 Y12 Y16 " +
     "Y19 Y22 Y26 Y27 Y28 Y29 Y31 Y33 Y37",
 };
 
-t.test("parseShellFailure() of every recorded call of the agent", (t) => {
+t.test("parseShellFailure() classifies every recorded call of the agent", (t) => {
   const found: Record<string, string[]> = {};
   for (const run of transcriptsOf("KLMNOYZ")) {
     const target = /-instance (127\.0\.0\.1:\d+)/.exec(run.command)?.[1];
@@ -95,7 +95,7 @@ t.test("parseShellFailure() of every recorded call of the agent", (t) => {
 });
 
 for (const [name, kind, code] of TABLE) {
-  t.test(`parseShellFailure() reads ${name}`, (t) => {
+  t.test(`parseShellFailure() classifies transcript ${name} as ${kind}`, (t) => {
     const failure = parseShellFailure(transcript(name));
     t.equal(failure?.kind ?? "ok", kind, failure?.message ?? "");
     t.equal(failure?.code, code);
@@ -110,7 +110,7 @@ t.test("parseShellFailure() agrees with the exit code of every recorded run", (t
   t.end();
 });
 
-t.test("parseShellFailure() without any output", (t) => {
+t.test("parseShellFailure() classifies a run without JSON output", (t) => {
   const nothing = { code: null, signal: null, stdout: "", stderr: "", timedOut: false };
   t.match(parseShellFailure({ ...nothing, signal: "SIGKILL" }), {
     kind: "other",
@@ -128,7 +128,7 @@ t.test("parseShellFailure() without any output", (t) => {
   t.end();
 });
 
-t.test("parseShellFailure() of errors that no transcript has", (t) => {
+t.test("parseShellFailure() classifies TLS and GTID errors that no transcript covers", (t) => {
   const kindOf = (error: string) => {
     const stdout = `${JSON.stringify({ error })}\n`;
     return parseShellFailure({ code: 1, signal: null, stdout, stderr: "", timedOut: false })?.kind;
@@ -140,7 +140,7 @@ t.test("parseShellFailure() of errors that no transcript has", (t) => {
   t.end();
 });
 
-t.test("parseShellOutput()", (t) => {
+t.test("parseShellOutput() separates messages, the result and other lines", (t) => {
   const text = [
     '{"info":"a\\n"}',
     "",

@@ -15,7 +15,7 @@ const TABLE: readonly [name: string, status: string, members: readonly string[]]
 ];
 
 for (const [name, status, members] of TABLE) {
-  t.test(`parseShellClusterStatus() reads ${name}`, (t) => {
+  t.test(`parseShellClusterStatus() reads transcript ${name}`, (t) => {
     const view = viewOf(name);
     t.equal(view?.status, status);
     t.same(view?.members.map((member) => member.status), members);
@@ -36,7 +36,7 @@ t.test("parseShellClusterStatus() reads every recorded status that succeeded", (
   t.end();
 });
 
-t.test("parseShellClusterStatus() finds no view in anything else", (t) => {
+t.test("parseShellClusterStatus() returns no view for other output", (t) => {
   t.equal(viewOf("A10"), undefined);
   t.equal(viewOf("B01"), undefined, "another result");
   t.equal(parseShellClusterStatus(parseShellOutput('{"clusterName":"c1"}\n')), undefined);

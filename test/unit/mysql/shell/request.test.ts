@@ -120,7 +120,7 @@ for (const [call, expected] of TABLE) {
     t.same(request.args.slice(at + 1), expected);
     t.equal(request.args[0], "--defaults-file=/run/mysql-operator/client.cnf", "must be first");
     t.same(unknownOptions(request.args.slice(1, at)), [], "MySQL Shell knows every option");
-    t.ok(request.args.includes("--no-wizard"), "nothing may ask");
+    t.ok(request.args.includes("--no-wizard"), "no interactive prompts");
     t.ok(request.args.includes("--json=raw"));
     t.notOk(request.args.some((arg) => /password/i.test(arg)), "no password on the command line");
     t.notOk("MYSQL_PWD" in request.env);
@@ -129,7 +129,9 @@ for (const [call, expected] of TABLE) {
   });
 }
 
-/** What MySQL Shell 9.6 would end with "unknown option" for, or without its value. */
+/**
+ * The options that MySQL Shell 9.6 would reject as unknown, or for a missing or unexpected value.
+ */
 function unknownOptions(args: readonly string[]): string[] {
   return args.filter((arg) => {
     const [, name = "", value] = /^--([a-z-]+)(=.+)?$/.exec(arg) ?? [];
@@ -138,7 +140,7 @@ function unknownOptions(args: readonly string[]): string[] {
   });
 }
 
-t.test("buildShellCommand() passes nothing that could be taken for something else", (t) => {
+t.test("buildShellCommand() refuses or escapes arguments that MySQL Shell could misread", (t) => {
   const call: ShellCall = { type: "status" };
   for (const host of ["-host", "a b", "h;x", "user@host", "", "h:1", "{"]) {
     t.throws(() => buildShellCommand(call, { host, port: 3306 }, PLACES), /Cannot pass host/, host);

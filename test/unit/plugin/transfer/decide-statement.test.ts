@@ -16,7 +16,7 @@ const KEYED = "CREATE TABLE t (id INT PRIMARY KEY";
 const decide = (sql: string, state: Partial<ImportState> = {}) =>
   decideStatement(sql, { ...STATE, ...state });
 
-t.test("statements that run unchanged", async (t) => {
+t.test("import runs ordinary statements unchanged", async (t) => {
   const rows: [sql: string, state?: Partial<ImportState>][] = [
     ["INSERT INTO t VALUES ('SET sql_log_bin=0', 'ENGINE=MyISAM', 'mysql.user')"],
     ["INSERT INTO `mysql` VALUES (1)"],
@@ -41,7 +41,7 @@ t.test("statements that run unchanged", async (t) => {
   }
 });
 
-t.test("statements that are skipped", async (t) => {
+t.test("import skips statements about replication, transactions, accounts and system databases", async (t) => {
   const rows: [sql: string, note: RegExp, state?: Partial<ImportState>][] = [
     ["SET @@SESSION.SQL_LOG_BIN= 0", /SQL_LOG_BIN/],
     ["/*!32316 set session `sql_log_bin` := OFF */", /SQL_LOG_BIN/],
@@ -71,7 +71,7 @@ t.test("statements that are skipped", async (t) => {
   }
 });
 
-t.test("statements that are changed, with a note", async (t) => {
+t.test("import rewrites incompatible statements, and notes each change", async (t) => {
   const rows: [sql: string, expected: string, state?: Partial<ImportState>][] = [
     ["/*!1 SET @a=@@AUTOCOMMIT, @@AUTOCOMMIT=0, b=f(1, 2) */", "SET @a=@@AUTOCOMMIT, b=f(1, 2)"],
     ...["REPLICA", "SLAVE"].map((word): [string, string] => [
@@ -116,7 +116,7 @@ t.test("statements that are changed, with a note", async (t) => {
   }
 });
 
-t.test("statements that are refused", async (t) => {
+t.test("import refuses statements that it cannot convert", async (t) => {
   const rows: [sql: string, refusal: RegExp, state?: Partial<ImportState>][] = [
     ["DROP TABLE t", /--database/, { currentDatabase: undefined }],
     ["USE other", /cannot rename/, { requestedDatabase: "shop" }],
@@ -132,7 +132,7 @@ t.test("statements that are refused", async (t) => {
   }
 });
 
-t.test("generated keys are tracked", async (t) => {
+t.test("import tracks which tables have a generated primary key", async (t) => {
   const rows: [sql: string, isPresent: boolean][] = [
     ["CREATE TABLE keyless (a INT COMMENT 'PRIMARY KEY') AUTO_INCREMENT=5", true],
     ["CREATE TABLE keyless (a INT, PRIMARY KEY (a))", false],

@@ -177,7 +177,7 @@ t.test("constraints, NULLs and rounding are reported too", async (t) => {
   }
 });
 
-t.test("describeClientError()", async (t) => {
+t.test("describeClientError() gives the dump's line and the client's error", async (t) => {
   const rows: [code: number | null, stderr: string, expected: RegExp][] = [
     [
       1,
@@ -228,7 +228,7 @@ function scriptedMembers(
   };
 }
 
-t.test("success needs the end of the script and the confirmation of every member", async (t) => {
+t.test("an import succeeds only if the script ends and every member confirms it", async (t) => {
   writeFileSync(file, SQL);
   t.match(await importDump(scriptedMembers({}), OPTIONS), /confirmed on main-0, main-1\.\n$/);
   const rows: [Answers, RegExp][] = [

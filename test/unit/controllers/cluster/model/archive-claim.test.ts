@@ -14,7 +14,7 @@ const oneNode = { nodeSelector: { "kubernetes.io/hostname": "a" } };
 
 const rows: { name: string; mode: string; spec?: Spec; before?: Spec; isRefused?: true }[] = [
   { name: "a shared claim", mode: "ReadWriteMany" },
-  { name: "an ordinary claim", mode: "ReadWriteOnce", isRefused: true },
+  { name: "a ReadWriteOnce claim", mode: "ReadWriteOnce", isRefused: true },
   { name: "one member", mode: "ReadWriteOnce", spec: { members: 1 } },
   { name: "all members on one node", mode: "ReadWriteOnce", spec: oneNode },
   { name: "a claim for one Pod", mode: "ReadWriteOncePod", spec: oneNode, isRefused: true },

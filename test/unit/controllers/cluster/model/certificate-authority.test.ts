@@ -8,7 +8,7 @@ import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS } from "../buil
 type Spec = Cluster["spec"] & object;
 const WITHOUT = { generateCertificates: false };
 
-t.test("a Cluster keeps what it has, unless its spec asks", async (t) => {
+t.test("a new Cluster gets a CA, and an existing one only if its spec asks for it", async (t) => {
   const rows: [string, Spec, Spec | undefined, Cluster["status"], boolean][] = [
     ["new", {}, undefined, undefined, true],
     ["new, declined", WITHOUT, undefined, undefined, false],
@@ -18,7 +18,13 @@ t.test("a Cluster keeps what it has, unless its spec asks", async (t) => {
     ["being created without one", {}, WITHOUT, undefined, false],
     ["asked", { generateCertificates: true }, WITHOUT, bootstrapped(), true],
     ["its StatefulSet is lost", {}, undefined, bootstrapped(), false],
-    ["the same, with one", {}, undefined, bootstrapped({ caSecret: "main-operator-ca" }), true],
+    [
+      "its StatefulSet is lost, and it had one",
+      {},
+      undefined,
+      bootstrapped({ caSecret: "main-operator-ca" }),
+      true,
+    ],
   ];
   for (const [name, spec, before, status, expected] of rows) {
     const live = before === undefined ? [] : liveObjects(aCluster(before, status));

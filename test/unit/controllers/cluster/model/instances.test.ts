@@ -9,7 +9,7 @@ import { aMember, anOnlinePod, aPod, aSnapshot, NOW } from "../builders.ts";
 const full = { reason: "DiskFull", message: "text", since: "" } as const;
 const notReady = { type: "Ready", status: "False", lastTransitionTime: "2026-01-02T03:04:05Z" };
 
-t.test("why an instance waits is in one word, too, while its agent can be believed", (t) => {
+t.test("an instance shows its wait reason only while its agent's report is valid", (t) => {
   const waiting = anOnlinePod(0, 3, { waiting: full });
   const lost = anOnlinePod(1, 3, { waiting: full });
   const pods: Pod[] = [
@@ -71,17 +71,17 @@ const said = { observedAt: "2026-01-01T12:00:00Z", role: "primary" as const };
 
 const instanceRows: InstanceRow[] = [
   {
-    name: "Online by its report, its Pod not Ready since before: the probe has not asked yet",
+    name: "reported Online after its Pod became unready: the probe has not run yet",
     pods: [aPod(0, { report: said, readySince: "2026-01-01T11:00:00Z" })],
     states: ["Recovering"],
   },
   {
-    name: "Online by its report, its Pod not Ready since after: the agent is dead",
+    name: "reported Online before its Pod became unready: the agent is dead",
     pods: [aPod(0, { report: said, readySince: "2026-01-01T13:00:00Z" })],
     states: ["Unknown"],
   },
   {
-    name: "Online by its report, one probe of two has been answered so far",
+    name: "reported Online, and only one of two probes has passed",
     pods: [aPod(0, {
       report: said,
       readySince: "2026-01-01T11:00:00Z",
@@ -91,7 +91,7 @@ const instanceRows: InstanceRow[] = [
     states: ["Recovering"],
   },
   {
-    name: "the kubelet's last word was ready but the Pod is not: the node is lost",
+    name: "its containers were last ready but the Pod is not: the node is lost",
     pods: [aPod(0, {
       report: said,
       readySince: "2026-01-01T11:00:00Z",
@@ -100,7 +100,7 @@ const instanceRows: InstanceRow[] = [
     states: ["Unknown"],
   },
   {
-    name: "the agent does not run: its report is of the past",
+    name: "the agent is not running: its report is stale",
     pods: [aPod(0, {
       report: { state: "Recovering" },
       agent: { state: { waiting: { reason: "CrashLoopBackOff" } } },
@@ -108,7 +108,7 @@ const instanceRows: InstanceRow[] = [
     states: ["Unknown"],
   },
   {
-    name: "a report that is none",
+    name: "a malformed report",
     pods: [{
       ...aPod(0),
       metadata: { ...aPod(0).metadata, annotations: { "mysql.oracle.com/instance": "{" } },
@@ -116,7 +116,7 @@ const instanceRows: InstanceRow[] = [
     states: ["Starting"],
   },
   {
-    name: "others see it unreachable: a lost node before Kubernetes noticed",
+    name: "peers see it as unreachable: a lost node that Kubernetes has not noticed yet",
     pods: [
       anOnlinePod(0),
       anOnlinePod(1, 3, { role: "primary", members: [aMember(0, "UNREACHABLE"), aMember(1)] }),
@@ -124,24 +124,24 @@ const instanceRows: InstanceRow[] = [
     states: ["Unreachable", "Online"],
   },
   {
-    name: "others have expelled it in a later view",
+    name: "peers have expelled it in a later view",
     pods: [anOnlinePod(0), anOnlinePod(1, 3, { viewId: "1:4", members: [aMember(1)] })],
     states: ["Unreachable", "Online"],
   },
   {
-    name: "others have not seen it join yet: theirs is the earlier view",
+    name: "peers with an earlier view have not seen it join yet",
     pods: [anOnlinePod(0, 1), anOnlinePod(1, 2)],
     states: ["Online", "Online"],
   },
   {
-    name: "views of two starts of the group: the first number is a clock that may be wrong",
+    name: "views from two starts of the group are not compared, because clocks may be wrong",
     pods: [anOnlinePod(0, 9), anOnlinePod(1, 1, { viewId: "2:1", members: [aMember(1)] })],
     states: ["Online", "Online"],
   },
 ];
 
 for (const { name, pods, states } of instanceRows) {
-  t.test(`an instance: ${name}`, async (t) => {
+  t.test(`instance state: ${name}`, async (t) => {
     const instances = deriveInstances("main", pods.length, aSnapshot({ pods }))
       .map((instance) => buildInstanceStatus(instance, undefined, NOW));
     t.strictSame(instances.map(({ state }) => state), states);

@@ -17,7 +17,7 @@ const MIRRORED = "mirror.example:5000/oracle/mysql/community-server";
 type Situation = {
   readonly spec?: Cluster["spec"];
   readonly flag?: string;
-  /** The repositories that these show. */
+  /** The repositories in the StatefulSet, the status and the Pods. */
   readonly statefulSet?: string;
   /** What admission has made of the StatefulSet's container image. */
   readonly admitted?: string;
@@ -52,7 +52,7 @@ function imageFor({ admitted, flag, pod, spec, statefulSet, status }: Situation)
 const OLD = { statefulSet: ORACLE, status: ORACLE, pod: ORACLE };
 const ROWS: readonly (readonly [string, Situation, string])[] = [
   ["a new Cluster", {}, "docker.io/library/mysql:9.7.4"],
-  ["a Cluster of the earlier default", OLD, `${ORACLE}:9.7.4`],
+  ["a Cluster created with the earlier default", OLD, `${ORACLE}:9.7.4`],
   ["its version changes", { ...OLD, spec: { version: "9.7.5" } }, `${ORACLE}:9.7.5`],
   ["it is stopped", { statefulSet: ORACLE, spec: { stopped: true } }, `${ORACLE}:9.7.4`],
   ["its StatefulSet was deleted", { status: ORACLE }, `${ORACLE}:9.7.4`],
@@ -73,11 +73,15 @@ const ROWS: readonly (readonly [string, Situation, string])[] = [
   ["it is moved by the flag", { ...OLD, flag: "a.example/b" }, "a.example/b:9.7.4"],
   ["the flag names the default", { ...OLD, flag: HUB }, `${HUB}:9.7.4`],
   ["spec.repository wins over the flag", { flag: HUB, spec: { repository: "c/d" } }, "c/d:9.7.4"],
-  ["another repository is taken back", { statefulSet: "c/d", status: "c/d" }, `${HUB}:9.7.4`],
+  [
+    "a custom repository is removed from the spec",
+    { statefulSet: "c/d", status: "c/d" },
+    `${HUB}:9.7.4`,
+  ],
 ];
 
 for (const [name, situation, image] of ROWS) {
-  t.test(name, async (t) => t.equal(imageFor(situation), image));
+  t.test(`server repository: ${name}`, async (t) => t.equal(imageFor(situation), image));
 }
 
 t.test("the image is built from the default repository", async (t) => {

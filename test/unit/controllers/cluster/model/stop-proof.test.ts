@@ -1,4 +1,4 @@
-// What proves that a member nobody can ask has stopped, and that only that reaches the status.
+// The evidence that an unreachable member's mysqld has exited, and how it appears in the status.
 
 import t from "tap";
 import type { Node, Pod } from "../../../../../src/api/kinds.ts";
@@ -32,9 +32,14 @@ const WAITING = { waiting: { reason: "CrashLoopBackOff" } };
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 
 const rows: readonly [name: string, pod: Pod | undefined, node: Node | undefined, RegExp?][] = [
-  ["it ended, its kubelet lives", container(ENDED), node("True"), /the kubelet of node-2 reported/],
   [
-    "it ended and is to be started again",
+    "mysqld exited, and its kubelet is alive",
+    container(ENDED),
+    node("True"),
+    /the kubelet of node-2 reported/,
+  ],
+  [
+    "mysqld exited and awaits a restart",
     container(WAITING, ENDED),
     node("True"),
     /reported that mysqld exited/,
@@ -45,15 +50,19 @@ const rows: readonly [name: string, pod: Pod | undefined, node: Node | undefined
     node("Unknown", OUT_OF_SERVICE),
     /has the taint/,
   ],
-  ["it runs", container(RUNNING), node("True")],
-  ["it ended before and runs again", container(RUNNING, ENDED), node("True")],
-  ["it was not started yet", container({ waiting: { reason: "PodInitializing" } }), node("True")],
-  ["it ended, its kubelet is silent since", container(ENDED), node("Unknown")],
-  ["it ended, its node is NotReady", container(ENDED), node("False")],
+  ["mysqld is running", container(RUNNING), node("True")],
+  ["mysqld exited earlier and is running again", container(RUNNING, ENDED), node("True")],
+  [
+    "mysqld has not started yet",
+    container({ waiting: { reason: "PodInitializing" } }),
+    node("True"),
+  ],
+  ["mysqld exited, and its kubelet has been silent since", container(ENDED), node("Unknown")],
+  ["mysqld exited, and its node is NotReady", container(ENDED), node("False")],
   ["its node is NotReady", container(RUNNING), node("False", "node.kubernetes.io/unreachable")],
   ["its node is gone", container(ENDED), undefined],
   [
-    "somebody set the taint, and its node is Ready",
+    "its node has the out-of-service taint but is Ready",
     container(RUNNING),
     node("True", OUT_OF_SERVICE),
   ],
@@ -82,7 +91,7 @@ function statusWith(pods: readonly Pod[]) {
   return { clusterPlan, status: deriveClusterStatus({ snapshot, plan: clusterPlan, now: NOW }) };
 }
 
-t.test("the status has the plan of an agent, and the proof for a member that it leaves behind", (t) => {
+t.test("the status shows an agent's recovery plan, and the evidence that an absent member has stopped", (t) => {
   const reporting = aPod(0, {
     report: {
       state: "Offline",
@@ -94,11 +103,11 @@ t.test("the status has the plan of an agent, and the proof for a member that it 
   t.same(status.plans, [plan]);
   t.match(status.instances?.[2], { name: "main-2", stopped: /reported that mysqld exited/ });
   t.notOk(status.instances?.[0]?.stopped);
-  t.equal(clusterPlan.recheckAfterMs, 5_000, "Nodes are not watched: it looks again soon");
+  t.equal(clusterPlan.recheckAfterMs, 5_000, "Nodes are polled, because they are not watched");
   t.end();
 });
 
-t.test("an instance says what it is doing, and how far a clone into it is", (t) => {
+t.test("an instance's message shows its current action and clone progress", (t) => {
   const action = { type: "add-instance", since: "", attempt: 2 };
   const joining = aPod(0, { report: { state: "Recovering", action, progress: "clone: X 40 %" } });
   const copying = aPod(1, { report: { state: "Recovering", progress: "clone: X 40 %" } });
@@ -108,7 +117,7 @@ t.test("an instance says what it is doing, and how far a clone into it is", (t) 
   t.end();
 });
 
-t.test("without a plan nobody is called stopped", (t) => {
+t.test("without a recovery plan, no member is marked as stopped", (t) => {
   const { status } = statusWith([aPod(0), container(ENDED)]);
   t.notOk(status.plans);
   t.notOk(status.instances?.[2]?.stopped);

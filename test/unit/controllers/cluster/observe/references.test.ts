@@ -20,7 +20,7 @@ const FILES = {
 };
 
 for (const [name, bytes] of Object.entries(FILES)) {
-  t.test(`a my.cnf saved as ${name}`, async (t) => {
+  t.test(`the operator and the agent decode my.cnf alike: ${name}`, async (t) => {
     if (!parsed.ok) throw new Error("invalid spec");
     const get = () => Promise.resolve({ data: { "my.cnf": bytes.toString() } });
     const client = { of: () => ({ get }) } as unknown as KubeClient;

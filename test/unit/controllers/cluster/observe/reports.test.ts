@@ -1,5 +1,5 @@
-// What an agent says of changed settings counts only while it is about the texts of now: Kubernetes brings a ConfigMap to it up
-// to two minutes late, and a change that was taken back would restart a member.
+// An agent's pending settings are valid only for the current configuration. Kubernetes updates a
+// mounted ConfigMap up to two minutes late, so a reverted change could otherwise restart a member.
 
 import t from "tap";
 import {
@@ -9,14 +9,22 @@ import {
 import { dropPendingSettingsOfOutdatedConfig } from "../../../../../src/controllers/cluster/observe/reports.ts";
 import { aReport } from "../builders.ts";
 
-t.test("dropPendingSettingsOfOutdatedConfig()", async (t) => {
+t.test("pending settings that were computed from an outdated configuration are dropped", async (t) => {
   const now = { settings: "{}", userText: "[mysqld]" };
   const pending = ["max_connections", ROOT_PASSWORD_SETTING_NAME];
   const rows: [string, string | undefined, string[]][] = [
-    ["found by the texts of now", hashConfigTexts(now.settings, now.userText), pending],
-    ["by another my.cnf", hashConfigTexts(now.settings, ""), [ROOT_PASSWORD_SETTING_NAME]],
-    ["by other settings", hashConfigTexts("{ }", now.userText), [ROOT_PASSWORD_SETTING_NAME]],
-    ["by an agent that does not say", undefined, pending],
+    [
+      "computed from the current configuration",
+      hashConfigTexts(now.settings, now.userText),
+      pending,
+    ],
+    ["computed from another my.cnf", hashConfigTexts(now.settings, ""), [
+      ROOT_PASSWORD_SETTING_NAME,
+    ]],
+    ["computed from other settings", hashConfigTexts("{ }", now.userText), [
+      ROOT_PASSWORD_SETTING_NAME,
+    ]],
+    ["an agent that reports no configuration hash", undefined, pending],
   ];
   for (const [name, pendingBy, expected] of rows) {
     const report = aReport({ pending, ...(pendingBy && { pendingBy }) });

@@ -1,4 +1,4 @@
-// What becomes of the volumes: whoever says Retain keeps them, whatever happens next.
+// What happens to the volumes when a Cluster is deleted. Retain always keeps them.
 
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
@@ -11,7 +11,7 @@ type Row = {
   name: string;
   spec: Cluster["spec"] & object;
   metadata?: Partial<Cluster["metadata"]>;
-  /** What the live StatefulSet says; earlier versions let it own the claims. */
+  /** The live StatefulSet's retention policy; earlier versions let it own the claims. */
   whenDeleted?: "Delete";
   claims?: PersistentVolumeClaim[];
   /** `KIND NAME: PATCH`. */
@@ -36,46 +36,47 @@ const retain =
   'StatefulSet main: {"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Retain"}}}';
 
 const rows: Row[] = [
-  { name: "a Cluster that keeps its volumes needs nothing", spec: DATA_VOLUME, patches: [] },
+  { name: "a Cluster that keeps its volumes needs no finalizer", spec: DATA_VOLUME, patches: [] },
   {
-    name: "one that does not gets the finalizer, beside those of others",
+    name: "deletionPolicy Delete adds the finalizer and keeps other finalizers",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
     metadata: { finalizers: ["of.others/one"] },
     patches: [finalizers("of.others/one", DELETE_VOLUMES_FINALIZER)],
   },
   {
-    name: "once",
+    name: "the finalizer is added only once",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
     metadata: held,
     patches: [],
   },
   {
-    name: "a change to Retain is in effect before anything is written",
+    name: "a change to Retain removes the finalizer",
     spec: { ...DATA_VOLUME, deletionPolicy: "Retain" },
     metadata: held,
     patches: [finalizers("of.others/one")],
   },
   {
-    name: "the StatefulSet of an earlier version owns the claims no longer, also while paused",
+    name: "an earlier version's StatefulSet is changed to retain the claims, even while paused",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete", paused: true },
     whenDeleted: "Delete",
     patches: [retain, finalizers(DELETE_VOLUMES_FINALIZER)],
   },
   {
-    name: "also if the spec is not valid",
+    name:
+      "an earlier version's StatefulSet is changed to retain the claims, even with an invalid spec",
     spec: { ...DATA_VOLUME, members: 99 },
     whenDeleted: "Delete",
     patches: [retain],
   },
   {
-    name: "deleted with Retain, a moment after Delete: the volumes stay",
+    name: "a Cluster deleted just after a change from Delete to Retain keeps its volumes",
     spec: { ...DATA_VOLUME, deletionPolicy: "Retain" },
     metadata: { ...held, ...leaving },
     claims: [claim("data-main-0")],
     patches: [finalizers("of.others/one")],
   },
   {
-    name: "deleted with Delete: it owns its claims, then it goes",
+    name: "a Cluster deleted with Delete takes ownership of its claims, then drops the finalizer",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
     metadata: { ...held, ...leaving },
     claims: [
@@ -90,14 +91,14 @@ const rows: Row[] = [
     ],
   },
   {
-    name: "deleted with --cascade=orphan: everything stays",
+    name: "a Cluster deleted with --cascade=orphan keeps its volumes",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
     metadata: { finalizers: ["orphan", DELETE_VOLUMES_FINALIZER], ...leaving },
     claims: [claim("data-main-0")],
     patches: [finalizers("orphan")],
   },
   {
-    name: "deleted with a spec that cannot be read: the volumes stay",
+    name: "a Cluster deleted with an invalid spec keeps its volumes",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete", members: 99 },
     metadata: { ...held, ...leaving },
     claims: [claim("data-main-0")],

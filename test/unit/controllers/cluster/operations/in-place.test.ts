@@ -65,7 +65,7 @@ function next(spec: Spec, pods: Pod[], state: "Passed" | "Failed" = "Passed"): s
 const all = (spec: Spec, report: Report) =>
   [0, 1, 2].map((ordinal) => podOf(ordinal, spec, report));
 
-t.test("changed variables", (t) => {
+t.test("changed variables are applied one member at a time, with a restart only if needed", (t) => {
   const after = { ...DATA_VOLUME, mysqld: { max_connections: 500 } };
   const pending = { pending: ["max_connections"] };
   const [primary, first, last] = all(DATA_VOLUME, pending) as [Pod, Pod, Pod];
@@ -141,7 +141,7 @@ t.test("a rolling restart waits for a buffer pool to be reloaded", (t) => {
   t.end();
 });
 
-t.test("memory", (t) => {
+t.test("mysqld shrinks before its container does, and grows after it", (t) => {
   const [small, large] = ["2Gi", "4Gi"].map((memory) => (
     { ...DATA_VOLUME, resources: { server: { limits: { memory } } } }
   )) as [Spec, Spec];
@@ -225,7 +225,7 @@ t.test("Applied is False from the first reconcile of a resize, and asks for no r
   t.end();
 });
 
-t.test("volumes", (t) => {
+t.test("volumeAutoExpansion grows all claims alike, up to maxSize", (t) => {
   const growing = { ...DATA_VOLUME, volumeAutoExpansion: { maxSize: "5Gi" } };
   /** Each size is "REQUEST" or "REQUEST/CAPACITY". */
   const snapshot = (spec: Spec, sizes: string[], neededGib = 0, status?: ClusterStatus) => {
@@ -250,7 +250,11 @@ t.test("volumes", (t) => {
   t.strictSame(patches(growing, ["3Gi/1Gi", "3Gi/1Gi"], 3), [], "an expansion is running");
   t.strictSame(patches(growing, ["3Gi"], 9), ["3Gi → 5Gi"], "at most the maximum");
   t.strictSame(patches(growing, ["3Gi", "1Gi"]), ["1Gi → 3Gi"], "a new member");
-  t.strictSame(patches(growing, ["1Gi/4Gi", "1Gi"]), [], "a generous provisioner");
+  t.strictSame(
+    patches(growing, ["1Gi/4Gi", "1Gi"]),
+    [],
+    "the provisioner gave more than was requested",
+  );
   t.strictSame(patches(DATA_VOLUME, ["1Gi"], 3), [], "only if the spec allows it");
   t.strictSame(patches(DATA_VOLUME, ["1Gi"], 0, { volumeSize: "3Gi" }), ["1Gi → 3Gi"]);
   t.equal(deriveGrownVolumeSize(snapshot(growing, ["3Gi", "5Gi/3Gi"])), "3Gi");

@@ -1,4 +1,4 @@
-// A change is tried in a Pod of its own before a member is restarted for it.
+// The preflight check: a change is tested in a separate Pod before any member is restarted for it.
 
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
@@ -39,7 +39,7 @@ const CHANGED = {
   affinity: { nodeAffinity: {} },
 };
 
-/** One pass over a Cluster whose members were made for another spec. */
+/** One reconcile of a Cluster whose members were created for another spec. */
 function pass(
   more: { trial?: PreflightStatus; preflightPod?: Pod; userText?: string; made?: string } = {},
   extensions: object = {},
@@ -73,7 +73,7 @@ function pass(
   return { plan, after, actions, told: events.map(({ reason }) => reason) };
 }
 
-/** The Pod as it was made, and what became of it. */
+/** The preflight Pod in the given phase. */
 function ended(phase: string, message?: string, code = 1): Pod {
   const { plan } = pass();
   const made = plan.actions.find(({ type }) => type === "create")?.object as Pod;
@@ -83,7 +83,7 @@ function ended(phase: string, message?: string, code = 1): Pod {
   return { ...made, status: { phase, containerStatuses } };
 }
 
-t.test("it runs mysqld on the files of the first member, and on nobody's volume", async (t) => {
+t.test("the preflight Pod runs mysqld with the first member's configuration, and on no member's volume", async (t) => {
   const { actions, after, plan } = pass();
   t.same(actions, ["create main-trial"]);
   t.match(after.trial, { state: "Running" });
@@ -108,7 +108,7 @@ t.test("it runs mysqld on the files of the first member, and on nobody's volume"
   t.same(mounted.filter((name) => !names.has(name)), [], "each mount has its volume");
 });
 
-t.test("what it finds decides", async (t) => {
+t.test("members restart only after the preflight check passes", async (t) => {
   const of = pass().after.trial?.of ?? "";
   const waiting = pass({ trial: { of, state: "Running" }, preflightPod: ended("Pending") });
   t.same([waiting.actions, waiting.after.trial?.state], [[], "Running"]);
@@ -130,13 +130,13 @@ t.test("what it finds decides", async (t) => {
   const { trial } = failed.after;
   t.match(trial, { state: "Failed", message: /unknown variable 'x=1'/ });
   const again = pass({ trial: trial! });
-  t.same(again.actions, [], "no member goes");
+  t.same(again.actions, [], "no member is evicted");
   const ready = again.after.conditions.find(({ type }) => type === "Ready");
   t.match(ready, { status: "False", reason: "ChangeRefused", message: /unknown variable 'x=1'/ });
   t.match(ready?.message, /^The preflight check .*'\. Correct the change now, .* backups/);
 
   const corrected = pass({ trial: trial!, userText: "[mysqld]\n" });
-  t.same(corrected.actions, ["create main-trial"], "another change is tried anew");
+  t.same(corrected.actions, ["create main-trial"], "a corrected change is checked again");
   const old = { ...ended("Failed", line) };
   old.metadata = { ...old.metadata, annotations: { [PREFLIGHT_HASH_ANNOTATION]: "another" } };
   t.same(pass({ trial: { of, state: "Running" }, preflightPod: old }).actions, [
@@ -144,13 +144,13 @@ t.test("what it finds decides", async (t) => {
   ]);
 });
 
-t.test("nothing is left of a change that was taken back", async (t) => {
+t.test("reverting a change removes its preflight Pod and status", async (t) => {
   const trial = { of: "x", state: "Running" as const };
   const back = pass({ trial, preflightPod: ended("Pending"), made: asked(CHANGED) });
   t.same([back.actions, back.after.trial], [["evict main-trial"], undefined]);
 });
 
-t.test("a mesh's opt-out reaches the Pod, and an injected container does not decide", async (t) => {
+t.test("the preflight Pod gets a service mesh's opt-out, and only mysqld's exit code decides", async (t) => {
   const { metadata, spec } = ended("Pending");
   t.strictSame(metadata.labels, CHANGED.podMetadata.labels);
   t.match(metadata.annotations, CHANGED.podMetadata.annotations);

@@ -1,4 +1,5 @@
-// When a Pod that does not start is made anew because what it was made from has changed, and each reason why not.
+// When a Pod that fails to start is recreated because its configuration has changed, and when it is
+// not.
 
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
@@ -44,7 +45,7 @@ type Failing = {
   readonly leaving?: boolean;
 };
 
-/** Its mysqld crashes, and nothing says that one ever ran. */
+/** A Pod whose mysqld crashes, with no evidence that it ever ran. */
 function failing(ordinal: number, options: Failing = {}): Pod {
   const { revision, report, started = false, agentRestarts = 0, leaving = false } = options;
   const pod = aPod(ordinal, {
@@ -78,7 +79,7 @@ type Row = {
   readonly pods: readonly Pod[];
   readonly cluster?: Cluster;
   readonly changes?: readonly ConfigMapTimestamps[];
-  /** Of the StatefulSet's status; what its controller has not seen yet is behind. */
+  /** True if the StatefulSet controller has not observed the latest generation. */
   readonly isBehind?: boolean;
   /** The Pod that is evicted. */
   readonly evicts?: string;
@@ -88,41 +89,41 @@ type Row = {
 
 const rows: Row[] = [
   {
-    name: "the ConfigMap that it was made from was corrected",
+    name: "after its ConfigMap was corrected",
     pods: [failing(2)],
     evicts: "main-2",
     ready: "PodOutdated",
     message: /main-2 does not start .* before ConfigMap mine was changed: it is being recreated/,
   },
   {
-    name: "the same, in the second in which it was made",
+    name: "after its ConfigMap was corrected in the second in which the Pod was created",
     pods: [failing(2)],
     changes: [config(MADE)],
     evicts: "main-2",
     ready: "PodOutdated",
   },
   {
-    name: "an init container has failed, and the kubelet is about to start it again",
+    name: "when an init container has failed and awaits a restart",
     pods: [made(aPod(2, { agent: { state: { terminated: { exitCode: 1, reason: "Error" } } } }))],
     evicts: "main-2",
     ready: "PodOutdated",
     message: /container agent exited with code 1/,
   },
   {
-    name: "another ConfigMap was put in its place",
+    name: "after its ConfigMap was recreated",
     pods: [failing(2)],
     changes: [config(LATER, { created: LATER })],
     evicts: "main-2",
     ready: "PodOutdated",
   },
   {
-    name: "not if the ConfigMap was made together with it",
+    name: "not if the ConfigMap was created together with the Pod",
     pods: [failing(2)],
     changes: [config(MADE, { created: MADE })],
     ready: "PodPending",
   },
   {
-    name: "spec.mysqld was corrected, which reaches the agents' ConfigMap",
+    name: "after a correction of spec.mysqld has changed the agents' ConfigMap",
     pods: [failing(2, { report: { ...neverUp, waiting: STARTING } })],
     changes: [config(LATER, { name: "main-config" })],
     evicts: "main-2",
@@ -130,7 +131,7 @@ const rows: Row[] = [
     message: /mysqld is starting; its Pod's container mysql is waiting: CrashLoopBackOff/,
   },
   {
-    name: "the template was corrected: an image, a request for memory",
+    name: "after the Pod template was corrected",
     pods: [failing(2, { revision: OLD })],
     changes: [],
     evicts: "main-2",
@@ -145,7 +146,7 @@ const rows: Row[] = [
     ready: "PodPending",
   },
   {
-    name: "not if nothing has changed since it was made",
+    name: "not if nothing has changed since it was created",
     pods: [failing(2)],
     changes: [config(EARLIER)],
     ready: "PodPending",
@@ -161,14 +162,14 @@ const rows: Row[] = [
     ready: "AllMembersOnline",
   },
   {
-    name: "not if its mysqld has run since it was made, says its agent",
+    name: "not if its agent reports that mysqld has run in it",
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     ready: "PodOutdated",
     message:
       /not replaced automatically, because mysqld has already run in the Pod\. .*pod main-2\. The Pod's data will be lost/,
   },
   {
-    name: "nor then if its data is on a volume: a person may do it",
+    name: "not if mysqld has run in it, even on a volume: the user is told how to delete it",
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     cluster: aCluster({ ...DATA_VOLUME, config: { name: "mine" } }, bootstrapped()),
     ready: "PodOutdated",
@@ -180,7 +181,7 @@ const rows: Row[] = [
     ready: "PodPending",
   },
   {
-    name: "not if its agent may have forgotten that mysqld ran",
+    name: "not if its agent has restarted and may have forgotten that mysqld ran",
     pods: [failing(2, { report: neverUp, agentRestarts: 1 })],
     ready: "PodOutdated",
     message: /unknown whether mysqld has run/,
@@ -192,13 +193,13 @@ const rows: Row[] = [
     message: /main-0 sees this Pod's member in the group/,
   },
   {
-    name: "but if another member only waits for its return",
+    name: "even if another member sees it as UNREACHABLE",
     pods: [seeing(2, "UNREACHABLE"), failing(2)],
     evicts: "main-2",
     ready: "PodOutdated",
   },
   {
-    name: "one after the other",
+    name: "one Pod at a time",
     pods: [failing(2), failing(1)],
     evicts: "main-1",
     ready: "PodOutdated",
@@ -225,7 +226,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows) {
-  t.test(`an outdated Pod is replaced: ${name}`, async (t) => {
+  t.test(`a failing Pod is replaced: ${name}`, async (t) => {
     const status = { updateRevision: NEW, observedGeneration: row.isBehind ? 1 : 2, replicas: 3 };
     const live = liveObjects(cluster).map((object) =>
       object.kind === "StatefulSet"

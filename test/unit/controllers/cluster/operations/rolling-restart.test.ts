@@ -1,4 +1,4 @@
-// Who is restarted next because of a change, and why nobody is.
+// Rolling restart: which member is restarted next, and what blocks the restart.
 
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
@@ -34,7 +34,7 @@ const parsed = (spec: Spec) => {
   return result.spec;
 };
 
-/** As it was made for this spec. */
+/** The Pod with the hashes of this spec. */
 function made(pod: Pod, spec: Spec = DATA_VOLUME, notes: Record<string, string> = {}): Pod {
   const { annotations } = pod.metadata;
   const asked = {
@@ -71,13 +71,13 @@ type Row = {
   /** Whose Pod is evicted, and why. */
   readonly next?: RegExp;
   readonly hold?: RegExp;
-  /** Whose agent is asked whether it can switch over. */
+  /** The member whose agent is asked whether it can switch over. */
   readonly asks?: string;
 };
 
 const measured = (exporterImage: string): Spec => ({ ...DATA_VOLUME, metrics: { exporterImage } });
 
-/** In its group, and its Pod is not ready for want of the exporter's image. */
+/** An ONLINE member whose Pod is not ready because the exporter's image cannot be pulled. */
 function withoutExporter(pod: Pod): Pod {
   const state = { waiting: { reason: "ImagePullBackOff" } };
   const exporter = {
@@ -128,7 +128,7 @@ const rows: Row[] = [
     hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
-    name: "the image of a metrics exporter that does not run was put right",
+    name: "a member whose exporter does not run is restarted once the image is corrected",
     spec: measured("right"),
     pods: [...three.slice(0, 2), withoutExporter(made(online(2), measured("wrong")))],
     next: /^main-2 is restarted: its Pod spec was changed$/,
@@ -150,7 +150,7 @@ const rows: Row[] = [
     next: /^main-0 /,
   },
   {
-    name: "somebody has asked for a restart",
+    name: "the user has requested a restart",
     pods: three,
     restartedAt: "now",
     next: /^main-2 is restarted: a restart was requested$/,
@@ -166,77 +166,77 @@ const rows: Row[] = [
     hold: /^Waiting for the changed ConfigMap to reach main-1$/,
   },
   {
-    name: "a changed my.cnf has reached the member whose turn is first",
+    name: "a changed my.cnf has reached the first member in the restart order",
     pods: saying(UNAWARE, UNAWARE, CHANGED),
     next: /^main-2 /,
   },
   {
-    name: "one member runs with a changed my.cnf, and the agent of another does not say",
+    name: "one member has the changed my.cnf, and another's agent reports no configuration hash",
     pods: saying(CHANGED, {}, { pendingBy: "new" }),
     next: /^main-0 /,
   },
   {
-    name: "one that was restarted is not ONLINE yet",
+    name: "waits until the restarted member is ONLINE",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }), LARGER)],
     hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
-    name: "a Pod is stopping",
+    name: "waits while a Pod is stopping",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { leaving: true }))],
     hold: /^Waiting for Pod main-2 to be replaced$/,
   },
   {
-    name: "a member that does not come back waits for just this change",
+    name: "an outdated member that is down is restarted, because the change may fix it",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("ServerDown") }))],
     next: /^main-2 /,
   },
   {
-    name: "a member that gets its data from others is left alone",
+    name: "a recovering member is not restarted",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }))],
     hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
-    name: "Kubernetes has not seen the new template",
+    name: "waits until Kubernetes has observed the new template",
     spec: LARGER,
     pods: three,
     seen: false,
     hold: /^Waiting for Kubernetes to process the StatefulSet update$/,
   },
   {
-    name: "a setting with which no server with data starts",
+    name: "blocked by a setting that cannot change on existing data",
     pods: pending("back_log", "lower_case_table_names"),
     hold: /^Rolling restart blocked: .* with the new lower_case_table_names\. Revert the change$/,
   },
   {
-    name: "a setting that the group takes from nobody",
+    name: "blocked by a setting that must be equal in the whole group",
     pods: pending("back_log", "default_table_encryption"),
     hold: /the new default_table_encryption\. Revert/,
   },
   {
-    name: "a my.cnf with which mysqld does not start",
+    name: "blocked by a my.cnf with which mysqld would not start",
     spec: { ...LARGER, config: { name: "shop" } },
     pods: three,
     userText: "back_log = 9\n",
     hold: /would not start with this configuration\. my\.cnf of ConfigMap db\/shop, line 1: /,
   },
   {
-    name: "the only member, on a volume",
+    name: "a single member with a volume is restarted",
     spec: { ...LARGER, members: 1 },
     pods: [made(anOnlinePod(0, 1))],
     next: /^main-0 /,
   },
   {
-    name: "the only member, and its data is in its Pod",
+    name: "a single member without a volume is not restarted",
     spec: { resources: LARGER.resources, members: 1 },
     pods: [made(anOnlinePod(0, 1))],
     hold: /^Rolling restart blocked: without spec\.volumeClaimTemplate/,
   },
   {
-    name: "data in Pods, and two others have it",
+    name: "a member without a volume is restarted if two others have the data",
     spec: { resources: LARGER.resources },
     pods: three,
     next: /^main-2 /,
@@ -246,9 +246,9 @@ const rows: Row[] = [
     pods: saying({ pending: ["back_log"], ...report }, {}, {}),
     ...outcome,
   })),
-  { name: "a pause", spec: { ...LARGER, paused: true }, pods: three },
+  { name: "a paused Cluster is not restarted", spec: { ...LARGER, paused: true }, pods: three },
   {
-    name: "what the operator itself decides, such as the agents' image, restarts nobody",
+    name: "a change of the operator's own, such as the agent image, restarts no member",
     pods: three.map((pod) => ({
       ...pod,
       metadata: {
@@ -261,7 +261,7 @@ const rows: Row[] = [
 
 for (const { name, asks, next, hold, ...row } of rows) {
   const { spec = DATA_VOLUME, pods, restartedAt, seen = true, userText } = row;
-  t.test(`rollout: ${name}`, async (t) => {
+  t.test(`rolling restart: ${name}`, async (t) => {
     const cluster = aCluster(spec, bootstrapped());
     const live = liveObjects(cluster).map((object) => {
       if (object.kind !== "StatefulSet") return object;
@@ -283,7 +283,7 @@ for (const { name, asks, next, hold, ...row } of rows) {
     });
     const snapshot = aSnapshot({ cluster, live, pods, userText });
     const first = planCluster(snapshot, OPTIONS);
-    // It is tried first (preflight.test.ts), and passes.
+    // The preflight check (preflight.test.ts) runs first, and passes.
     const trial = first.trial && { ...first.trial, state: "Passed" as const };
     const status = { ...cluster.status, ...(trial && { trial }) };
     const plan = planCluster({ ...snapshot, cluster: { ...cluster, status } }, OPTIONS);
@@ -296,7 +296,7 @@ for (const { name, asks, next, hold, ...row } of rows) {
   });
 }
 
-t.test("Pods of earlier versions get what is asked for now, and are not restarted", async (t) => {
+t.test("Pods of earlier versions get the current spec hash, and are not restarted", async (t) => {
   const cluster = aCluster(DATA_VOLUME, bootstrapped());
   const pods = [online(0), online(1), made(online(2))];
   const plan = planCluster(aSnapshot({ cluster, live: liveObjects(cluster), pods }), OPTIONS);
@@ -311,7 +311,7 @@ t.test("Pods of earlier versions get what is asked for now, and are not restarte
   t.equal(plan.actions.length, 2);
 });
 
-t.test("a request that the member's node could never hold is refused", async (t) => {
+t.test("a resource request above the node's allocatable capacity is refused", async (t) => {
   const spec = { ...DATA_VOLUME, resources: { server: { requests: { memory: "9Ti" } } } };
   const cluster = aCluster(spec, bootstrapped());
   const placed = three.map((pod) => ({ ...pod, spec: { ...pod.spec, nodeName: "n1" } }));
@@ -330,7 +330,7 @@ t.test("a request that the member's node could never hold is refused", async (t)
   });
 });
 
-t.test("a version that is put back when one member has the next already", async (t) => {
+t.test("reverting spec.version is refused once a member runs the newer series", async (t) => {
   const next: Spec = { ...DATA_VOLUME, version: "9.7.4" };
   const spec: Spec = { ...DATA_VOLUME, version: "8.4.7" };
   const pods = [0, 1, 2].map((ordinal) =>

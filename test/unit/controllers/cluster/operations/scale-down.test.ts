@@ -1,5 +1,5 @@
-// How many Pods there are while the spec asks for fewer members, and what the Cluster says meanwhile; a wish for another
-// primary.
+// Scale-down: the number of Pods and the status while members leave the group. Also the end of a
+// switchover request.
 
 import t from "tap";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
@@ -24,7 +24,7 @@ import {
 } from "../builders.ts";
 
 const names = (...ordinals: number[]) => ordinals.map((ordinal) => `main-${ordinal}`);
-/** Members of a group of so many; the first says who is in the metadata. */
+/** A group of `size` members; the first reports which members are in the metadata. */
 const group = (registered: number[] | undefined, size: number, ...rest: Pod[]): Pod[] => [
   ...Array.from(
     { length: size },
@@ -50,7 +50,7 @@ const rows: {
   says?: RegExp;
 }[] = [
   {
-    name: "nobody has left yet",
+    name: "no member has left yet",
     wanted: 1,
     pods: group([0, 1, 2], 3),
     replicas: 3,
@@ -59,7 +59,7 @@ const rows: {
       /spec\.members is 1: removing main-2, main-1 from the group\. .*one at a time.*The volumes are kept$/,
   },
   {
-    name: "the last one has left",
+    name: "the highest ordinal has left",
     wanted: 1,
     pods: group([0, 1], 2, out(2)),
     replicas: 2,
@@ -67,49 +67,49 @@ const rows: {
     says: /removing main-1 from the group/,
   },
   {
-    name: "all have left",
+    name: "all surplus members have left",
     wanted: 1,
     pods: group([0], 1, out(1), out(2)),
     replicas: 1,
     ready: "True AllMembersOnline",
   },
   {
-    name: "it is out of the group, and the metadata still has it",
+    name: "a member has left the group but is still in the metadata",
     wanted: 2,
     pods: group([0, 1, 2], 2, out(2)),
     replicas: 3,
     ready: "False MembersNotOnline",
   },
   {
-    name: "the metadata lacks it, and another member still sees it",
+    name: "a member is gone from the metadata, but a peer still sees it",
     wanted: 2,
     pods: group([0, 1], 3),
     replicas: 3,
     ready: "False Leaving",
   },
   {
-    name: "the last two are gone by force, out of order",
+    name: "two members were removed by force, out of order",
     wanted: 1,
     pods: group([0, 2], 1, out(1), out(2, { members: [aMember(2)] })),
     replicas: 3,
     ready: "False MembersNotOnline",
   },
   {
-    name: "who left was lost with its node, and its last report is still there",
+    name: "the stale report of a removed member on a lost node is ignored",
     wanted: 2,
     pods: group([0, 1], 2, aPod(2, { leaving: true, report: { state: "Online" } })),
     replicas: 2,
     ready: "True AllMembersOnline",
   },
   {
-    name: "the primary before this one is dead, and its last report knows nothing of that",
+    name: "the stale member list of a dead former primary is ignored",
     wanted: 2,
     pods: group([0, 1], 2, aPod(2, { report: { ...STALE, registered: names(0, 1, 2) } })),
     replicas: 2,
     ready: "True AllMembersOnline",
   },
   {
-    name: "the agents are of an earlier version",
+    name: "waits while the agents are too old to report the member list",
     wanted: 2,
     pods: group(undefined, 3),
     replicas: 3,
@@ -119,7 +119,7 @@ const rows: {
 ];
 
 for (const { name, wanted, pods, replicas, ready, says } of rows) {
-  t.test(`fewer members: ${name}`, async (t) => {
+  t.test(`scale-down: ${name}`, async (t) => {
     const cluster = aCluster({ ...DATA_VOLUME, members: wanted }, bootstrapped());
     const live = liveObjects(aCluster({ ...DATA_VOLUME, members: 3 }, bootstrapped()));
     const snapshot = aSnapshot({ cluster, live, pods });
@@ -135,11 +135,11 @@ for (const { name, wanted, pods, replicas, ready, says } of rows) {
     t.equal(`${found?.status} ${found?.reason}`, ready);
     if (says) t.match(found?.message, says);
     const degraded = conditions.find(({ type }) => type === "Degraded");
-    if (ready.startsWith("True")) t.equal(degraded?.status, "False", "nobody is missing");
+    if (ready.startsWith("True")) t.equal(degraded?.status, "False", "no member is missing");
   });
 }
 
-t.test("a wish for another primary ends when it is fulfilled", async (t) => {
+t.test("a switchover request is cleared once it is fulfilled", async (t) => {
   const cluster = aCluster(DATA_VOLUME, bootstrapped());
   const asking = (pod: string) => ({
     ...cluster,
@@ -153,7 +153,8 @@ t.test("a wish for another primary ends when it is fulfilled", async (t) => {
     return { writes, message: conditions.find(({ type }) => type === "Applied")?.message };
   };
   const body = { metadata: { annotations: { [SET_PRIMARY_ANNOTATION]: null } } };
-  // Our own (upgrade-agents.test.ts) also ends when it cannot be fulfilled: a later failover would be taken back.
+  // The operator's own request (upgrade-agents.test.ts) is also cleared when it cannot be
+  // fulfilled. Otherwise it would undo a later failover.
   const ours = (pod: string, pods = group([0, 1, 2], 3)) => {
     const metadata = { ...cluster.metadata, annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: pod } };
     const snapshot = aSnapshot({
@@ -170,7 +171,7 @@ t.test("a wish for another primary ends when it is fulfilled", async (t) => {
   t.match(ours("main-2", group([0, 1], 2, out(2))), ended);
   t.same(ours("main-1"), []);
   t.match(look("main-0").writes, [{ type: "patch", body }]);
-  t.same(look("main-1").writes, [], "its agent sees to it");
+  t.same(look("main-1").writes, [], "the agent performs the switchover");
   t.match(look("main-7").message, /switchover to main-7, which is not a member/);
   t.match(
     look("main-2", group([0, 1], 2, out(2))).message,

@@ -21,10 +21,10 @@ type Row = {
   readonly name: string;
   readonly spec?: Cluster["spec"] & object;
   readonly status?: Cluster["status"];
-  /** Of the StatefulSet that is there. */
+  /** The live StatefulSet's replicas. */
   readonly replicas: number;
   readonly pods: readonly Pod[];
-  /** Of the StatefulSet that is wanted. */
+  /** The desired StatefulSet's replicas. */
   readonly next: number;
   readonly ready: RegExp;
 };
@@ -35,49 +35,49 @@ const since = "2026-01-01T00:00:00Z";
 
 const rows: Row[] = [
   {
-    name: "all but the first stop",
+    name: "all members but the first stop",
     replicas: 3,
     pods: three,
     next: 1,
     ready: /^False Stopped: spec\.stopped is set: stopping the other members first, then main-0/,
   },
   {
-    name: "the first has to be there for that",
+    name: "no member stops until the first is ONLINE",
     replicas: 3,
     pods: [aPod(0, { report: { state: "Recovering" } }), ...three.slice(1)],
     next: 3,
     ready: /^False Stopped: .*waiting for main-0 to be ONLINE/,
   },
   {
-    name: "it waits for the others",
+    name: "the first member waits for the others to stop",
     replicas: 1,
     pods: [anOnlinePod(0, 2), aPod(1, { leaving: true })],
     next: 1,
     ready: /^False Stopped: /,
   },
   {
-    name: "it goes on although the first has crashed meanwhile",
+    name: "the stop continues after the first member has crashed",
     replicas: 1,
     pods: [aPod(0, { report: { state: "Down" } }), aPod(1, { leaving: true })],
     next: 1,
     ready: /^False Stopped: /,
   },
   {
-    name: "then the first stops",
+    name: "the first member stops last",
     replicas: 1,
     pods: [anOnlinePod(0, 1)],
     next: 0,
     ready: /^False Stopped: .*stopping main-0;/,
   },
   {
-    name: "none is left",
+    name: "no member is left running",
     replicas: 0,
     pods: [],
     next: 0,
     ready: /^False Stopped: .*no member is running; volumes, Services and Secrets are kept$/,
   },
   {
-    name: "before there is a group nobody has to be the last",
+    name: "before the group exists, all members stop at once",
     status: {},
     replicas: 3,
     pods: [aPod(0), aPod(1), aPod(2)],
@@ -85,7 +85,7 @@ const rows: Row[] = [
     ready: /^False Stopped: /,
   },
   {
-    name: "a pause comes first",
+    name: "paused takes precedence over stopped",
     spec: { ...STOPPED, paused: true },
     replicas: 3,
     pods: three,
@@ -93,7 +93,7 @@ const rows: Row[] = [
     ready: /^True Paused: 3 of 3 members are ONLINE/,
   },
   {
-    name: "a Cluster that waits for its first Pod becomes smaller at once",
+    name: "a Cluster without Pods is scaled down at once",
     spec: { ...DATA_VOLUME, members: 1 },
     status: { members: 3 },
     replicas: 0,
@@ -102,7 +102,7 @@ const rows: Row[] = [
     ready: /^False Creating: /,
   },
   {
-    name: "data in the Pods would be lost",
+    name: "a Cluster without volumes refuses to stop",
     spec: { stopped: true },
     replicas: 3,
     pods: three,
@@ -110,7 +110,7 @@ const rows: Row[] = [
     ready: /^False ChangeRefused: .*without spec\.volumeClaimTemplate/,
   },
   {
-    name: "all start again",
+    name: "all members start again",
     spec: DATA_VOLUME,
     status: bootstrapped({ members: 3, stopped: since }),
     replicas: 0,
@@ -119,7 +119,7 @@ const rows: Row[] = [
     ready: /^False Rejoining: /,
   },
   {
-    name: "so do those that are to leave, because only then they can",
+    name: "surplus members start too, so that they can leave the group",
     spec: { ...DATA_VOLUME, members: 2 },
     status: bootstrapped({ members: 3, stopped: since }),
     replicas: 0,
@@ -147,7 +147,7 @@ for (const { name, next, pods, ready, replicas, spec = STOPPED, status } of rows
   });
 }
 
-t.test("since when it is stopped is known until all are ONLINE again", async (t) => {
+t.test("status.stopped keeps the time of the stop until all members are ONLINE again", async (t) => {
   const statusOf = (cluster: Cluster, pods: readonly Pod[]) => {
     const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods });
     return deriveClusterStatus({ snapshot, plan: planCluster(snapshot, OPTIONS), now: NOW });

@@ -64,7 +64,7 @@ function reconcile(image: string, pods: readonly Pod[]) {
   return { plan, order, available: findCondition(conditions, "Available")?.status };
 }
 
-t.test("the Cluster is available, and the sidecar is reported", async (t) => {
+t.test("a Cluster with unready sidecars is available, and the sidecar is reported", async (t) => {
   const { available, plan } = reconcile("wrong", [0, 1, 2].map((n) => member(n, "wrong", 4)));
   t.equal(available, "True");
   t.strictSame(plan.actions, []);
@@ -74,7 +74,7 @@ t.test("the Cluster is available, and the sidecar is reported", async (t) => {
   });
 });
 
-t.test("without a heartbeat the primary does not count, and leaves its Service", async (t) => {
+t.test("an unready primary without a recent heartbeat is unavailable, and leaves its Service", async (t) => {
   const { available, plan } = reconcile("wrong", [0, 1, 2].map((n) => member(n, "wrong", 31)));
   t.equal(available, "False");
   t.strictSame(plan.actions.map(({ body }) => body), [{
@@ -82,7 +82,7 @@ t.test("without a heartbeat the primary does not count, and leaves its Service",
   }]);
 });
 
-t.test("a rolling restart", async (t) => {
+t.test("a rolling restart starts with members whose sidecar is unready, and stops at a new failure", async (t) => {
   const corrected = reconcile("right", [0, 1, 2].map((n) => member(n, "wrong", 4)));
   t.match(
     corrected.plan.rollout?.blocker?.message,

@@ -1,4 +1,4 @@
-// Whose agent is replaced next after an upgrade of the operator, and when none is.
+// In-place agent upgrade: whose agent is replaced next, and what blocks it.
 
 import t from "tap";
 import type { Pod } from "../../../../../src/api/kinds.ts";
@@ -81,16 +81,16 @@ const rows: Row[] = [
     next: /^main-2's agent is upgraded to .*:1 without restarting mysqld$/,
   },
   {
-    name: "its kubelet has not ended the old one",
+    name: "waits until the kubelet has stopped the old agent",
     pods: [online(0, OLD), online(1, OLD), online(2, NEW, { exchanged: "c1" })],
   },
   {
-    name: "the next one, when it runs",
+    name: "continues with the next member once the new agent runs",
     pods: [online(0, OLD), online(1, OLD), online(2, NEW, { runs: "c2", exchanged: "c1" })],
     next: /^main-1's agent /,
   },
   {
-    name: "one got an agent that does not start, and the operator was corrected",
+    name: "an agent that does not start is replaced once the operator's image is corrected",
     pods: [online(0, NEW), online(1, NEW), withAgent(BROKEN, OLD)],
     next: /^main-2's agent /,
   },
@@ -117,22 +117,22 @@ const rows: Row[] = [
     next: /^main-2's agent /,
   },
   {
-    name: "a member is not ONLINE",
+    name: "waits while a member is not ONLINE",
     pods: [online(0, OLD), withAgent(aPod(1), OLD), online(2, OLD)],
   },
-  { name: "a member has no Pod", pods: [online(0, OLD), online(2, OLD)] },
+  { name: "waits while a member has no Pod", pods: [online(0, OLD), online(2, OLD)] },
   {
-    name: "before the primary's turn another one takes over",
+    name: "a switchover precedes the upgrade of the primary's agent",
     pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
     next: /^the primary's agent is upgraded next: switching over to main-1$/,
   },
   {
-    name: "somebody has asked for another primary",
+    name: "waits while the user's switchover request is pending",
     pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
     wish: "main-2",
   },
   {
-    name: "of several primaries none has to hand over",
+    name: "multi-primary needs no switchover",
     multiPrimary: true,
     pods: [0, 1, 2].map((n) =>
       withAgent(anOnlinePod(n, 3, { role: "primary" }), n === 0 ? OLD : NEW)
@@ -140,7 +140,7 @@ const rows: Row[] = [
     next: /^main-0's agent /,
   },
   {
-    name: "the old primary has not said that it is none any more",
+    name: "waits while the old primary still reports itself as primary",
     pods: [0, 1, 2].map((n) =>
       withAgent(anOnlinePod(n, 3, { role: n < 2 ? "primary" : "secondary" }), n === 0 ? OLD : NEW)
     ),
@@ -153,7 +153,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, pods, members = 3, multiPrimary = false, wish, next } of rows) {
-  t.test(`agents: ${name}`, async (t) => {
+  t.test(`agent upgrade: ${name}`, async (t) => {
     const cluster = aCluster({ ...DATA_VOLUME, members, multiPrimary }, bootstrapped());
     if (wish) cluster.metadata.annotations = { [SET_PRIMARY_ANNOTATION]: wish };
     const live = liveObjects(aCluster({ ...DATA_VOLUME, members, multiPrimary }, bootstrapped()));
@@ -167,7 +167,7 @@ for (const { name, pods, members = 3, multiPrimary = false, wish, next } of rows
     t.match(initContainers, [
       { name: "config", image: OLD },
       { name: "agent", image: NEW, args: ["agent", "run"] },
-    ], "and nothing else of it");
+    ], "only the agent's image changes");
   });
 }
 

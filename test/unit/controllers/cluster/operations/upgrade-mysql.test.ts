@@ -36,7 +36,7 @@ const rows: Row[] = [
 ];
 
 for (const [running, wanted, why] of rows) {
-  t.test(`${running} to ${wanted}`, (t) => {
+  t.test(`a version change from ${running} to ${wanted} is ${why ? "refused" : "allowed"}`, (t) => {
     const versions = running.startsWith("of") ? [running] : running.split(" ");
     const said = whyVersionChangeRefused(wanted, versions);
     if (why === undefined) t.equal(said, undefined);
@@ -45,7 +45,7 @@ for (const [running, wanted, why] of rows) {
   });
 }
 
-t.test("accounts that could not log in keep a group from 9.7", (t) => {
+t.test("mysql_native_password accounts block the upgrade to 9.7", (t) => {
   const obstacles = ["accounts that log in with mysql_native_password"];
   t.match(
     whyVersionChangeRefused("9.7.4", ["8.4.7"], obstacles),
@@ -54,18 +54,18 @@ t.test("accounts that could not log in keep a group from 9.7", (t) => {
   t.equal(
     whyVersionChangeRefused("8.4.7", ["8.0.45"], obstacles),
     undefined,
-    "8.4 can let them in",
+    "8.4 still supports them",
   );
   t.equal(
     whyVersionChangeRefused("8.4.7", ["8.0.45"], [...obstacles, "FLOAT columns"]),
     "the members run 8.0.45: FLOAT columns",
-    "any other obstacle keeps it from 8.4 too",
+    "any other obstacle also blocks 8.4",
   );
   t.equal(whyVersionChangeRefused("9.7.5", ["9.7.4"], obstacles), undefined);
   t.end();
 });
 
-t.test("what the members run, the oldest first, and where that can go", (t) => {
+t.test("the members' versions are listed oldest first, and each series names its allowed targets", (t) => {
   const reports = ["9.7.10", "9.7.9", "9.7.10", undefined].map((serverVersion) => ({
     ...aReport(),
     serverVersion,

@@ -26,7 +26,7 @@ t.test("only the containers that run mysqld get the server's environment and mou
   });
 });
 
-t.test("every name and path that the operator uses is refused", async (t) => {
+t.test("a spec may not reuse the operator's container names, volume names or mount paths", async (t) => {
   const key = { name: "key" };
   const jobs = backupStorageVolumes({
     storageProvider: fullSpec.initFrom.location.storageProvider,

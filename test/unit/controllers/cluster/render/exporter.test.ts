@@ -1,4 +1,4 @@
-// spec.metrics: an exporter beside every server, its login, and what tells Prometheus Operator of it.
+// spec.metrics: an exporter beside every server, its credentials, and the ServiceMonitor.
 
 import t from "tap";
 import type { Secret, Service, StatefulSet } from "../../../../../src/api/kinds.ts";
@@ -27,7 +27,7 @@ t.test("a Cluster whose group exists gets an exporter", async (t) => {
     StatefulSet,
   ];
   const { password = "", "my.cnf": file = "" } = secret.stringData ?? {};
-  t.match(password, /[a-z].*[A-Z].*\d.*-/, "also a server with strict rules takes it");
+  t.match(password, /[a-z].*[A-Z].*\d.*-/, "the password meets a strict password policy");
   t.ok(file.split("\n").includes(`password=${password}`));
   t.ok(file.split("\n").includes("tls=preferred"), "for a server with require_secure_transport");
   t.match(service.spec.ports?.map(({ name }) => name), ["mysql", "exporter"]);
@@ -38,13 +38,13 @@ t.test("a Cluster whose group exists gets an exporter", async (t) => {
   t.strictSame(
     [...initContainers, ...containers].filter(isMounted).map(({ name }) => name),
     ["agent", "exporter"],
-    "nobody else has its login",
+    "no other container mounts its credentials",
   );
   const names = containers[1]?.volumeMounts?.map(({ name }) => name);
-  t.strictSame(names, ["exporter-login"], "and it has nobody else's");
+  t.strictSame(names, ["exporter-login"], "it mounts no other credentials");
 });
 
-t.test("a ServiceMonitor comes last and goes first", async (t) => {
+t.test("a ServiceMonitor is added without a restart, and deleted before the exporter is removed", async (t) => {
   const live = liveObjects(aCluster(METRICS));
   const told = writes({ cluster: aCluster(MONITORED), live });
   t.strictSame(idsOf(told), ["apply ServiceMonitor main-members"], "no member is restarted for it");

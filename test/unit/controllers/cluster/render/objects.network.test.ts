@@ -10,7 +10,7 @@ const LISTED = { ipAllowlist: ["10.1.2.3", "10.2.3.4/16", "2001:db8::1"] };
 const writes = (...[snapshot]: Parameters<typeof aSnapshot>) =>
   planCluster(aSnapshot(snapshot), OPTIONS).actions;
 
-t.test("a list of addresses is a NetworkPolicy", async (t) => {
+t.test("ipAllowlist is rendered as a NetworkPolicy", async (t) => {
   const [write, ...more] = writes({ cluster: aCluster(LISTED), live: liveObjects(aCluster()) });
   t.match(write, { type: "apply", object: { metadata: { name: "main-members" } } });
   t.strictSame(more, []);
@@ -31,15 +31,15 @@ t.test("a list of addresses is a NetworkPolicy", async (t) => {
   });
 });
 
-t.test("an empty list leaves the members to each other", async (t) => {
+t.test("an empty ipAllowlist admits only members and Pods labelled as clients", async (t) => {
   const [write] = writes({ cluster: aCluster({ ipAllowlist: [] }), live: liveObjects(aCluster()) });
   const { spec } = write?.object as NetworkPolicy;
   t.equal(spec?.ingress?.[0]?.from?.length, 2);
 });
 
-t.test("a list that is taken back lets everybody in again", async (t) => {
+t.test("removing ipAllowlist deletes the NetworkPolicy", async (t) => {
   const live = liveObjects(aCluster(LISTED));
-  t.strictSame(writes({ cluster: aCluster(LISTED), live }), [], "while it stays, nothing");
+  t.strictSame(writes({ cluster: aCluster(LISTED), live }), [], "an unchanged list needs no write");
   const [write, ...more] = writes({ cluster: aCluster(), live });
   t.match(write, { type: "delete", object: { kind: "NetworkPolicy" } });
   t.strictSame(more, []);

@@ -1,4 +1,4 @@
-// The recovery window and the condition Archiving, through the whole status and its Events.
+// The recovery window and the Archiving condition, in the status and its Events.
 
 import t from "tap";
 import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
@@ -63,7 +63,7 @@ const replanned = known(SPEC, {
   recovery: { plan: "", instance: "", at: "", restarts: [restart] },
 });
 
-t.test("the recovery window and the condition Archiving", async (t) => {
+t.test("the recovery window and the Archiving condition follow the primary's report", async (t) => {
   const old = { ...WINDOW, latest: "2026-01-02T02:50:00Z" };
   const hourly = { ...SPEC, archive: { ...SPEC.archive, intervalSeconds: 3600 } };
   const rows: [string, Cluster, Pod[], string, object | undefined][] = [
@@ -106,7 +106,13 @@ t.test("the recovery window and the condition Archiving", async (t) => {
       "False ArchiveLate",
       old,
     ],
-    ["a long interval is no lag", known(hourly), group({ archived: old }), "True Archived", old],
+    [
+      "a long interval does not count as lag",
+      known(hourly),
+      group({ archived: old }),
+      "True Archived",
+      old,
+    ],
     [
       "a former primary's report is ignored",
       known(),
@@ -145,7 +151,7 @@ t.test("the recovery window and the condition Archiving", async (t) => {
   }
 });
 
-t.test("other trouble does not hide the archive's, and Degraded keeps its reasons", async (t) => {
+t.test("other problems do not hide an archive failure, and Degraded keeps its reasons", async (t) => {
   const cases = [["ArchiveLate", { archive: "503" }], ["NoBackup", { lacksBackup: true }]] as const;
   for (const [reason, report] of cases) {
     const expected = { archiving: `False ${reason}`, events: [reason] };
@@ -159,7 +165,7 @@ t.test("other trouble does not hide the archive's, and Degraded keeps its reason
   }
 });
 
-t.test("a failure lasts through a restart of the agent, until a checkpoint ends it", async (t) => {
+t.test("an archive failure stays reported through an agent restart, until the next checkpoint", async (t) => {
   const steps: [Pod[], string, string[]][] = [
     [group({ archived: WINDOW }), "True Archived", ["Archived"]],
     [group({ archived: NEWER }), "True Archived", []],
@@ -179,7 +185,7 @@ t.test("a failure lasts through a restart of the agent, until a checkpoint ends 
   t.equal(reconcile(next, group({})).degraded, "False AsExpected", "an older agent has recovered");
 });
 
-t.test("status.restoredTo is neither sent nor a reason to write", async (t) => {
+t.test("status.restoredTo is not sent, and causes no status write", async (t) => {
   const pods = group({ archived: NEWER });
   const { next } = reconcile(known(SPEC, { restoredTo: { time: WINDOW.earliest } }), pods);
   const { after } = reconcile(next, pods);

@@ -1,5 +1,5 @@
-// Which Events a change of status leads to, that nothing is told twice, and that the README's table is the
-// catalogue.
+// Which Events a status change emits, that none is emitted twice, and that the reference lists them
+// all.
 
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -67,7 +67,7 @@ type Row = {
 };
 
 const rows: Row[] = [
-  { name: "nothing for a steady Cluster", before: good, after: good, events: [] },
+  { name: "none for a steady Cluster", before: good, after: good, events: [] },
   {
     name: "one for each foreign object",
     after: aStatus({ Ready: ["False", "ResourceExists", "all"] }),
@@ -82,13 +82,13 @@ const rows: Row[] = [
     events: ["Warning ErrResourceExists"],
   },
   {
-    name: "a refused spec, once for each text",
+    name: "a refused spec, once for each message",
     before: aStatus({ Ready: ["False", "InvalidSpec", "one"] }),
     after: aStatus({ Ready: ["False", "InvalidSpec", "two"] }),
     events: ["Warning FailedValidation"],
   },
   {
-    name: "the same refusal again: nothing",
+    name: "none for a repeated refusal",
     before: aStatus({ Ready: ["False", "ChangeRefused", "one"] }),
     after: aStatus({ Ready: ["False", "ChangeRefused", "one"] }),
     events: [],
@@ -139,18 +139,18 @@ const rows: Row[] = [
     events: ["Normal InstanceWaiting"],
   },
   {
-    name: "an agent that waits for a person",
+    name: "an agent that waits for the user",
     after: aStatus({}, { instances: [instance({ waiting: "Diverged" })] }),
     events: ["Warning InstanceStuck"],
   },
   {
-    name: "another text of the same wait: nothing",
+    name: "none for a new message of the same wait",
     before: aStatus({}, { instances: [instance({ waiting: "Recovering", message: "10 %" })] }),
     after: aStatus({}, { instances: [instance({ waiting: "Recovering", message: "20 %" })] }),
     events: [],
   },
   {
-    name: "a mysqld that was started again",
+    name: "a mysqld that restarted",
     before: aStatus({}, { instances: [instance({ restarts: 1 })] }),
     after: aStatus({}, { instances: [instance({ restarts: 2 })] }),
     events: ["Warning InstanceRestarted"],
@@ -158,7 +158,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, before, after, ...row } of rows) {
-  t.test(`eventsForStatusChange() ${name}`, async (t) => {
+  t.test(`eventsForStatusChange(): ${name}`, async (t) => {
     const { verdict = { state: "free" }, performed = { done: [] } } = row;
     const events = eventsForStatusChange({
       before,
@@ -182,7 +182,7 @@ t.test("the Event for a wait is rate-limited by its wait reason", async (t) => {
   t.strictSame(events.map(({ cause }) => cause), ["DiskStalled"]);
 });
 
-t.test("the reference's table of Events is the catalogue", async (t) => {
+t.test("the table of Events in status.md matches their definitions", async (t) => {
   const readme = readFileSync("deploy/docs/reference/status.md", "utf8");
   const section = readme.split("### Events")[1]?.split("\n## ")[0] ?? "";
   const listed = [...section.matchAll(/^\| (`.+`) \| (\w+) \| (.+) \|$/gm)].flatMap(

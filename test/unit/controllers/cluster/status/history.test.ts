@@ -17,7 +17,7 @@ const one = (
   ...more,
 });
 
-t.test("deriveMemberStateHistory() has changes of state and role, and nothing else", (t) => {
+t.test("deriveMemberStateHistory() records only changes of state and role", (t) => {
   const before = { instances: [one("Online", { role: "primary" })] };
   t.same(
     deriveMemberStateHistory(before, [one("Online", { role: "primary", message: "new" })], NOW),
@@ -33,7 +33,7 @@ t.test("deriveMemberStateHistory() has changes of state and role, and nothing el
   t.end();
 });
 
-t.test("deriveMemberStateHistory() keeps the last ones, oldest first", (t) => {
+t.test("deriveMemberStateHistory() keeps the newest entries, oldest first", (t) => {
   const history = Array.from({ length: MAX_HISTORY_ENTRIES }, (_, n) => ({
     at: AT,
     name: "main-1",

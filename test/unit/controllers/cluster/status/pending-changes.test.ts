@@ -1,4 +1,4 @@
-// What of the spec the members do not have, and how the Cluster says it.
+// Which parts of the spec the members lack, and how the Applied condition reports them.
 
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
@@ -49,7 +49,9 @@ function member(ordinal: number, revision: string, pending?: string[]): Pod {
   return { ...pod, metadata: { ...pod.metadata, labels } };
 }
 
-/** Of an old revision, and changed in place since: only containers that have ended are of that one. */
+/**
+ * A Pod of an old revision that was updated in place: only its finished containers are outdated.
+ */
 function changedInPlace(ordinal: number): Pod {
   const pod = member(ordinal, "old");
   const live = liveObjects(aCluster(DATA_VOLUME, bootstrapped()));
@@ -88,7 +90,7 @@ const rows: {
     message: /^No member is running/,
   },
   {
-    name: "what has changed was done in the Pods that run",
+    name: "the running Pods were updated in place",
     spec: DATA_VOLUME,
     pods: [0, 1, 2].map(changedInPlace),
     reason: "AsExpected",
@@ -103,7 +105,7 @@ const rows: {
       /^Changed: back_log, max_connections\. Not yet applied to main-0, main-1\. .*kubectl -n db rollout restart statefulset main/,
   },
   {
-    name: "a setting was changed that no server with data can have otherwise",
+    name: "a changed setting cannot be applied to existing data",
     spec: DATA_VOLUME,
     pods: [
       member(0, "new", ["back_log", "lower_case_table_names"]),
@@ -115,7 +117,7 @@ const rows: {
       /^Changed: back_log, lower_case.*cannot start with the new value: revert the change\. The change takes effect/,
   },
   {
-    name: "a setting was changed in which all members of a group are equal",
+    name: "a changed setting must be equal in the whole group",
     spec: DATA_VOLUME,
     pods: [member(0, "new", ["default_table_encryption"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
@@ -123,7 +125,7 @@ const rows: {
       /^Changed: default_table_encryption\. .*reject a member with the new value: revert the change$/,
   },
   {
-    name: "a setting was changed without which no member can be cloned from another",
+    name: "a changed setting prevents cloning until all members have it",
     spec: DATA_VOLUME,
     pods: [member(0, "new", ["collation_server"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
@@ -131,7 +133,7 @@ const rows: {
       /rollout restart.*\. Until every member has the same collation_server, members cannot be cloned/,
   },
   {
-    name: "the Secret has another password than the server",
+    name: "the Secret's password differs from the server's",
     spec: DATA_VOLUME,
     pods: [member(0, "new", ["the password of root"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
@@ -139,7 +141,7 @@ const rows: {
       /^Changed: the password of root\. Not yet applied to main-0\. The server keeps.*in the Secret$/,
   },
   {
-    name: "resources were changed, or somebody asked for a restart",
+    name: "the Pod template was changed, or the user requested a restart",
     spec: DATA_VOLUME,
     pods: [member(0, "old"), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
@@ -153,7 +155,7 @@ const rows: {
     message: /without spec\.volumeClaimTemplate, recreating the Pod deletes the data$/,
   },
   {
-    name: "settings that the operator decides, and a file that lies elsewhere",
+    name: "my.cnf has an enforced setting and an include directive",
     spec: { ...DATA_VOLUME, config },
     userText: "[mysqld]\nport = 3307\n!includedir /etc/mysql/conf.d/\nback_log = 9\n",
     reason: "SettingIgnored",
@@ -161,14 +163,14 @@ const rows: {
       /^my\.cnf of ConfigMap db\/shop, line 3: include directives.*\. my\.cnf of ConfigMap db\/shop, line 2: port is ignored/,
   },
   {
-    name: "a line with which mysqld would not start does not stop members that run",
+    name: "an invalid my.cnf line does not stop running members",
     spec: { ...DATA_VOLUME, config },
     userText: "back_log = 9\n",
     reason: "SettingIgnored",
     message: /line 1: back_log = 9 is in no group/,
   },
   {
-    name: "a stored setting that is harmful",
+    name: "spec.mysqld has an unsafe setting",
     spec: { ...DATA_VOLUME, mysqld: { slave_skip_errors: "1062" } },
     reason: "SettingIgnored",
     message:
@@ -185,7 +187,7 @@ for (const { name, spec, userText, reason, message, ...row } of rows) {
   });
 }
 
-t.test("a new Cluster waits until its servers would start with its my.cnf", async (t) => {
+t.test("a new Cluster gets no StatefulSet until its my.cnf is valid", async (t) => {
   const cluster = aCluster({ ...DATA_VOLUME, config });
   const snapshot = aSnapshot({ cluster, userText: "[mysqld]\nmax connections = 500\n" });
   const { plan, status } = derive(snapshot);
@@ -198,7 +200,7 @@ t.test("a new Cluster waits until its servers would start with its my.cnf", asyn
   t.ok(corrected.plan.actions.some(({ object }) => object.kind === "StatefulSet"));
 });
 
-t.test("a change is told once, however many members take it one after the other", async (t) => {
+t.test("a pending change emits one Event, however many members report it", async (t) => {
   const cluster = aCluster(DATA_VOLUME, bootstrapped());
   const of = (...pending: (string[] | undefined)[]) =>
     derive(running(cluster, pending.map((names, ordinal) => member(ordinal, "new", names))));

@@ -75,7 +75,7 @@ t.test("no warning hides another", async (t) => {
   );
 });
 
-t.test("findings and missing members", async (t) => {
+t.test("a lost member outranks a finding, a new member is not lost, and a dead agent's findings are ignored", async (t) => {
   const failing = statusOf(reporting("ActionFailing"));
   const known = aCluster(DATA_VOLUME, bootstrapped(failing));
   const lost = statusOf(reporting("ActionFailing").slice(0, 2), known);
@@ -93,7 +93,11 @@ t.test("findings and missing members", async (t) => {
 t.test("SchemasDiffer stays until a primary has found all members equal", async (t) => {
   const { warnings } = statusOf(reporting("SchemasDiffer"));
   const known = (spec = {}) => aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped({ warnings }));
-  t.strictSame(statusOf(online.slice(0, 1), known()).warnings, warnings, "its reporter is away");
+  t.strictSame(
+    statusOf(online.slice(0, 1), known()).warnings,
+    warnings,
+    "the member that reported it is down",
+  );
   t.equal(verdict(statusOf(online, known()), "Ready"), "False SchemasDiffer", "not compared yet");
   t.strictSame(statusOf([], known({ stopped: true })).warnings, warnings, "stopped");
   t.strictSame(statusOf(reporting("SchemasDiffer"), known()).warnings, warnings, "listed once");
@@ -137,7 +141,7 @@ t.test("a single-primary Cluster names one primary during a switchover", async (
   t.equal(statusOf(both("2026-01-01T12:00:01Z"), multi).primary, "main-0,main-1");
 });
 
-t.test("in progress, done and refused can be told apart", async (t) => {
+t.test("Reconciling and Stalled distinguish changes that are in progress, done and refused", async (t) => {
   const changed = (spec: object) => aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped());
   const tuned = changed({ mysqld: { max_connections: 500 } });
   const pending = [0, 1, 2].map((ordinal) => {
@@ -221,7 +225,7 @@ t.test("the operator's own waits show in a condition and an Event", async (t) =>
   t.strictSame(eventsBetween(statusOf(online), status), ["Warning BackupsDisabled: why"]);
 });
 
-t.test("the Event of a new Cluster says what was created", async (t) => {
+t.test("a new Cluster's Event lists the created objects", async (t) => {
   const { actions, verdict } = planCluster(aSnapshot(), OPTIONS);
   const after = { conditions: [] };
   const [synced] = eventsForStatusChange({

@@ -108,7 +108,7 @@ const ROWS: [string, ClusterSpecInput, Pod[], Record<string, string>][] = [
   ["the report names another source", FOLLOW, reporting({ source: "old:3307" }), OUTDATED],
   ["the report predates another delay or CA", FOLLOW, reporting({}, { replicaBy: "x" }), OUTDATED],
   ["the report predates the removal", {}, reporting(), OUTDATED],
-  ["an edit ends no failure", WRITE, reporting({ state: "SourceUnreachable" }), {
+  ["a spec change does not clear a failure", WRITE, reporting({ state: "SourceUnreachable" }), {
     Replicating: "Unknown Updating",
     Degraded: "True SourceUnreachable",
   }],
@@ -141,7 +141,7 @@ const ROWS: [string, ClusterSpecInput, Pod[], Record<string, string>][] = [
 ];
 
 for (const [name, spec, pods, expected] of ROWS) {
-  t.test(`conditions: ${name}`, async (t) => {
+  t.test(`standby conditions: ${name}`, async (t) => {
     const status = derive(spec, pods);
     for (const [type, wanted] of Object.entries(expected)) {
       t.equal(verdict(status, type), wanted, type);
@@ -149,7 +149,7 @@ for (const [name, spec, pods, expected] of ROWS) {
   });
 }
 
-t.test("a failure degrades the Cluster with one Event, and is no lost member", async (t) => {
+t.test("a replication failure degrades the Cluster with one Event, and does not count as a lost member", async (t) => {
   const failures = [
     "ReplicaLagging",
     "SourceUnreachable",
@@ -169,7 +169,7 @@ t.test("a failure degrades the Cluster with one Event, and is no lost member", a
   }
 });
 
-t.test("a dead primary leaves only its role: no state, lag or plan", async (t) => {
+t.test("after the primary dies, the status keeps the role but no state, lag or plan", async (t) => {
   const before = derive(WRITE, reporting(waiting, { plan }));
   t.strictSame([before.replica?.lagSeconds, before.plans], [1, [plan]]);
   const status = derive(WRITE, dead, before);
@@ -183,7 +183,7 @@ t.test("a dead primary leaves only its role: no state, lag or plan", async (t) =
   ]);
 });
 
-t.test("the condition and status.replica disappear with spec.replica", async (t) => {
+t.test("the Replicating condition and status.replica are removed with spec.replica", async (t) => {
   const status = derive({}, silent, derive(WRITE, reporting(active)));
   t.equal(status.replica, undefined);
   t.strictSame(status.conditions, derive({}, silent).conditions);

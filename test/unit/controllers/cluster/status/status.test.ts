@@ -95,7 +95,7 @@ const rows: Row[] = [
     message: /^0 of 3 members are ONLINE\. main-0 is Down \(its Pod does not exist\)/,
   },
   {
-    name: "a Pod that cannot be scheduled says why",
+    name: "an unschedulable Pod is reported with the scheduler's message",
     pods: [aPod(0, {
       conditions: [{
         type: "PodScheduled",
@@ -109,7 +109,7 @@ const rows: Row[] = [
     message: /Unschedulable: 0\/1 nodes are available/,
   },
   {
-    name: "an image that cannot be pulled says so",
+    name: "an image pull failure is reported",
     pods: [aPod(0, { containers: { state: { waiting: { reason: "ImagePullBackOff" } } } })],
     cluster: aCluster({ ...DATA_VOLUME, members: 1 }),
     conditions: { Ready: "False PodPending", Degraded: "False SingleMember" },
@@ -132,7 +132,7 @@ const rows: Row[] = [
     message: /main-2 is Offline \(WaitingForLease: text\)/,
   },
   {
-    name: "new members that have their data already, and are not there yet, are not lost",
+    name: "new members that have data but are not ONLINE yet are not counted as lost",
     cluster: aCluster(DATA_VOLUME, bootstrapped()),
     pods: [
       anOnlinePod(0, 2),
@@ -157,7 +157,7 @@ const rows: Row[] = [
     },
   },
   {
-    name: "a Pod that was replaced counts as lost although it has told nothing yet",
+    name: "a replaced Pod counts as lost before its agent has reported",
     cluster: aCluster({}, established),
     pods: [...online.slice(0, 2), aPod(2)],
     conditions: { Ready: "False MembersNotOnline", Degraded: "True MemberDown" },
@@ -170,7 +170,7 @@ const rows: Row[] = [
     conditions: { Ready: "False Diverged", Degraded: "True Diverged" },
   },
   {
-    name: "diverged data needs a person",
+    name: "diverged data needs the user",
     cluster: aCluster({}, established),
     pods: [...online.slice(0, 2), aPod(2, { report: waiting("Diverged", "has 1 transaction") })],
     conditions: {
@@ -182,7 +182,7 @@ const rows: Row[] = [
     message: /Diverged: has 1 transaction/,
   },
   {
-    name: "no quorum: nobody accepts writes",
+    name: "without quorum, the Cluster is unavailable",
     cluster: aCluster({}, established),
     pods: online.map((_, ordinal) => anOnlinePod(ordinal, 3, { quorum: false })),
     conditions: { Ready: "False MembersNotOnline", Available: "False NoPrimary" },
@@ -190,7 +190,7 @@ const rows: Row[] = [
     message: /main-0 is Unreachable \(the member is cut off from the majority of the group\)/,
   },
   {
-    name: "the primary's disk is full: it is ONLINE, and nobody can write",
+    name: "a primary with a full disk is ONLINE but unavailable",
     cluster: aCluster({}, established),
     pods: [anOnlinePod(0, 3, { ...waiting("DiskFull"), state: "Online" }), ...online.slice(1)],
     conditions: {
@@ -203,7 +203,7 @@ const rows: Row[] = [
     message: /main-0 is Online \(DiskFull: text\)/,
   },
   {
-    name: "the primary takes no writes: somebody has fenced it",
+    name: "the primary was made read-only",
     cluster: aCluster({}, established),
     pods: [anOnlinePod(0, 3, { readOnly: true }), ...online.slice(1)],
     conditions: { Ready: "False NoPrimary", Available: "False NoPrimary" },
@@ -218,7 +218,7 @@ const rows: Row[] = [
     message: /3 of 3 members are ONLINE\. No member is an ONLINE primary that accepts writes/,
   },
   {
-    name: "of several primaries one takes no writes",
+    name: "one of several primaries is read-only",
     cluster: aCluster({ multiPrimary: true }, bootstrapped()),
     pods: [0, 1, 2].map((ordinal) =>
       anOnlinePod(ordinal, 3, { role: "primary", readOnly: ordinal === 1 })
@@ -227,13 +227,13 @@ const rows: Row[] = [
     message: /main-1 is Online \(the primary rejects writes/,
   },
   {
-    name: "a table without a primary key is named while the group is well",
+    name: "a table without a primary key is reported while the group is healthy",
     cluster: aCluster(DATA_VOLUME, bootstrapped()),
     pods: [anOnlinePod(0, 3, { obstacles: ["tables without a primary key: shop.log"] })],
     conditions: { Degraded: "False RestartObstacle" },
   },
   {
-    name: "an account that the next series does not let in",
+    name: "an account that the next series does not support blocks upgrades",
     cluster: aCluster(DATA_VOLUME, bootstrapped()),
     pods: [anOnlinePod(0, 3, { upgradeObstacles: ["app"] }), ...online.slice(1)],
     conditions: { Ready: "True AllMembersOnline", Upgradeable: "False UpgradeObstacle" },
@@ -245,21 +245,21 @@ const rows: Row[] = [
     conditions: { Upgradeable: "False MembersNotOnline" },
   },
   {
-    name: "two versions",
+    name: "members run two versions",
     cluster: aCluster({}, bootstrapped()),
     pods: [...online.slice(0, 2), anOnlinePod(2, 3, { serverVersion: "9.7.5" })],
     conditions: { Ready: "True AllMembersOnline", Upgradeable: "False MixedVersions" },
     status: { version: "mixed" },
   },
   {
-    name: "multi-primary: every member is one",
+    name: "in multi-primary, every member is listed as primary",
     cluster: aCluster({ multiPrimary: true }, bootstrapped()),
     pods: [0, 1, 2].map((ordinal) => anOnlinePod(ordinal, 3, { role: "primary" })),
     conditions: { Available: "True PrimaryOnline" },
     status: { primary: "main-0,main-1,main-2" },
   },
   {
-    name: "an even number of members is pointed out",
+    name: "an even number of members is reported",
     cluster: aCluster({ ...DATA_VOLUME, members: 2 }, bootstrapped()),
     pods: [anOnlinePod(0, 2), anOnlinePod(1, 2)],
     conditions: { Ready: "True AllMembersOnline", Degraded: "False EvenMembers" },
@@ -288,7 +288,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, cluster = aCluster({}, bootstrapped()), pods, ...row } of rows) {
-  t.test(`deriveClusterStatus() ${name}`, async (t) => {
+  t.test(`deriveClusterStatus(): ${name}`, async (t) => {
     const status = statusOf(cluster, pods, row.failure);
     t.match(verdicts(status), row.conditions);
     for (const [field, expected] of Object.entries(row.status ?? {})) {
@@ -304,12 +304,12 @@ for (const { name, cluster = aCluster({}, bootstrapped()), pods, ...row } of row
     const written = { ...cluster, status: { ...cluster.status, ...status } };
     t.notOk(
       differsFromStoredStatus(written, statusOf(written, pods, row.failure)),
-      "the same once written",
+      "no further write once it is stored",
     );
   });
 }
 
-t.test("deriveClusterStatus() keeps times while nothing changes", async (t) => {
+t.test("deriveClusterStatus() keeps timestamps while nothing changes", async (t) => {
   const first = statusOf(aCluster({}, bootstrapped()), online);
   const cluster = aCluster({}, bootstrapped(first));
   t.notOk(

@@ -1,4 +1,4 @@
-// Which volume claims become larger, and when.
+// Which volume claims are expanded, and when.
 
 import t from "tap";
 import type { PersistentVolumeClaim } from "../../../../../../src/api/kinds.ts";
@@ -19,7 +19,7 @@ const claim = (ordinal: number, storage: string): PersistentVolumeClaim => ({
   spec: { resources: { requests: { storage } } },
 });
 
-/** Made with 1Gi for each of three members; `sizes` are those of the claims by now. */
+/** Three members were created with 1Gi each; `sizes` are the claims' current requests. */
 function patchesOf(wanted: string, sizes: string[], phase = "Bound") {
   const plan = planCluster(
     aSnapshot({
@@ -37,11 +37,15 @@ t.test("claims grow to the size of the spec, each once", async (t) => {
   t.strictSame(patchesOf("1Gi", []), []);
   t.strictSame(patchesOf("1024Mi", ["1Gi", "1Gi", "1Gi"]), []);
   t.strictSame(patchesOf("2Gi", ["2Gi", "1Gi", "2048Mi"]), ["data-main-1: storage 1Gi → 2Gi"]);
-  t.strictSame(patchesOf("1Gi", ["2Gi", "2Gi", "2Gi"]), [], "back to what it was made with");
-  t.strictSame(patchesOf("2Gi", ["1Gi"], "Pending"), [], "not before it has a volume");
+  t.strictSame(
+    patchesOf("1Gi", ["2Gi", "2Gi", "2Gi"]),
+    [],
+    "the spec is reverted to the original size",
+  );
+  t.strictSame(patchesOf("2Gi", ["1Gi"], "Pending"), [], "not before the claim is bound");
 });
 
-t.test("a label that was taken from the template is refused, and the rest goes on", async (t) => {
+t.test("removing a label from volumeClaimTemplate is refused, and other changes still apply", async (t) => {
   const labelled = (labels: Record<string, string>) => {
     const { volumeClaimTemplate: { spec } } = volume("1Gi");
     return { volumeClaimTemplate: { metadata: { name: "data", labels }, spec } };
@@ -58,7 +62,7 @@ t.test("a label that was taken from the template is refused, and the rest goes o
   t.match(object, { spec: { volumeClaimTemplates: [{ metadata: { labels: { team: "a" } } }] } });
 });
 
-t.test("a volume that has not grown is reported with what the claim says", async (t) => {
+t.test("a volume that has not grown is reported with the claim's conditions", async (t) => {
   const planFor = (storage: string, types: readonly string[]) => {
     const conditions = types.map((type) => ({ type, status: "True", message: "quota exceeded" }));
     const status = { phase: "Bound", capacity: { storage }, conditions };

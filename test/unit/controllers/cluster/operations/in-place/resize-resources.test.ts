@@ -1,4 +1,4 @@
-// Other amounts of processor time and memory: which member gets them next, and when it has to be restarted for that.
+// CPU and memory changes: which member is resized next, and when it must be restarted instead.
 
 import t from "tap";
 import type { Cluster } from "../../../../../../src/api/cluster/cluster.ts";
@@ -33,7 +33,7 @@ const setOf = (spec: Spec): StatefulSet => {
   return live.find(({ kind }) => kind === "StatefulSet") as StatefulSet;
 };
 
-/** As its StatefulSet made it for this spec; `asked`: the spec whose amounts it has been given since. */
+/** A Pod that was created for `spec`, and has since been given the resources of `given`. */
 function made(ordinal: number, spec: Spec, given: Spec = spec, condition = ""): Pod {
   const pod = anOnlinePod(ordinal);
   const { metadata } = setOf(spec).spec.template;
@@ -74,15 +74,15 @@ const rows: Row[] = [
     next: "patch main-2 resize",
   },
   {
-    name: "its node has no room yet",
+    name: "waits while the node lacks capacity",
     pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Deferred")],
   },
   {
-    name: "its kubelet is at it",
+    name: "waits while the kubelet resizes the Pod",
     pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizeInProgress")],
   },
   {
-    name: "it has them: that is noted",
+    name: "a finished resize is recorded on the Pod",
     pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER)],
     next: "patch main-2 ",
   },
@@ -91,20 +91,20 @@ const rows: Row[] = [
     pods: [made(0, BEFORE), made(1, AFTER), made(2, AFTER)],
     next: "patch main-0 resize",
   },
-  { name: "all have them", pods: [0, 1, 2].map((n) => made(n, AFTER)) },
+  { name: "nothing is done when all Pods are resized", pods: [0, 1, 2].map((n) => made(n, AFTER)) },
   {
-    name: "its node can never hold that: restarted, after a trial",
+    name: "an infeasible resize becomes a restart, after a preflight check",
     pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Infeasible")],
     next: "create main-trial ",
   },
   {
-    name: "that is taken back, and the Pod gets what it has",
+    name: "reverting an infeasible resize restores the Pod's resources",
     spec: BEFORE,
     pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Infeasible")],
     next: "patch main-2 resize",
   },
   {
-    name: "Kubernetes has refused it: restarted",
+    name: "a resize that Kubernetes refused becomes a restart",
     pods: [0, 1, 2].map((n) => without(made(n, BEFORE), HASH_WITHOUT_RESOURCES_ANNOTATION)),
     next: "create main-trial ",
   },
@@ -121,13 +121,13 @@ const rows: Row[] = [
     next: "patch main-2 resize",
   },
   {
-    name: "a limit is new: restarted",
+    name: "a new limit needs a restart",
     spec: ofServer({ cpu: "0.3", memory: "1Gi" }, { limits: { memory: "2Gi" } }),
     pods: [0, 1, 2].map((n) => made(n, BEFORE)),
     next: "create main-trial ",
   },
   {
-    name: "something else was changed too: restarted",
+    name: "a resize together with another change needs a restart",
     spec: { ...AFTER, priorityClassName: "database" },
     pods: [0, 1, 2].map((n) => made(n, BEFORE)),
     next: "create main-trial ",
@@ -135,7 +135,7 @@ const rows: Row[] = [
 ];
 
 for (const { name, spec = AFTER, pods, next } of rows) {
-  t.test(`resources: ${name}`, async (t) => {
+  t.test(`in-place resize: ${name}`, async (t) => {
     const cluster = aCluster(spec, bootstrapped());
     const live = liveObjects(cluster).map((object) =>
       object.kind === "StatefulSet" ? { ...object, status: { replicas: 3 } } as StatefulSet : object

@@ -1,4 +1,5 @@
-// A new Cluster that starts from a backup: what is made before there are members, and what is waited for.
+// A new Cluster that starts from a backup: what is created before its members, and what blocks
+// them.
 
 import t from "tap";
 import type { Backup } from "../../../../../../src/api/backup/backup.ts";
@@ -36,7 +37,7 @@ const claim = (name: string, creationTimestamp: string): PersistentVolumeClaim =
   spec: DATA_VOLUME.volumeClaimTemplate.spec,
 });
 
-/** One pass over a Cluster without members. */
+/** One reconcile of a Cluster without members. */
 function pass(
   facts: Partial<InitFromBackupObjects>,
   initFrom: object = { location: { storageProvider, path } },
@@ -77,7 +78,7 @@ function restoredClaim(created: string, more: object = {}): PersistentVolumeClai
   return { ...made, metadata: { ...made.metadata, ...patch?.metadata, ...more } };
 }
 
-t.test("the point is recorded before members are made, and outlives the Job", async (t) => {
+t.test("the recovery point is recorded before members are created, and outlives the Job", async (t) => {
   const [record, mark] = pass(done).plan.actions.slice(-2);
   t.match(record, { subresource: "status", body: { status: { restoredTo: point } } });
   t.match(mark, { object: { kind: "PersistentVolumeClaim" }, skipAfterFailure: true });
@@ -108,13 +109,13 @@ t.test("a restored Cluster that is applied again uses its kept volumes", async (
       /is restoring/,
     ],
     [
-      "it is being deleted",
+      "the claim is being deleted",
       pass({ claims: [restoredClaim(OLD, { deletionTimestamp: NEW })] }),
       [],
       /^Waiting/,
     ],
     [
-      "it goes with its owner",
+      "the claim will be garbage-collected with its owner",
       pass({ claims: [restoredClaim(OLD, { ownerReferences: [owner] })] }),
       [],
       /^Waiting/,
@@ -154,7 +155,7 @@ t.test("a corrected spec starts a new Job", async (t) => {
     ["the first Job still writes to the volume", pass(first("running"), until), []],
     ["the first Job has restored something else", pass(first("complete"), until), [NEXT]],
     [
-      "to a time that does not exist",
+      "a target time that does not exist",
       pass(first("failed"), { location, until: { time: "2026-02-30T10:00:00Z" } }),
       [],
     ],
@@ -162,14 +163,14 @@ t.test("a corrected spec starts a new Job", async (t) => {
   for (const [name, { made }, expected] of rows) t.strictSame(made, expected, name);
 });
 
-t.test("the StatefulSet waits until the data is there", async (t) => {
+t.test("the StatefulSet is created only after the data is restored", async (t) => {
   const rows: [string, ReturnType<typeof pass>, string, RegExp, string[]][] = [
-    ["nothing is in the way", pass({}), "Restoring", /Job main-restore is restoring db\.main/, [
+    ["nothing blocks it", pass({}), "Restoring", /Job main-restore is restoring db\.main/, [
       CLAIM,
       JOB,
     ]],
     [
-      "the claim was made, the Job was not",
+      "the claim exists, and the Job does not",
       pass({ claims: [claim("data-main-0", "2026-01-02T00:00:01Z")] }),
       "Restoring",
       /is restoring/,
@@ -191,21 +192,23 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
     ],
     ["the Job runs", pass({ job: aJob("main-restore") }), "Restoring", /is restoring/, []],
     [
-      "the Job tries again",
+      "the Job retries",
       pass({ job: aJob("main-restore"), pods: [failed] }),
       "Restoring",
       /retrying after the error: there is no backup at x/,
       [],
     ],
     [
-      "the Job has given up",
+      "the Job has failed",
       pass({ job: aJob("main-restore", "failed"), pods: [failed] }),
       "RestoreFailed",
       /has failed: there is no backup at x\. Correct the Cluster's spec.*delete Job main-restore/,
       [],
     ],
     ["the Job is done", pass(done), "Restoring", /^Restored to 2026.*GTID set u:1-5/, [CLAIM]],
-    ["the claim says so", pass({ claims: [restoredClaim(NEW)] }), "Creating", /./, [MEMBERS]],
+    ["the claim is marked as restored", pass({ claims: [restoredClaim(NEW)] }), "Creating", /./, [
+      MEMBERS,
+    ]],
     [
       "no such Backup",
       pass({}, fromBackup),
@@ -214,7 +217,7 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       [],
     ],
     [
-      "the Backup is under way",
+      "the Backup is running",
       pass({ backup: aBackup("Running", "Job x copies") }, fromBackup),
       "Restoring",
       /is not complete yet: Job x copies/,
@@ -249,7 +252,7 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
   }
 });
 
-t.test("to a later moment a server goes on with the archived logs, under the new Cluster's passwords", async (t) => {
+t.test("point-in-time recovery replays the archive on a server with the new Cluster's passwords", async (t) => {
   const location = { storageProvider, path };
   const { plan } = pass({}, { location, until: { time: "2026-01-02T03:04:05Z" } });
   const pod = (plan.actions.at(-1)?.object as Job).spec.template?.spec;
@@ -266,7 +269,7 @@ t.test("to a later moment a server goes on with the archived logs, under the new
   t.ok(names.includes("data") && names.includes("root-password"));
 });
 
-t.test("the Job has the first member's volume", async (t) => {
+t.test("the restore Job mounts the first member's volume", async (t) => {
   const { plan } = pass({});
   const [claim, job] = plan.actions.slice(-2).map(({ object }) => object);
   t.match(claim, {
@@ -280,7 +283,7 @@ t.test("the Job has the first member's volume", async (t) => {
   });
 });
 
-t.test("latest is refused if the source's archive has moved", async (t) => {
+t.test("until.latest is refused if the source's archive has moved", async (t) => {
   const archive = { storageProvider: { s3: { bucket: "other" } } };
   const sourceCluster = aCluster({ archive } as never);
   sourceCluster.metadata.uid = "0a1b2c3d";

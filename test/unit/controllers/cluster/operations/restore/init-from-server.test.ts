@@ -51,7 +51,7 @@ function mountedKeys({ job }: Pass): string[] | undefined {
     ?.flatMap(({ secret }) => secret?.items?.map(({ key }) => `${secret.name}/${key}`) ?? []);
 }
 
-t.test("the Job gets only what its login needs", async (t) => {
+t.test("the copy Job mounts only the Secret keys that its login needs", async (t) => {
   const sourceCluster = aCluster({ sslSecret: { name: "tls" } }, { primary: "other-0" });
   const clone = pass(CLONE, { sourceCluster });
   t.strictSame(mountedKeys(clone), ["other-root-password/password", "tls/ca.crt"]);
@@ -62,7 +62,7 @@ t.test("the Job gets only what its login needs", async (t) => {
   ]);
 });
 
-t.test("the program understands the Job's arguments", async (t) => {
+t.test("the command-line parser accepts the copy Job's arguments", async (t) => {
   const args = pass(SOURCE).job?.spec.template.spec?.containers[0]?.args ?? [];
   const env = { MYSQL_CLUSTER_NAME: "main", POD_NAMESPACE: "db", POD_UID: "1" };
   t.hasStrict(parseCommandLine({ args, env, readFile: () => undefined }), {
