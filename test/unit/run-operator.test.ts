@@ -1,4 +1,4 @@
-// What the operator's probes say, in which order it begins and ends, and what a port that is taken leaves behind.
+// The operator's health probes, its start and shutdown order, and its cleanup when a port is in use.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createConnection, createServer } from "node:net";
@@ -97,7 +97,7 @@ t.test("runWithLeaderElection() shuts a leader down in order on a signal", async
   t.same([told.splice(0), gauge.leads], [["begins"], 1]);
   stop();
   await settle();
-  t.same([told, gauge.leads], [["told to end"], 0], "nobody else may begin while a pass winds up");
+  t.same([told, gauge.leads], [["told to end"], 0], "the Lease is held while a reconcile finishes");
   pass.resolve();
   await ended;
   t.same(told, [...IN_ORDER, "Lease given up"]);
@@ -173,7 +173,7 @@ t.test("runOperator() leaves nothing behind when a port is taken", async (t) => 
   const folder = mkdtempSync(join(tmpdir(), "operator-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const kubeconfig = join(folder, "kubeconfig");
-  // Nobody is asked there: the ports come first.
+  // No request goes there, because the ports are opened first.
   const cluster = { name: "a", cluster: { server: "https://127.0.0.1:1" } };
   const context = { name: "a", context: { cluster: "a", user: "a" } };
   const users = [{ name: "a", user: { token: "x" } }];
