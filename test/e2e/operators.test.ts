@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import process from "node:process";
 import t, { type Test } from "tap";
+import denoJson from "../../deno.json" with { type: "json" };
 import { type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
 import { deletePod } from "./faults.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "./kubectl.ts";
@@ -19,6 +20,8 @@ const ACCOUNT = "system:serviceaccount:mysql-operator:mysql-operator";
 const EVERYWHERE = ["mysql-operator-everywhere", "mysql-operator-secrets"];
 const NODE_IMAGE = "localhost/mysql-operator:dev";
 const DENO_IMAGE = "localhost/mysql-operator:dev-deno";
+/** The command of `deno task operator`, with its permissions, up to the operator's own arguments. */
+const DENO = ["deno", ...denoJson.tasks.operator.split(" ").slice(1, -1)] as const;
 const RIGHT_MS = 240_000;
 
 // Guarantee: out-of-cluster
@@ -39,7 +42,7 @@ t.test("other ways to run the operator", async (t) => {
   await withRolesOnly(t);
   const processes = [
     startOperator(t, ["node", "src/main.ts"], { ...onNode, image: NODE_IMAGE }),
-    startOperator(t, ["deno", "run", "-A", "src/main.ts"], { ...onDeno, image: DENO_IMAGE }),
+    startOperator(t, DENO, { ...onDeno, image: DENO_IMAGE }),
   ];
 
   const one = { members: 1 };

@@ -1,6 +1,6 @@
 // The released operator takes over a Cluster of this version, and this version one of the released operator, under load:
 // no server restarts, and they heal, also with agents of both versions side by side. This version replaces the agents.
-// Then /drain refuses other callers, and a Pod that 696730c made still switches over when it is deleted.
+// Then /drain refuses other callers, and a Pod that 0.2.0 made still switches over when it is deleted.
 
 import process from "node:process";
 import t, { type Test } from "tap";
@@ -36,12 +36,12 @@ import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
 t.test("an upgrade and the way back", async (t) => {
   const made = await standingCluster(t);
-  const previous = await releasedVersion("696730c");
+  const previous = await releasedVersion("0.2.0");
   t.teardown(() => install(TODAY));
   const old: Database = { namespace: await restrictedNamespace(t, "upgrade"), name: "old" };
   let replaced: string | undefined;
   if (process.env["REAL_MYSQLSH"]) {
-    t.comment("left out: bbaabcc, whose option file a real MySQL Shell rejects");
+    t.comment("left out: 0.1.0, whose option file a real MySQL Shell rejects");
     await install(previous);
     await apply(manifest(old));
   } else replaced = await backToFirstRelease(t, made, old);
@@ -74,7 +74,7 @@ t.test("an upgrade and the way back", async (t) => {
   }
   hasShortPause(t, "the upgrade", await writer.lap());
 
-  t.strictSame(await podsMadeBy(previous, made), [remade], "a Pod of 696730c has today's agent");
+  t.strictSame(await podsMadeBy(previous, made), [remade], "a Pod of 0.2.0 has today's agent");
   const madeWriter = await startWriter(t, made, { hosts: ["main-primary"], clients: 2 });
   if (await primaryOf(made) !== remade) await makePrimary(made, remade);
   // Guarantee: drain-endpoint
@@ -88,9 +88,9 @@ t.test("an upgrade and the way back", async (t) => {
   await everyRowIsEverywhere(t, made, await madeWriter.stop());
 });
 
-/** bbaabcc takes `made` over and creates `old`. Returns the Pod of `made` that it recreated. */
+/** 0.1.0 takes `made` over and creates `old`. Returns the Pod of `made` that it recreated. */
 async function backToFirstRelease(t: Test, made: Database, old: Database): Promise<string> {
-  const released = await releasedVersion("bbaabcc");
+  const released = await releasedVersion("0.1.0");
   await takeOver(t, released, made);
   await apply(manifest(old)); // comes up while the other one heals
   const [replaced = ""] = await secondariesOf(made);

@@ -10,18 +10,23 @@ import { waitForOperatorRollout } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 import { AGENT_BEFORE_UPGRADE_ANNOTATION, CLUSTER_LABEL } from "../../src/api/labels.ts";
 
-/** A version: its manifests, and the image that they name for operator and agents. */
-export type Version = { readonly overlay: string; readonly image: string };
+/** A version: its manifests, the agents' image, and the operator's image if that is another one. */
+export type Version = {
+  readonly overlay: string;
+  readonly image: string;
+  readonly operatorImage?: string;
+};
 
 export const TODAY: Version = {
   overlay: "fixtures/kubernetes/overlay",
   image: "localhost/mysql-operator:dev",
+  operatorImage: "localhost/mysql-operator-minimal:dev",
 };
 
-/** A released commit, built from this checkout's history and loaded into the nodes. @throws when it cannot be */
-export async function releasedVersion(commit: string): Promise<Version> {
+/** A release such as "0.2.0", built from this checkout's history and loaded into the nodes. @throws when it cannot be */
+export async function releasedVersion(release: string): Promise<Version> {
   const script = join(ROOT, "fixtures/images/released.sh");
-  const { status, stdout, stderr } = await run([script, commit], { limitMs: 600_000 });
+  const { status, stdout, stderr } = await run([script, release], { limitMs: 600_000 });
   if (status !== 0) throw new Error(`there is no released version to upgrade from: ${stderr}`);
   const folder = stdout.trim();
   await cluster(["load", join(folder, "operator.tar")], { limitMs: 180_000 });
@@ -30,13 +35,13 @@ export async function releasedVersion(commit: string): Promise<Version> {
 }
 
 /** Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it runs. */
-export async function install({ overlay, image }: Version): Promise<void> {
+export async function install({ overlay, image, operatorImage = image }: Version): Promise<void> {
   await kubectl(["apply", "-k", overlay]);
   await waitForOperatorRollout();
-  await waitFor(`only ${image} as operator`, 60_000, async () => {
+  await waitFor(`only ${operatorImage} as operator`, 60_000, async () => {
     const pods = await podsOf("mysql-operator", "app.kubernetes.io/name=mysql-operator");
     const images = pods.flatMap(({ spec }) => spec.containers.map((container) => container.image));
-    return images.every((each) => each === image) || images.join();
+    return images.every((each) => each === operatorImage) || images.join();
   });
 }
 
