@@ -125,7 +125,7 @@ function pluginOf(
   if (!exec) return undefined;
   if (!run) {
     throw new Error(
-      `the credential plugin ${exec.command} cannot be run, because this command does not support credential plugins; use a token or a client certificate in the kubeconfig`,
+      `the credential plugin ${exec.command} cannot be run, because this command does not support credential plugins (the minimal image starts no processes); use a token or a client certificate in the kubeconfig`,
     );
   }
   return new RenewableCredential(

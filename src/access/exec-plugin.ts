@@ -70,12 +70,6 @@ export async function runExecPlugin(
     killAfterMs: 5_000,
   }, new AbortController().signal);
   const what = `credential plugin ${plugin.command}`;
-  if (isDeniedByRuntime(result.error)) {
-    throw new Error(
-      `${what} cannot run, because the runtime's permissions forbid child processes, as in the ` +
-        "minimal image: use a token or a client certificate, or run the operator from the full image",
-    );
-  }
   if (result.code !== 0) {
     const hint = plugin.installHint ? `; ${plugin.installHint.trim()}` : "";
     throw new Error(`${what} failed: ${describeExit(result)}${hint}`, { cause: result.error });
@@ -134,11 +128,6 @@ export function parseExecCredential(
   }
   const pair = cert && key ? { cert, key } : {};
   return { token: token ? new Secret(token) : undefined, ...pair, expiresAt };
-}
-
-/** Recognizes the errors of Node.js's and Deno's permission models. */
-function isDeniedByRuntime(error: (Error & { code?: unknown }) | undefined): boolean {
-  return error?.code === "ERR_ACCESS_DENIED" || error?.name === "NotCapable";
 }
 
 function describeExit({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {

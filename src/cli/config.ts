@@ -89,7 +89,7 @@ export const FULL_IMAGE_REMEDY =
   `set --mysql-agent-image or OPERATOR_IMAGE to the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`;
 
 /** The minimal image sets this variable. It has only the code of the `operator` command. */
-const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATOR_ONLY"] === "true";
+export const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATOR_ONLY"] === "true";
 
 /** Parses a command line. @throws UsageError, for which the program exits with code 2 */
 export function parseCommandLine(line: CommandLine): ParsedCommand {

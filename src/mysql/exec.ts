@@ -82,7 +82,7 @@ function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
 
 /** Creates an Exec that spawns real processes. */
 export function createExec(clock: Clock): Exec {
-  const run: Exec = (request, signal) =>
+  return (request, signal) =>
     new Promise((resolve) => {
       const stdout = new BoundedTextBuffer(STDOUT_LIMIT_BYTES);
       const stderr = new BoundedTextBuffer(STDERR_LIMIT_BYTES);
@@ -117,11 +117,6 @@ export function createExec(clock: Clock): Exec {
       if (signal.aborted) interrupt();
       else signal.addEventListener("abort", interrupt, { once: true });
     });
-  // spawn() throws some errors instead of emitting them, such as a refusal by `node --permission`.
-  return (request, signal) =>
-    run(request, signal).catch((error: Error) => (
-      { code: null, signal: null, stdout: "", stderr: "", timedOut: false, error }
-    ));
 }
 
 const MAX_LOG_BYTES = 1 << 20;

@@ -104,7 +104,7 @@ export function checkMinimalImage(
       [
         "operator --mysql-agent-image=full --kubeconfig=/tmp/kubeconfig",
         1,
-        /^\{.*get-token cannot run, because the runtime's permissions forbid child processes/,
+        /^\{.*get-token cannot be run, .*the minimal image starts no processes\); use a token/,
       ],
     ];
     for (const [command, status, stderr] of rows) {

@@ -20,8 +20,11 @@ const ACCOUNT = "system:serviceaccount:mysql-operator:mysql-operator";
 const EVERYWHERE = ["mysql-operator-everywhere", "mysql-operator-secrets"];
 const NODE_IMAGE = "localhost/mysql-operator:dev";
 const DENO_IMAGE = "localhost/mysql-operator:dev-deno";
-/** The command of `deno task operator`, with its permissions, up to the operator's own arguments. */
-const DENO = ["deno", ...denoJson.tasks.operator.split(" ").slice(1, -1)] as const;
+/** `deno task operator` with the minimal image's permissions: only credential plugins need to run. */
+const DENO = [
+  "deno",
+  ...denoJson.tasks.operator.split(" ").slice(1, -1).filter((flag) => flag !== "--allow-run"),
+] as const;
 const RIGHT_MS = 240_000;
 
 // Guarantee: out-of-cluster

@@ -49,10 +49,11 @@ export async function unpackImage(t: Test, name: string): Promise<UnpackedImage>
     listing += `${await outputOf("tar", "--numeric-owner", "-xvvf", blob(layer), "-C", root)}\n`;
   }
   const [uid, gid] = config.User.split(":");
-  const unshare = [
+  // `timeout` is process 1 of the namespace, so its exit ends everything that the program started.
+  const isolate = "unshare --net --pid --kill-child timeout --signal=KILL 60 env -i".split(" ");
+  const enter = [
     await outputOf("sh", "-c", "command -v unshare"),
-    ..."--net --pid --kill-child --mount-proc".split(" "),
-    ...[`--root=${root}`, `--setuid=${uid}`, `--setgid=${gid}`],
+    ...["--mount-proc", `--root=${root}`, `--setuid=${uid}`, `--setgid=${gid}`],
   ];
   return {
     root,
@@ -61,7 +62,7 @@ export async function unpackImage(t: Test, name: string): Promise<UnpackedImage>
     bill: packagesOf(readJson<Bill>(join(root, "usr/share/sbom/mysql-operator.spdx.json"))),
     run(argv, env = {}) {
       const variables = [...config.Env, ...Object.entries(env).map((pair) => pair.join("="))];
-      return run(["env", "-i", ...variables, ...unshare, ...argv], { limitMs: 120_000 });
+      return run([...isolate, ...variables, ...enter, ...argv], { limitMs: 120_000 });
     },
   };
 }
