@@ -1,12 +1,24 @@
 // Helm installs what `kubectl apply -k deploy` applies, its values reach where they belong, and a release holds both.
 
-import { globSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import t from "tap";
 import { parse, parseAllDocuments } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
 import packageJson from "../../package.json" with { type: "json" };
-import { CHART, helm, kubectl, makeRelease, RELEASED_IMAGE, ROOT, text } from "./release.ts";
+import {
+  CHART,
+  helm,
+  kubectl,
+  makeRelease,
+  previousRelease,
+  REGISTRY,
+  RELEASED_IMAGE,
+  RELEASED_MINIMAL_IMAGE,
+  ROOT,
+  temporaryFolder,
+  text,
+} from "./release.ts";
 
 t.setTimeout(300_000);
 const release = makeRelease(t);
@@ -55,33 +67,93 @@ t.test("the chart is what kustomize makes", (t) => {
   t.end();
 });
 
-t.test("a release holds the same objects, with the registry's image", (t) => {
+/** The operator's image, and the agents' image as the operator's Pod resolves it. */
+function imagesOf(objects: Objects): [string, string] {
+  const { metadata, spec } = objects["Deployment/mysql-operator"].spec.template;
+  const [{ image, env }] = spec.containers;
+  const { value, valueFrom } = env.find(({ name }: Objects) => name === "OPERATOR_IMAGE");
+  const annotation = /^metadata\.annotations\['(.*)'\]$/.exec(valueFrom?.fieldRef.fieldPath)?.[1];
+  return [image, annotation === undefined ? value || image : metadata.annotations[annotation]];
+}
+
+t.test("an overlay's images reach the operator and the agents", (t) => {
+  const images = [
+    { name: "mysql-operator", newName: "own/agents", newTag: "1" },
+    { name: "mysql-operator-minimal", newName: "own/operator", newTag: "2" },
+  ];
+  const render = (base: string, ...components: string[]) => {
+    const folder = temporaryFolder(t);
+    const locate = (path: string) => relative(folder, join(ROOT, path));
+    const overlay = { resources: [locate(base)], components: components.map(locate), images };
+    writeFileSync(join(folder, "kustomization.yaml"), JSON.stringify(overlay));
+    return imagesOf(objectsOf(text(kubectl, "kustomize", folder)));
+  };
+  const both = ["own/operator:2", "own/agents:1"];
+  t.strictSame(render("deploy/install"), both);
+  for (const base of ["", "/namespaced", "/openshift", "/without-backups"]) {
+    t.strictSame(render(`deploy${base}`), ["own/agents:1", "own/agents:1"], `deploy${base}`);
+    t.strictSame(render(`deploy${base}`, "deploy/minimal"), both, `deploy${base}, minimal`);
+  }
+  t.end();
+});
+
+t.test("the chart pulls the minimal image only if a value asks for it", (t) => {
+  const archive = join(release, CHART);
+  const local = `mysql-operator:${packageJson.version}`;
+  const cases = [
+    ["deploy", [], [local, local]],
+    ["deploy", ["image=own:1"], ["own:1", "own:1"]],
+    ["deploy", ["image=own:1", "operatorImage=small:1"], ["small:1", "own:1"]],
+    ["deploy", [`registry=${REGISTRY}`], [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]],
+    [archive, [], [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]],
+    [archive, ["operatorImage=small:1"], ["small:1", RELEASED_IMAGE]],
+    [archive, [`image=${RELEASED_IMAGE}`], [RELEASED_IMAGE, RELEASED_IMAGE]],
+  ] as const;
+  for (const [source, values, expected] of cases) {
+    t.strictSame(imagesOf(chart("any", values, source)), expected, `${source} ${values}`);
+  }
+  t.end();
+});
+
+t.test("a release holds the same objects, with the registry's images", (t) => {
   const file = (name: string) => forHelm(readFileSync(join(release, name), "utf8"));
   const archive = join(release, CHART);
-  const wanted = chart("mysql-operator", [`image=${RELEASED_IMAGE}`]);
+  const oneImage = [`image=${RELEASED_IMAGE}`];
+  const wanted = chart("mysql-operator", oneImage);
   t.strictSame(file("install.yaml"), wanted);
-  t.strictSame(chart("mysql-operator", [], archive), wanted);
-  const without = chart("mysql-cluster-operator", ["backups.enabled=false"], archive);
+  t.strictSame(chart("mysql-operator", oneImage, archive), wanted);
+  const without = chart("mysql-cluster-operator", [...oneImage, "backups.enabled=false"], archive);
   t.strictSame(file("install-without-backups.yaml"), without);
-  t.notMatch(JSON.stringify(without), /"mysqlbackups["/.]/, "neither the CRD nor a permission");
+  for (const objects of [without, file("operator-without-backups.yaml")]) {
+    t.notMatch(JSON.stringify(objects), /"mysqlbackups["/.]/, "neither the CRD nor a permission");
+  }
+  const deployment = "Deployment/mysql-operator";
+  for (const name of ["operator.yaml", "operator-without-backups.yaml"]) {
+    const expected = chart("mysql-cluster-operator", [], archive)[deployment];
+    t.strictSame(file(name)[deployment], expected, name);
+  }
+  const crd = "CustomResourceDefinition/mysqlbackups.mysql.oracle.com";
+  t.strictSame(file("backup-crd.yaml"), { [crd]: wanted[crd] });
+  t.equal(file("operator.yaml")[crd], undefined);
   for (const registry of ["https://registry.example", "registry.example/team:1", "a|b", ""]) {
     t.throws(() => text("scripts/release.sh", registry), /it must be HOST/, `"${registry}"`);
   }
   t.end();
 });
 
-t.test("kubectl takes every folder that it is given in the manual", (t) => {
-  const files = globSync("deploy/**/kustomization.yaml", { cwd: ROOT });
+t.test("kubectl renders every kustomization", (t) => {
+  const files = globSync("deploy/**/kustomization.yaml", { cwd: ROOT })
+    .filter((file) => parse(readFileSync(join(ROOT, file), "utf8")).kind !== "Component");
   const rendered = new Map(
     files.map(dirname).map((folder) => [folder, objectsOf(text(kubectl, "kustomize", folder))]),
   );
   for (const [folder, objects] of rendered) t.ok(Object.keys(objects).length > 0, folder);
   const { spec } = rendered.get("deploy/openshift")?.["Deployment/mysql-operator"];
-  t.equal(spec.template.spec.securityContext.runAsUser, undefined, "OpenShift gives the user id");
+  t.equal(spec.template.spec.securityContext.runAsUser, undefined, "OpenShift assigns the user ID");
   t.end();
 });
 
-t.test("values", (t) => {
+t.test("values reach the Deployment", (t) => {
   const values = ["image=registry/op:1", "replicas=3", "args={--log-level=debug}"];
   const objects = chart("databases", [...values, "priorityClassName=high"]);
   const { spec } = objects["Deployment/mysql-operator"];
@@ -149,5 +221,26 @@ t.test("the release installs with Helm, again with other values, and with kubect
   run(kubectl, "apply", ...file);
   t.match(run(kubectl, "get", "deployments", "-n", "mysql-operator", "-o", "wide"), RELEASED_IMAGE);
   const deleted = run(kubectl, "delete", "--wait=false", ...file);
-  t.match(deleted, /"mysqlbackups.mysql.oracle.com" deleted/, "the guard lets our own CRD go");
+  t.match(
+    deleted,
+    /"mysqlbackups.mysql.oracle.com" deleted/,
+    "the guard allows deleting our own CRD",
+  );
+});
+
+t.test("Helm upgrades release 0.3.0, and rolls back", async (t) => {
+  const { kubeconfig } = await startApiServer(t, { controllers: false });
+  const run = (program: string, ...args: string[]) =>
+    text(program, "--kubeconfig", kubeconfig, "-n", "mysql-operator", ...args);
+  const images = () => imagesOf(objectsOf(run(kubectl, "get", "deploy/mysql-operator", "-oyaml")));
+  const previous = join(previousRelease(t), "deploy");
+  run(helm, "install", "ours", previous, "--create-namespace", "--set", "image=own:1");
+  run(helm, "upgrade", "ours", "deploy", "--reuse-values", "--set", "image=own:2");
+  t.strictSame(images(), ["own:2", "own:2"]);
+  t.notMatch(run(kubectl, "get", "clusterroles", "-o", "name"), /\/mysql-operator$/m);
+  const values = `registry=${REGISTRY},image=,operatorImage=`;
+  run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values", "--set", values);
+  t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
+  run(helm, "rollback", "ours", "1");
+  t.strictSame(images(), ["own:1", "own:1"]);
 });

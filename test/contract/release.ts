@@ -1,7 +1,7 @@
 // The files of a release, as scripts/release.sh writes them, and the programs that install them.
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
@@ -12,6 +12,7 @@ export const ROOT = resolve(import.meta.dirname, "../..");
 export const REGISTRY = "registry.example:5000/team";
 export const RELEASE_URL = "https://downloads.example/v1";
 export const RELEASED_IMAGE = `${REGISTRY}/mysql-operator:${packageJson.version}`;
+export const RELEASED_MINIMAL_IMAGE = `${REGISTRY}/mysql-operator-minimal:${packageJson.version}`;
 export const CHART = `mysql-operator-chart-${packageJson.version}.tgz`;
 
 export const text = (file: string, ...args: string[]): string =>
@@ -23,10 +24,35 @@ export const helm = join(
 );
 export const { kubectl } = kubernetesBinaries();
 
-/** Returns the folder of the files. */
-export function makeRelease(t: { teardown(run: () => void): void }): string {
+type Scope = { teardown(run: () => void): void };
+
+export function temporaryFolder(t: Scope): string {
   const folder = mkdtempSync(join(tmpdir(), "release-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+/** Returns a folder that holds `deploy` as release 0.3.0 shipped it. */
+export function previousRelease(t: Scope): string {
+  const folder = temporaryFolder(t);
+  text("git", "archive", "-o", join(folder, "deploy.tar"), "cfb2c0a", "deploy");
+  text("tar", "-xf", join(folder, "deploy.tar"), "-C", folder);
+  return folder;
+}
+
+/** Returns a copy of deploy/install that uses a variant, such as `namespaced`, as the manual shows. */
+export function installVariant(t: Scope, variant: string): string {
+  const copy = temporaryFolder(t);
+  cpSync(join(ROOT, "deploy"), copy, { recursive: true });
+  const file = join(copy, "install/kustomization.yaml");
+  const original = readFileSync(file, "utf8");
+  writeFileSync(file, original.replace(/^resources: .*/m, `resources: [../${variant}]`));
+  return dirname(file);
+}
+
+/** Returns the folder of the files. */
+export function makeRelease(t: Scope): string {
+  const folder = temporaryFolder(t);
   // kubectl's folder is that of a whole system, so it comes last.
   const PATH = [dirname(helm), process.env["PATH"], dirname(kubectl)].join(":");
   const env = [`PATH=${PATH}`, `RELEASE_URL=${RELEASE_URL}`];

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
-import { helm, kubectl, ROOT } from "../contract/release.ts";
+import { helm, installVariant, kubectl, ROOT } from "../contract/release.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { spawnOperator } from "./operator-process.ts";
 
@@ -36,10 +36,10 @@ function create(kind: string, name: string, spec: object, version = "v1alpha1"):
   });
 }
 
-const VERSIONS = "jsonpath={range .items[*]}{.kind} {.metadata.resourceVersion} {end}";
-const oraclesObjects = (): string => run("get", ...ORACLE, "-o", VERSIONS);
+const AS_STORED = ["-o", "json", "--show-managed-fields"];
 const oraclesBackups = (): string =>
-  run("get", CRD, "mysqlbackups.v2.mysql.oracle.com/nightly", "-o", VERSIONS);
+  run("get", CRD, "mysqlbackups.v2.mysql.oracle.com/nightly", ...AS_STORED);
+const oraclesObjects = (): string => run("get", ...ORACLE, ...AS_STORED) + oraclesBackups();
 
 /**
  * Waits until the API server has a watch cache for every CRD. The first request for a resource
@@ -62,7 +62,50 @@ run("wait", "--for=condition=Established", CRD);
 create("MySQLBackup", "nightly", { clusterName: "main" }, "v2");
 const backups = oraclesBackups();
 
-t.test("the complete installation neither replaces nor deletes Oracle's CRD", async (t) => {
+/** Waits for the deletion of our CRDs, for which kubectl was told not to wait or does not. */
+async function untilCrdsAreDeleted(): Promise<void> {
+  await waitFor("the deletion of our CRDs", LIMIT_MS, async () => {
+    const deleting = ".items[?(@.metadata.deletionTimestamp)]";
+    const template = `{range ${deleting}}{.metadata.name} {.status.conditions}{end}`;
+    return run("get", "crds", "-o", `jsonpath=${template}`).trim() || true;
+  });
+}
+
+/** Completes a namespace's deletion, because no controller runs here. */
+function finalizeNamespace(name: string): void {
+  const namespace = { ...JSON.parse(run("get", "namespace", name, "-o", "json")), spec: {} };
+  const request = ["replace", "--raw", `/api/v1/namespaces/${name}/finalize`, "-f", "-"];
+  execFileSync(kubectl, [...flags, ...request], { ...OPTIONS, input: JSON.stringify(namespace) });
+}
+
+t.test("a new installation changes none of Oracle's objects", async (t) => {
+  const before = oraclesObjects();
+  run("create", "namespace", "databases");
+  for (const how of [[], ["--server-side", "--force-conflicts"]]) {
+    const refusal = refusalOf("apply", ...how, "-f", "deploy/crds/mysqlbackups.yaml");
+    t.match(refusal, /"mysqlbackups.mysql.oracle.com" is invalid/, `the CRD: apply ${how}`);
+  }
+  for (const variant of ["", "namespaced", "openshift", "without-backups"]) {
+    const folder = variant === "" ? "deploy/install" : installVariant(t, variant);
+    run("apply", "-k", folder);
+    t.equal(oraclesObjects(), before, `installing ${variant}`);
+    run("apply", "--server-side", "--force-conflicts", "-k", folder);
+    t.equal(oraclesObjects(), before, `upgrading ${variant}`);
+    await untilWatchCachesAreReady();
+    run("delete", "--wait=false", "-k", folder);
+    run("delete", "crds", "-l", "app.kubernetes.io/part-of=mysql-cluster-operator");
+    await untilCrdsAreDeleted();
+    finalizeNamespace(NAMESPACE);
+    t.equal(oraclesObjects(), before, `uninstalling ${variant}`);
+    const left = run("get", "crds,clusterroles,clusterrolebindings", "-o", "name");
+    t.strictSame(left.match(/mysql.*/g), ["mysqlbackups.mysql.oracle.com", "mysql-operator"]);
+  }
+});
+
+t.test("applying deploy by mistake keeps Oracle's CRD, ClusterRole and Deployment", async (t) => {
+  const others = ["clusterrole/mysql-operator", "deployment/mysql-operator"];
+  const othersOfOracle = () => run("get", "-n", "mysql-operator", ...others, ...AS_STORED);
+  const before = othersOfOracle();
   for (const how of [[], ["--server-side", "--force-conflicts"]]) {
     const refusal = refusalOf("apply", ...how, "-k", "deploy");
     t.match(refusal, /"mysqlbackups.mysql.oracle.com" is invalid/, `apply ${how.join(" ")}`);
@@ -71,22 +114,12 @@ t.test("the complete installation neither replaces nor deletes Oracle's CRD", as
   await waitFor("the guard", LIMIT_MS, isGuarded);
   await untilWatchCachesAreReady();
   const refusal = refusalOf("delete", "-k", "deploy");
-  t.equal(refusal.match(/may belong to Oracle's MySQL operator/g)?.length, 4, refusal);
-  // After a refusal, kubectl does not wait for the deletions that were accepted.
-  await waitFor("the end of our CRDs", LIMIT_MS, async () => {
-    const deleting = ".items[?(@.metadata.deletionTimestamp)]";
-    const template = `{range ${deleting}}{.metadata.name} {.status.conditions}{end}`;
-    return run("get", "crds", "-o", `jsonpath=${template}`).trim() || true;
-  });
+  t.equal(refusal.match(/may belong to Oracle's MySQL operator/g)?.length, 3, refusal);
+  await untilCrdsAreDeleted();
   const serverLog = readFileSync(join(server.dir, "apiserver.log"), "utf8");
   t.equal(serverLog.match(/crd_finalizer.*initializing/g), null, "the finalizer met no cold cache");
   t.equal(oraclesBackups(), backups);
-  run("apply", ...ORACLE);
-  t.match(
-    run("get", "clusterrole/mysql-operator", "-o", "yaml"),
-    /innodbclusters/,
-    "it is repaired",
-  );
+  t.equal(othersOfOracle(), before);
 });
 
 t.test("Helm refuses the complete installation, and installs the one without Backups", async (t) => {
@@ -99,7 +132,7 @@ t.test("Helm refuses the complete installation, and installs the one without Bac
   t.equal(oraclesObjects(), before, "Oracle's objects are untouched");
 });
 
-t.test("deploy/without-backups comes and goes without touching Oracle's objects", async (t) => {
+t.test("deploy/without-backups shares no object with Oracle's operator", async (t) => {
   const before = oraclesObjects();
   run("apply", "-k", "deploy/without-backups");
   const ours = run(
@@ -129,11 +162,14 @@ const storageProvider = {
   s3: { bucket: "backups", region: "any", endpoint: "http://127.0.0.1:1" },
 };
 
-t.test("the operator runs Clusters and says that backups are off", async (t) => {
+t.test("the operator runs Clusters and reports that backups are disabled", async (t) => {
+  // Unlike deploy/without-backups, this has permissions on mysqlbackups. The operator must not use
+  // them on Oracle's objects.
+  run("apply", "-k", "deploy/install");
   const kubeconfig = join(server.dir, "operator-kubeconfig");
   const token = run("create", "token", "mysql-operator", "-n", NAMESPACE).trim();
   server.writeKubeconfig(kubeconfig, { token });
-  const args = [`--leader-election-namespace=${NAMESPACE}`];
+  const args = ["--leader-elect", `--leader-election-namespace=${NAMESPACE}`];
   const { log, ports } = spawnOperator(t, { kubeconfig, args });
   const [cluster, backup] = [{ name: "main" }, { name: "nightly" }];
   create("Cluster", "main", { volumeClaimTemplate });
@@ -155,21 +191,18 @@ t.test("the operator runs Clusters and says that backups are off", async (t) => 
   t.notMatch(log(), /watch keeps failing/);
   t.equal(oraclesBackups(), backups, "Oracle's backup of the same name is untouched");
 
-  await t.test("backups come on without a restart when Oracle's CRD gives way", async (t) => {
+  await t.test("backups are enabled without a restart once our CRD is installed", async (t) => {
     run("delete", CRD);
     run("apply", "-f", "deploy/crds/mysqlbackups.yaml");
-    run("apply", "-f", "deploy/everywhere/rbac.yaml");
-    const secrets = "--clusterrole=mysql-operator-secrets";
-    const account = `--serviceaccount=${NAMESPACE}:mysql-operator`;
-    run("create", "clusterrolebinding", "complete", "--clusterrole=mysql-operator", account);
-    run("create", "clusterrolebinding", "secrets", secrets, account);
     await untilReported("myr/back", "BackupNotReady");
-    await waitFor("no object says that they are off", LIMIT_MS, async () => {
+    await waitFor("no object reports BackupsDisabled", LIMIT_MS, async () => {
       const reasons = run("get", "myc,mybs", "-o", "jsonpath={..conditions[*].reason}");
       return !reasons.includes("BackupsDisabled") || reasons;
     });
     // kubectl blocks the event loop, so the operator's output may not have been read yet.
     const isLogged = async () => log().includes('"msg":"backups are on"') || log();
     await t.resolves(waitFor("the log line", LIMIT_MS, isLogged));
+    const ours = run("get", "crds", "-l", "app.kubernetes.io/part-of=mysql-cluster-operator");
+    t.match(ours, /^mysqlbackups\./m, "uninstalling selects our CRD");
   });
 });
