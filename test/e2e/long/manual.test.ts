@@ -135,7 +135,8 @@ t.test("the demo on that cluster", async (t) => {
   const output = await follow("README.md#mysql-operator");
   t.equal(output.match(/\| ONLINE /g)?.length, 3);
   t.match(output, /^wrote\t\d+\tmain-0$[^]*^wrote\t\d+\tmain-2$/m);
-  await type(/^Remove it all: (.*)/m.exec(output)?.[1] ?? "false");
+  await type(/^Remove the Cluster and its data: (.*)/m.exec(output)?.[1] ?? "false");
+  await type(/to remove it afterwards: (.*)\)/.exec(output)?.[1] ?? "false");
 });
 
 t.test("installation and upgrade with Helm", async (t) => {
