@@ -46,8 +46,10 @@ RUN sh /collect-files.sh /files
 
 FROM ${NODE_IMAGE} AS bill
 COPY --from=packages /app /app
+# A copy, not a mount: buildah's layer cache ignores the content of a mount.
+COPY --from=files /files /files
 COPY scripts/image /app/scripts/image
-RUN --mount=from=files,source=/files,target=/files node /app/scripts/image/bill.ts mysql-operator /app /files >/bill.json
+RUN node /app/scripts/image/bill.ts mysql-operator /app /files >/bill.json
 
 FROM scratch AS program
 COPY --from=files /files /
@@ -90,10 +92,11 @@ COPY deploy/collect-files.sh /collect-files.sh
 RUN sh /collect-files.sh --runtime-only /files
 
 FROM packages AS operator-code
+COPY --from=operator-runtime /files /files
 COPY LICENSE /app/
 COPY scripts/image /app/scripts/image
 COPY src /app/src
-RUN --mount=from=operator-runtime,source=/files,target=/files node scripts/image/operator-code.ts /code \
+RUN node scripts/image/operator-code.ts /code \
  && node scripts/image/bill.ts mysql-operator-minimal /code /files >/bill.json
 
 # Node.js names the cache's folder after the user, so uid 27 fills it. It then belongs to root.
