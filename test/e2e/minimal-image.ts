@@ -8,22 +8,19 @@ import type { UnpackedImage } from "./unpacked-image.ts";
 
 /** Tries to start the runtime and to write files, and prints how each attempt ended. */
 const PROBE = `
-  import { execFileSync } from "node:child_process";
+  import { spawn } from "node:child_process";
+  import { once } from "node:events";
   import { writeFileSync } from "node:fs";
   import process from "node:process";
   const [program, ...files] = process.argv.slice(2);
   const attempts = [
-    () => execFileSync(program, ["--version"], { stdio: "inherit" }),
+    () => once(spawn(program, ["--version"], { stdio: "inherit" }), "exit"),
     ...files.map((file) => () => writeFileSync(file, "")),
   ];
-  console.log(attempts.map((attempt) => {
-    try {
-      attempt();
-      return "done";
-    } catch (error) {
-      return error.code ?? error.name;
-    }
-  }).join());
+  const outcomes = attempts.map((attempt) =>
+    Promise.try(attempt).then(() => "done", (error) => error.code ?? error.name)
+  );
+  console.log((await Promise.all(outcomes)).join());
 `;
 
 const KUBECONFIG_WITH_PLUGIN = {
