@@ -125,10 +125,11 @@ ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--permission", "--allow-net", "--allow-fs-read=*", "--allow-fs-write=/var/cache/node", "--disable-warning=ExperimentalWarning", "/app/src/main.ts"]
 
 # DENO_DIR cannot be created, so Deno keeps its caches in memory.
+# TLS needs the system permission "ca", which --allow-sys grants only when it has no list.
 FROM operator-program AS operator-deno
 ENV DENO_DIR=/var/cache/deno DENO_NO_UPDATE_CHECK=1
 COPY deno.json /app/
-ENTRYPOINT ["/usr/local/bin/deno", "run", "--no-prompt", "--no-remote", "--allow-net", "--allow-read", "--allow-env", "--allow-sys=hostname,homedir", "--quiet", "/app/src/main.ts"]
+ENTRYPOINT ["/usr/local/bin/deno", "run", "--no-prompt", "--no-remote", "--allow-net", "--allow-read", "--allow-env", "--allow-sys", "--quiet", "/app/src/main.ts"]
 
 FROM operator-${RUNTIME} AS operator
 LABEL org.opencontainers.image.title="mysql-operator-minimal" \
