@@ -12,7 +12,12 @@ import { spawnOperator } from "./operator-process.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
-const RUNTIMES = { node: [process.execPath], deno: ["deno", "run", "-A", "--quiet"] };
+/** The permissions of the minimal image. */
+const DENO_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-env", "--allow-sys"];
+const RUNTIMES = {
+  node: [process.execPath],
+  deno: ["deno", "run", "--no-prompt", ...DENO_PERMISSIONS, "--quiet"],
+};
 
 /** The same without an authority: those of the machine count then. */
 function withoutAuthority(kubeconfig: string): string {
