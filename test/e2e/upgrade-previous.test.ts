@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { OPERATOR_VERSION } from "../../src/cli/config.ts";
-import { type Database, manifest, waitUntilRight } from "./database.ts";
+import { condition, type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
 import { kubeconfig } from "./kubeconfig.ts";
 import { apply, cluster, kubectl, kubectlArgv, ROOT } from "./kubectl.ts";
 import { scriptOf, shell } from "./manual.ts";
@@ -62,6 +62,23 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   await kubectl([...OPERATOR, "rollout", "undo", "deployment/mysql-operator"]);
   await waitForOperatorRollout();
   t.strictSame(await lives(database), upgraded, "no member got the minimal image");
+
+  await setAgentImage(`${FULL_IMAGE}-unpushed`);
+  await waitFor("a status that names the image that cannot be pulled", 180_000, async () => {
+    const { message = "" } = condition(await getCluster(database), "Ready") ?? {};
+    const events = [
+      "get",
+      "events",
+      "--field-selector=reason=Failed",
+      "-o",
+      "jsonpath={..message}",
+    ];
+    const failed = await kubectl(["-n", database.namespace, ...events]);
+    return message.includes("-unpushed") && failed.includes("-unpushed") || message;
+  });
+  await setAgentImage(FULL_IMAGE);
+  await waitUntilRight(database, 3);
+  t.strictSame(await lives(database, "mysql"), before, "the corrected image restarts no mysqld");
 
   await setAgentImage(released.image);
   await versionWarning(database, /image localhost\/mysql-operator:0\.1\.0 has version 0\.3\.0/);

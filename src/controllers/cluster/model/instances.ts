@@ -6,6 +6,7 @@
 // 2. Its Pod is Ready, or only a sidecar is unready and the agent is alive.
 // 3. No Online peer reports it as unreachable or expelled. Peers with an older view are ignored.
 
+import { AGENT_IMAGE_ANNOTATION, REPLACED_AGENT_ID_ANNOTATION } from "../../../api/labels.ts";
 import { formatBinaryQuantity } from "../../../api/quantity.ts";
 import type { InstanceStatus } from "../../../api/cluster/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../../api/agent/instance-report.ts";
@@ -159,13 +160,26 @@ function deriveFromPod(
   };
 }
 
+/** While the kubelet pulls an upgraded agent's image, the Pod's status may show no pull error. */
+function describeStoppedAgent(pod: Pod): string {
+  const { annotations = {} } = pod.metadata;
+  const stoppedId = containerStatusOf(pod, "agent")?.containerID;
+  if (stoppedId === undefined || stoppedId !== annotations[REPLACED_AGENT_ID_ANNOTATION]) {
+    return "its agent is not running";
+  }
+  return `its agent is not running until the image ${
+    annotations[AGENT_IMAGE_ANNOTATION]
+  } starts. ` +
+    "If the Pod's Events show that the image cannot be pulled, push it or correct the agents' image";
+}
+
 function stateFromReport(
   pod: Pod,
   report: InstanceReport,
   { now, problem }: { readonly now: number; readonly problem: string | undefined },
 ): ReportedState {
   if (!containerStatusOf(pod, "agent")?.state?.running) {
-    return { state: "Unknown", message: problem ?? "its agent is not running" };
+    return { state: "Unknown", message: problem ?? describeStoppedAgent(pod) };
   }
   if (report.state !== "Online") {
     // Add the error from the Pod's status to the agent's message, because the kubelet may know why

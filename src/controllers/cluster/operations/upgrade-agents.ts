@@ -52,10 +52,12 @@ export function planAgentUpgrade(
   if (old.length === 0) return [];
   const unchanged = old.filter(({ pod }) => agentOf(pod.spec)?.image === target.image);
   if (unchanged.length > 0) return unchanged.map(({ pod }) => recordAgentImage(pod, target));
-  // An agent whose image cannot be pulled, or that is in a crash loop, is replaced at once.
-  const broken = old.find(({ pod }) =>
-    containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state?.waiting !== undefined
-  );
+  // An agent that is not running is replaced at once. If its new image cannot be pulled, the kubelet
+  // may keep reporting the previous container as terminated.
+  const broken = old.find(({ pod }) => {
+    const { waiting, terminated } = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state ?? {};
+    return (waiting ?? terminated) !== undefined;
+  });
   if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
   const areAllHealthy = members.length === instances.length &&
     members.every(({ pod, state }) => state === "Online" && !isAgentRestarting(pod));

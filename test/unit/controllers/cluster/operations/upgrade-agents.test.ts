@@ -1,6 +1,7 @@
 // In-place agent upgrade: whose agent is replaced next, and what blocks it.
 
 import t from "tap";
+import { deriveInstances } from "../../../../../src/controllers/cluster/model/instances.ts";
 import type { Pod } from "../../../../../src/api/kinds.ts";
 import {
   AGENT_BEFORE_UPGRADE_ANNOTATION,
@@ -62,6 +63,20 @@ const online = (ordinal: number, image: string, how = {}) =>
   withAgent(anOnlinePod(ordinal), image, how);
 
 const BROKEN = aPod(2, { agent: { state: { waiting: { reason: "ErrImagePull" } } } });
+/** The kubelet has stopped the old container, and cannot pull the new image. */
+const STOPPED = withAgent(
+  aPod(2, { report: {}, agent: { ready: false, state: { terminated: { exitCode: 0 } } } }),
+  OLD,
+  { exchanged: "c1", named: OLD, from: `c1 ${NEW}` },
+);
+
+t.test("the status names the image that a stopped agent waits for", async (t) => {
+  const instances = deriveInstances("main", 3, aSnapshot({ pods: [STOPPED] }));
+  t.match(instances[2], {
+    state: "Unknown",
+    message: new RegExp(`image ${OLD} starts.*push it or correct`),
+  });
+});
 
 type Row = {
   readonly name: string;
@@ -92,6 +107,11 @@ const rows: Row[] = [
   {
     name: "an agent that does not start is replaced once the operator's image is corrected",
     pods: [online(0, NEW), online(1, NEW), withAgent(BROKEN, OLD)],
+    next: /^main-2's agent /,
+  },
+  {
+    name: "an agent that stopped for an image that cannot be pulled gets the corrected one",
+    pods: [online(0, NEW), online(1, NEW), STOPPED],
     next: /^main-2's agent /,
   },
   {
