@@ -184,7 +184,10 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
     : problem ?? (last && describeBlockingSidecar(last, container));
-  return { state: "running", failure, obstacle };
+  const remedy = /ErrImage|ImagePullBackOff|InvalidImageName/.test(obstacle ?? "")
+    ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
+    : "";
+  return { state: "running", failure, obstacle: obstacle && obstacle + remedy };
 }
 
 /**

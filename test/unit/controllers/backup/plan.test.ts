@@ -121,6 +121,26 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
       reason: "Retrying",
       message: /retrying after the error: cannot list bucket b: 403$/,
     }],
+    [
+      "its image cannot be pulled",
+      ran("running", [{
+        ...unscheduled(""),
+        status: {
+          containerStatuses: [{
+            name: "backup",
+            ready: false,
+            restartCount: 0,
+            image: "",
+            imageID: "",
+            state: { waiting: { reason: "ImagePullBackOff" } },
+          }],
+        },
+      }]),
+      {
+        reason: "Running",
+        message: /ImagePullBackOff\. A Job keeps its images: push the image/,
+      },
+    ],
     ["its Pod cannot be scheduled", ran("running", [unscheduled("0/3 nodes")]), {
       reason: "Running",
       message: /blocked: its Pod cannot be scheduled: Unschedulable: 0\/3 nodes/,
