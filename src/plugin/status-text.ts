@@ -35,7 +35,7 @@ export function renderClusterStatus(
   { metadata, spec, status }: Cluster,
   extras: ClusterLagAndEvents,
 ): string {
-  const { conditions = [], instances = [], plans = [] } = status ?? {};
+  const { conditions = [], instances = [], plans = [], warnings = [] } = status ?? {};
   const ready = conditions.find(({ type }) => type === "Ready");
   const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
     const lag = extras.lag.get(name);
@@ -53,6 +53,7 @@ export function renderClusterStatus(
     renderReplica(status?.replica, spec?.replica?.delaySeconds),
     renderWindow(status?.recoveryWindow),
     columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
+    columns(warnings.map(({ message, reason }) => ["Warning", reason, message])),
     ...plans.map((plan) => renderRecoveryPlan(metadata.name, plan)),
     columns(extras.events.map(({ at, message, reason }) => [at, reason, message])),
     extras.missing.join("\n"),

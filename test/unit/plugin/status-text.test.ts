@@ -7,7 +7,7 @@ const condition = (type: string, status: string, reason: string, message: string
   ...{ type, status, reason, message, lastTransitionTime: "" },
 });
 
-t.test("status shows a degraded Cluster's members, pending plan and Events", (t) => {
+t.test("status shows a degraded Cluster's members, warnings, pending plan and Events", (t) => {
   const cluster = {
     metadata,
     status: {
@@ -20,6 +20,7 @@ t.test("status shows a degraded Cluster's members, pending plan and Events", (t)
         { name: "main-0", ordinal: 0, state: "Online", role: "primary", version: "9.7.4" },
         { name: "main-1", ordinal: 1, state: "Offline", message: "it waits for a person" },
       ],
+      warnings: [{ reason: "AgentVersionDiffers", message: "restart the member" }],
       plans: [{
         ...{ hash: "abc", action: "Reclone", seed: "" },
         members: [{ name: "main-1", fate: "Reclone", beyond: "u:1-2" }],
@@ -40,6 +41,8 @@ main-0  Online   primary  9.7.4    0 s
 main-1  Offline                         it waits for a person
 
 Degraded  Diverged  main-1 has rows of its own
+
+Warning  AgentVersionDiffers  restart the member
 
 A plan waits for approval: Reclone
   main-1  Reclone  the group would lack u:1-2
