@@ -16,7 +16,8 @@ t.setTimeout(TIMEOUT_MS);
 t.test("replace the CA, and return to the old one", { timeout: TIMEOUT_MS }, async (t) => {
   const main = { namespace: await restrictedNamespace(t, "manual-ca"), name: "main" };
   const type = await openTerminal(t, main.namespace);
-  const follow = (section: string): Promise<string> => type(scriptOf(section));
+  const follow = (section: string): Promise<string> =>
+    type(scriptOf(section).replace("OPERATOR_NAMESPACE", "mysql-operator"));
   const clientCa = (): Promise<string> =>
     type("kubectl get secret shop-connection -o jsonpath='{.data.certificates}'");
 
