@@ -103,7 +103,7 @@ export async function oncePerClient(
 
 /** The agents' image has Node.js and mysql2, and every node can get it. */
 function agentImage({ name, namespace }: Database): Promise<string> {
-  const image = "jsonpath={.spec.template.spec..[?(@.name=='agent')].image}";
+  const image = "jsonpath={.spec.template.spec.initContainers[?(@.name=='agent')].image}";
   return kubectl(["-n", namespace, "get", "statefulset", name, "-o", image]);
 }
 
