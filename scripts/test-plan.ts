@@ -141,7 +141,7 @@ const DEFAULT_SUITE: readonly Batch[] = [
 const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   { level: "oldest", minutes: 1, steps: [{ ...UNIT, runtime: NODE22 }] },
   { level: "model", minutes: 1, steps: [seeded("model", 2000)] },
-  { level: "simulation", minutes: 5, steps: [seeded("simulation", 1000)] },
+  { level: "simulation", minutes: 3, steps: [seeded("simulation", 1000)] },
   {
     level: "crds",
     minutes: 4,
@@ -179,7 +179,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "runtimes",
     needs: "servers",
-    minutes: 5,
+    minutes: 3,
     steps: [NODE22, DENO].flatMap((runtime) => [
       { runtime, jobs: 2, files: [CLIENT], except: [LONGEST_CLIENT, SILENCE] },
       { runtime, files: [SILENCE] },
@@ -243,9 +243,8 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "installation",
     needs: "cluster",
     images: ALL_IMAGES,
-    minutes: 10,
+    minutes: 14,
     steps: [
-      // `creation` kills the operator, which `import` does not need once its Cluster runs.
       { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "upgrade*") },
     ],
   },

@@ -24,6 +24,9 @@ const SCRIPT = resolve(dirname(fileURLToPath(import.meta.url)), "../../../deploy
 /** No find and no awk. */
 const SLIM = "cat chmod cp dirname mkdir mktemp od paste readlink rm sed sh sort tr".split(" ");
 
+const hasGnuCp = String(spawnSync("cp", ["--version"]).stdout).includes("GNU coreutils");
+const skip = !hasGnuCp && "the script runs in Linux images, and needs GNU cp";
+
 const LIBC = "\tlibc.so.6 => /lib64/libc.so.6 (0x1)";
 const LOADER = "\t/lib64/ld-linux-x86-64.so.2 (0x2)";
 const TK = "\tlibtk8.6.so => not found";
@@ -98,23 +101,33 @@ function collect(t: Test, changes: Readonly<Record<string, string | undefined>> 
   return { status, stderr, has: (path: string) => existsSync(join(out, path)) };
 }
 
-t.test("programs, their folders, every library and the authorities come along", (t) => {
-  const { status, stderr, has } = collect(t);
-  t.equal(status, 0, stderr);
-  t.match(stderr, "MySQL Shell 9.7.4: manages servers up to the series of 9.7.4");
-  for (const path of Object.keys(IMAGE)) t.equal(has(path), path !== "/usr/sbin/mysqld", path);
-  t.ok(has("/etc/passwd"));
-  t.end();
-});
+t.test(
+  "the programs, their folders, every library and the CA certificates are copied",
+  { skip },
+  (t) => {
+    const { status, stderr, has } = collect(t);
+    t.equal(status, 0, stderr);
+    t.match(stderr, "MySQL Shell 9.7.4: manages servers up to the series of 9.7.4");
+    for (const path of Object.keys(IMAGE)) t.equal(has(path), path !== "/usr/sbin/mysqld", path);
+    t.ok(has("/etc/passwd"));
+    t.end();
+  },
+);
 
-t.test("a module that cannot be loaded in the MySQL image either is left out by name", (t) => {
-  const { status, stderr, has } = collect(t, { [`${PYTHON}/_tkinter.so`]: program("", LIBC, TK) });
-  t.equal(status, 0, stderr);
-  t.match(stderr, `left out: ${PYTHON}/_tkinter.so, which needs libtk8.6.so`);
-  t.notOk(has(`${PYTHON}/_tkinter.so`));
-  t.ok(has(`${PYTHON}/_json.so`));
-  t.end();
-});
+t.test(
+  "a module that cannot be loaded in the MySQL image either is left out by name",
+  { skip },
+  (t) => {
+    const { status, stderr, has } = collect(t, {
+      [`${PYTHON}/_tkinter.so`]: program("", LIBC, TK),
+    });
+    t.equal(status, 0, stderr);
+    t.match(stderr, `left out: ${PYTHON}/_tkinter.so, which needs libtk8.6.so`);
+    t.notOk(has(`${PYTHON}/_tkinter.so`));
+    t.ok(has(`${PYTHON}/_json.so`));
+    t.end();
+  },
+);
 
 const SHELL = "/usr/bin/mysqlsh";
 const REFUSED: readonly (readonly [string, Record<string, string | undefined>, RegExp])[] = [
@@ -160,7 +173,7 @@ const REFUSED: readonly (readonly [string, Record<string, string | undefined>, R
 ];
 
 for (const [situation, changes, message] of REFUSED) {
-  t.test(`refused: ${situation}`, (t) => {
+  t.test(`refused: ${situation}`, { skip }, (t) => {
     const { status, stderr } = collect(t, changes);
     t.equal(status, 1, stderr);
     t.match(stderr, message);
@@ -168,20 +181,20 @@ for (const [situation, changes, message] of REFUSED) {
   });
 }
 
-t.test("a newer Shell than the server beside it is fine", (t) => {
+t.test("a Shell that is newer than the image's server is accepted", { skip }, (t) => {
   const { status, stderr } = collect(t, { "/usr/sbin/mysqld": server("8.4.6") });
   t.equal(status, 0, stderr);
   t.end();
 });
 
-t.test("a Shell that is numbered by year is newer than 9.7", (t) => {
+t.test("a Shell that is numbered by year is newer than 9.7", { skip }, (t) => {
   const { status, stderr } = collect(t, { [SHELL]: program(shell("26.10.0"), LIBC, LOADER) });
   t.equal(status, 0, stderr);
   t.match(stderr, "MySQL Shell 26.10.0: manages servers up to the series of 26.10.0");
   t.end();
 });
 
-t.test("the server's own plugins stay behind", (t) => {
+t.test("the server's own plugins are not copied", { skip }, (t) => {
   const plugin = "/usr/lib64/mysql/plugin/group_replication.so";
   t.notOk(collect(t, { [plugin]: program("", LIBC) }).has(plugin));
   t.end();
