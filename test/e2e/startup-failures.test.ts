@@ -26,7 +26,7 @@ const NOWHERE = { matchExpressions: [{ key: "nowhere", operator: "Exists" }] };
 const CASES: readonly Case[] = [
   // images
   ["image", { repository: "localhost/no-such-server" }, /no-such-server/],
-  ["version", { version: "9.7.99" }, /mysql-server:9\.7\.99/],
+  ["version", { version: "9.7.99" }, /mysql(-server)?:9\.7\.99/],
   // what mysqld refuses
   ["unknown", { mysqld: { no_such_variable: 1 } }, /unknown variable 'no_such_variable/],
   ["removed", { mysqld: { expire_logs_days: 7 } }, /unknown variable 'expire_logs_days/],

@@ -20,9 +20,11 @@ import {
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { SERVICE_MONITORS } from "./service-monitors.ts";
+import { isExternal } from "./testbed.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
+const EXPORTER = isExternal ? "prom/mysqld-exporter:v0.18.0" : "localhost/mysqld-exporter:0.18.0";
 const RIGHT_MS = 300_000;
 /** A user that the images do not know, as OpenShift chooses them. */
 const ANYBODY = { runAsUser: 1000660000, runAsGroup: 1000660000, fsGroup: 1000660000 };
@@ -36,7 +38,7 @@ t.test("Clusters of different topologies run side by side, within and across nam
   const other: Database = { namespace: first, name: "other" };
   const five: Database = { namespace: second, name: "main" };
   await apply(SERVICE_MONITORS);
-  const metrics = { exporterImage: "localhost/mysqld-exporter:0.18.0", serviceMonitor: true };
+  const metrics = { exporterImage: EXPORTER, serviceMonitor: true };
   await apply(
     manifest(one, { members: 1 }),
     manifest(other, { members: 1, metrics, securityContext: ANYBODY }),
