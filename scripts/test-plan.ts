@@ -207,7 +207,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "features",
     needs: "cluster",
     images: ["exporter"],
-    minutes: 16,
+    minutes: 25,
     steps: [
       {
         ...PARALLEL_E2E,
