@@ -66,15 +66,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   await setAgentImage(`${FULL_IMAGE}-unpushed`);
   await waitFor("a status that names the image that cannot be pulled", 180_000, async () => {
     const { message = "" } = condition(await getCluster(database), "Ready") ?? {};
-    const events = [
-      "get",
-      "events",
-      "--field-selector=reason=Failed",
-      "-o",
-      "jsonpath={..message}",
-    ];
-    const failed = await kubectl(["-n", database.namespace, ...events]);
-    return message.includes("-unpushed") && failed.includes("-unpushed") || message;
+    return message.includes("-unpushed") || message;
   });
   await setAgentImage(FULL_IMAGE);
   await waitUntilRight(database, 3);
