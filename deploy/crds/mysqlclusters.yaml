@@ -1725,6 +1725,10 @@ spec:
                     cutover:
                       type: string
                       description: Why a requested cut-over waits.
+                verification:
+                  type: object
+                  description: The progress or result of the last comparison of the data.
+                  x-kubernetes-preserve-unknown-fields: true
                 plans:
                   type: array
                   description: Recovery plans awaiting approval, one per failure.

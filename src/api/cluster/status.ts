@@ -20,6 +20,7 @@ import { replicaReportSchema } from "../agent/replica.ts";
 import { initialCopyFieldSchema } from "../backup/initial-copy.ts";
 import { recoveryPointSchema, recoveryWindowSchema } from "../backup/recovery-point.ts";
 import { PREVIOUS_DATA_POLICIES } from "../backup/restore.ts";
+import { verificationFieldSchema } from "./verification.ts";
 
 const bootstrapSchema = z.object({
   instance: z.string().describe("Pod that created the group, or is about to.").optional(),
@@ -151,6 +152,7 @@ export const clusterStatusSchema = z.object({
   initialCopy: initialCopyFieldSchema.optional(),
   restoredTo: recoveryPointSchema.optional(),
   replica: replicaStatusSchema.optional(),
+  verification: verificationFieldSchema.optional(),
   plans: z.array(recoveryPlanSchema).max(32).meta({
     description: "Recovery plans awaiting approval, one per failure.",
     "x-kubernetes-list-type": "atomic",

@@ -22,7 +22,7 @@ import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
 export type OperatorOwnedStatus =
-  & Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo" | "initialCopy">
+  & Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo" | "initialCopy" | "verification">
   & {
     conditions: Condition[];
   };
@@ -132,6 +132,7 @@ export function differsFromStoredStatus(cluster: Cluster, next: OperatorOwnedSta
     recovery: _recovery,
     restoredTo: _restore,
     initialCopy: _copy,
+    verification: _verification,
     ...stored
   } = cluster.status ?? {};
   return !sameJson(stored, next);
