@@ -4,7 +4,7 @@ import { TerminalError } from "../../base/errors.ts";
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { accountOf, ACCOUNTS_SQL, firstColumnOf } from "./facts.ts";
-import { isApplicationAccount } from "./scope.ts";
+import { isApplicationAccount } from "../../api/cluster/source-scope.ts";
 
 export type CopiedAccount = {
   readonly name: string;

@@ -12,7 +12,7 @@ import { removeGroupReplicationState } from "../scratch-server.ts";
 import { listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
 import { type CopyContext, withCopySession } from "./context.ts";
 import { accountOf, ACCOUNTS_SQL, firstColumnOf } from "./facts.ts";
-import { isApplicationAccount, isBuiltInAccount } from "./scope.ts";
+import { isApplicationAccount, isBuiltInAccount } from "../../api/cluster/source-scope.ts";
 
 /** The temporary mysqld runs these when it restarts on the copy, so that the Job can log in. */
 const LOGIN_STATEMENTS = [

@@ -26,7 +26,7 @@ import {
 } from "./definitions.ts";
 import { qualifiedNameOf } from "./facts.ts";
 import { copyRows } from "./rows.ts";
-import { isApplicationSchemaSql } from "./scope.ts";
+import { isApplicationSchemaSql } from "../../api/cluster/source-scope.ts";
 import { openSnapshot } from "./snapshot.ts";
 
 type Dump = CopyContext & {

@@ -5,7 +5,7 @@ import { quoteSql } from "../../mysql/accounts/accounts.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import type { Row, Session } from "../../mysql/session.ts";
 import { qualifiedNameOf } from "./facts.ts";
-import { isApplicationSchemaSql } from "./scope.ts";
+import { isApplicationSchemaSql } from "../../api/cluster/source-scope.ts";
 
 export type Definition = {
   readonly kind: "DATABASE" | "TABLE" | "FUNCTION" | "PROCEDURE" | "VIEW" | "TRIGGER" | "EVENT";

@@ -4,7 +4,7 @@ import type { AccountName } from "../../mysql/accounts/accounts.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Row, type Session, sqlErrno } from "../../mysql/session.ts";
 import { DEFINER_TABLES } from "../../mysql/source/definers.ts";
-import { isApplicationSchemaSql, parseAccount } from "./scope.ts";
+import { isApplicationSchemaSql, parseAccount } from "../../api/cluster/source-scope.ts";
 
 export type TableFacts = {
   /** Quoted, and qualified with the schema. */

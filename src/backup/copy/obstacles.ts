@@ -14,7 +14,7 @@ import {
   classifyOmittedDefiners,
   classifyTables,
 } from "./schema-obstacles.ts";
-import { isApplicationAccount, SYSTEM_SCHEMAS } from "./scope.ts";
+import { isApplicationAccount, SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
 
 export type CopyFacts = {
   /** The server that is copied. */

@@ -2,7 +2,7 @@
 
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
 import type { ServerFacts, TableFacts } from "./facts.ts";
-import { isApplicationAccount, isBuiltInAccount } from "./scope.ts";
+import { isApplicationAccount, isBuiltInAccount } from "../../api/cluster/source-scope.ts";
 
 /** Returns one list for each kind of obstacle. */
 export function classifyTables({ tables }: ServerFacts, target: ServerFacts): string[][] {

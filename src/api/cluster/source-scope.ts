@@ -1,9 +1,9 @@
 // Pure: which schemas and accounts of a source belong to its applications, and are thus copied.
 
-import { PEER_USER } from "../../api/cluster/replica-fields.ts";
-import { AGENT_USER, EXPORTER_USER } from "../../api/names.ts";
 import type { AccountName } from "../../mysql/accounts/accounts.ts";
 import { isRecoveryAccount } from "../../mysql/binlog/logged-statements.ts";
+import { AGENT_USER, EXPORTER_USER } from "../names.ts";
+import { PEER_USER } from "./replica-fields.ts";
 
 export const SYSTEM_SCHEMAS = ["mysql", "sys", "information_schema", "performance_schema"];
 
@@ -14,8 +14,24 @@ export function isApplicationSchemaSql(column: string): string {
 }
 
 /** The accounts with which a managed service or a Linux distribution administers its server. */
-const PROVIDER_USER =
-  /^(rdsadmin|rdsrepladmin\w*|rdsproxyadmin|cloudsql(?!superuser$)[a-z]+|azure_superuser|debian-sys-maint)$/;
+const PROVIDER_USERS = [
+  "rdsadmin",
+  "rdsproxyadmin",
+  "rdsrepladmin",
+  "rdsrepladmin_priv_checks_user",
+  "rdswriteforwarduser",
+  "cloudiamgroup",
+  "cloudsqlapplier",
+  "cloudsqlexport",
+  "cloudsqlimport",
+  "cloudsqlobservabilityadmin",
+  "cloudsqloneshot",
+  "cloudsqlreadonly",
+  "cloudsqlreplica",
+  "cloudsqlreplicaindex",
+  "azure_superuser",
+  "debian-sys-maint",
+];
 
 /** True for an account that every Cluster has, with its own password. */
 export function isBuiltInAccount({ host, user }: AccountName): boolean {
@@ -24,14 +40,18 @@ export function isBuiltInAccount({ host, user }: AccountName): boolean {
     user === AGENT_USER && host === "%";
 }
 
+/** True for an account that this operator or MySQL Shell creates where it is needed. */
+export function isOperatorAccount({ user }: AccountName): boolean {
+  return isRecoveryAccount(user) || [AGENT_USER, EXPORTER_USER, PEER_USER].includes(user);
+}
+
 /**
  * Root at any other host is not copied. That account would keep the source's password, and would
  * take precedence over root@% for the logins of agents and Jobs.
  */
 export function isApplicationAccount(account: AccountName): boolean {
-  const { user } = account;
-  return !isBuiltInAccount(account) && !isRecoveryAccount(user) && !PROVIDER_USER.test(user) &&
-    !["root", AGENT_USER, EXPORTER_USER, PEER_USER].includes(user);
+  return !isBuiltInAccount(account) && !isOperatorAccount(account) &&
+    !["root", ...PROVIDER_USERS].includes(account.user);
 }
 
 /** Parses `user@host`, as information_schema and CURRENT_USER() write it. */
