@@ -1,7 +1,7 @@
 // The schema of a recovery plan. A plan is needed when repairing a failure may lose data. It states
-// the action, which data is kept, and the effect on each member. An agent proposes the plan, and
-// the operator shows it in the Cluster's status. The user approves it by putting its hash in an
-// annotation.
+// the action, which data is kept, and the effect on each member. An agent proposes the plan, or
+// the operator for a whole standby, and the Cluster's status shows it. The user approves it by
+// putting its hash in an annotation.
 
 import { z } from "zod";
 import { APPROVE_PLAN_ANNOTATION } from "../labels.ts";
@@ -10,6 +10,7 @@ export const RECOVERY_PLAN_ACTIONS = {
   RestartGroup: "reboot the group from the data of one member (the seed)",
   Reclone: "save the member's errant transactions on its volume, then clone it from the group",
   Promote: "let a standby take writes without proof that its source has stopped",
+  RecloneStandby: "stop a standby, and replace its data with a new copy of its source",
 } as const;
 
 export const PLANNED_MEMBER_OUTCOMES = {
@@ -59,6 +60,7 @@ export const recoveryPlanSchema = z.object({
     }).describe("One member in the plan."),
   ).max(32).meta({ "x-kubernetes-list-type": "atomic" })
     .describe("The members, by ordinal."),
+  cost: z.string().describe("For RecloneStandby: what is discarded, and what is kept.").optional(),
   promotion: z.object({
     cost: z.string().describe("What the promotion may lose."),
     lastTransaction: z.string().describe("GTID of the source's last applied transaction.")
