@@ -1,6 +1,5 @@
-// Computes checksums of the application's databases, tables, views and routines from the data
-// dictionary. No table is opened and no row is read. Triggers and events are not covered, because
-// the agent's account cannot see them.
+// Computes checksums of the application's schema objects from the data dictionary. No table is
+// opened and no row is read.
 
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import type { Session, SqlValue } from "./session.ts";
@@ -17,21 +16,23 @@ export type SchemaObjectChecksums = Map<string, string>;
 
 /**
  * What a checksum covers. "names" covers only the names and types of objects. "definitions" also
- * covers columns and indexes, which different MySQL versions may describe differently.
+ * covers columns and indexes, which different MySQL versions may describe differently. "complete"
+ * adds defaults, constraints, partitions, the text of views and routines, triggers and events, and
+ * survives a dump. It needs COMPLETE_SCOPE_PRIVILEGES, without which MySQL hides objects silently.
  */
-export type SchemaChecksumScope = "names" | "definitions";
+export type SchemaChecksumScope = "names" | "definitions" | "complete";
+
+const COMPLETE_SCOPE_PRIVILEGES = ["SELECT", "SHOW VIEW", "TRIGGER", "EVENT"];
 
 const QUERY_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_SECONDS = 60;
 
-const SESSION_SETUP_SQL = `SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS},
-  show_gipk_in_create_table_and_information_schema = ON`;
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
   ["", "_bkp", "_previous"].map((end) => `'mysql_innodb_cluster_metadata${end}'`).join(", ");
 
 /**
  * An information_schema view to compute checksums from. The fields other than `view` are SQL
- * expressions that select an object's kind, schema, name and definition details.
+ * expressions: an object's kind, schema, name and definition details, and a filter.
  */
 type DictionaryView = {
   readonly view: string;
@@ -39,13 +40,15 @@ type DictionaryView = {
   readonly schema: string;
   readonly name?: string;
   readonly detail?: string;
+  readonly where?: string;
 };
 
 const TABLE = { kind: "'table'", schema: "TABLE_SCHEMA", name: "TABLE_NAME" };
+const ROUTINE = { kind: "LOWER(ROUTINE_TYPE)", schema: "ROUTINE_SCHEMA", name: "ROUTINE_NAME" };
 const VIEWS_FOR_NAMES: readonly DictionaryView[] = [
   { view: "SCHEMATA", kind: "'database'", schema: "SCHEMA_NAME" },
   { ...TABLE, view: "TABLES", detail: "TABLE_TYPE" },
-  { view: "ROUTINES", kind: "LOWER(ROUTINE_TYPE)", schema: "ROUTINE_SCHEMA", name: "ROUTINE_NAME" },
+  { ...ROUTINE, view: "ROUTINES" },
 ];
 const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
   ...VIEWS_FOR_NAMES,
@@ -60,16 +63,133 @@ const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
   { ...TABLE, view: "STATISTICS", detail: "INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE" },
 ];
 
+/** Older servers write utf8 for utf8mb3. */
+const charsetName = (column: string): string => `REPLACE(${column}, 'utf8mb3', 'utf8')`;
+/** A string's introducer, such as _latin1, depends on the session that last opened the table. */
+const expression = (column: string): string =>
+  `IF(${column} > '', REGEXP_REPLACE(CONVERT(${column} USING utf8mb4), '_[a-z0-9]+(?=.?'')', ''), '')`;
+/** Tables from MySQL 5.7 keep display widths, such as int(11), which a dump drops. */
+const COLUMN_TYPE = `IF(DATA_TYPE LIKE '%int' OR DATA_TYPE = 'year',
+  CONCAT(DATA_TYPE, COLUMN_TYPE LIKE '%unsigned%', COLUMN_TYPE LIKE '%zerofill%'), CAST(COLUMN_TYPE AS BINARY))`;
+/** The dictionary shows a TIMESTAMP's literal default in the zone of the session that set it. */
+const COLUMN_DEFAULT = `ISNULL(COLUMN_DEFAULT), CASE
+  WHEN EXTRA LIKE 'DEFAULT_GENERATED%' THEN CAST(${expression("COLUMN_DEFAULT")} AS BINARY)
+  WHEN DATA_TYPE <> 'timestamp' THEN CAST(COLUMN_DEFAULT AS BINARY) END`;
+const CONSTRAINT = { ...TABLE, schema: "CONSTRAINT_SCHEMA" };
+
+const COMPLETE_VIEWS: readonly DictionaryView[] = [
+  {
+    view: "SCHEMATA",
+    kind: "'database'",
+    schema: "SCHEMA_NAME",
+    detail: charsetName("DEFAULT_COLLATION_NAME"),
+  },
+  { ...TABLE, view: "TABLES", detail: `TABLE_TYPE, ENGINE, ${charsetName("TABLE_COLLATION")}` },
+  {
+    ...TABLE,
+    view: "COLUMNS JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME)",
+    where: "TABLE_TYPE <> 'VIEW'",
+    detail: `ORDINAL_POSITION, COLUMN_NAME, ${COLUMN_TYPE}, IS_NULLABLE, EXTRA, SRS_ID,
+      ${charsetName("COLLATION_NAME")}, ${COLUMN_DEFAULT}, ${expression("GENERATION_EXPRESSION")}`,
+  },
+  {
+    ...TABLE,
+    view: "STATISTICS",
+    detail: `INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE, SUB_PART, COLLATION, INDEX_TYPE,
+      ${expression("EXPRESSION")}`,
+  },
+  {
+    ...TABLE,
+    view: "KEY_COLUMN_USAGE",
+    where: "REFERENCED_TABLE_NAME IS NOT NULL",
+    detail: `CONSTRAINT_NAME, ORDINAL_POSITION, LOWER(COLUMN_NAME), REFERENCED_TABLE_SCHEMA,
+      REFERENCED_TABLE_NAME, LOWER(REFERENCED_COLUMN_NAME)`,
+  },
+  {
+    ...CONSTRAINT,
+    view: "REFERENTIAL_CONSTRAINTS",
+    detail:
+      "CONSTRAINT_NAME, REPLACE(CONCAT(UPDATE_RULE, ' ', DELETE_RULE), 'NO ACTION', 'RESTRICT')",
+  },
+  {
+    ...CONSTRAINT,
+    view: `CHECK_CONSTRAINTS JOIN information_schema.TABLE_CONSTRAINTS
+      USING (CONSTRAINT_SCHEMA, CONSTRAINT_NAME)`,
+    where: "CONSTRAINT_TYPE = 'CHECK'",
+    detail: `CONSTRAINT_NAME, ENFORCED, ${expression("CHECK_CLAUSE")}`,
+  },
+  {
+    ...TABLE,
+    view: "PARTITIONS",
+    where: "PARTITION_NAME IS NOT NULL",
+    detail: `PARTITION_NAME, SUBPARTITION_NAME, PARTITION_METHOD, PARTITION_DESCRIPTION,
+      REPLACE(PARTITION_EXPRESSION, '\`', '')`,
+  },
+  {
+    ...TABLE,
+    view: "VIEWS",
+    detail: `DEFINER, SECURITY_TYPE, CHECK_OPTION, ${charsetName("VIEW_DEFINITION")}`,
+  },
+  {
+    ...ROUTINE,
+    view: "ROUTINES",
+    detail:
+      "DEFINER, SECURITY_TYPE, IS_DETERMINISTIC, SQL_DATA_ACCESS, SQL_MODE, ROUTINE_DEFINITION",
+  },
+  {
+    ...ROUTINE,
+    view: "PARAMETERS",
+    schema: "SPECIFIC_SCHEMA",
+    name: "SPECIFIC_NAME",
+    detail: `ORDINAL_POSITION, PARAMETER_MODE, PARAMETER_NAME, DATA_TYPE, CHARACTER_MAXIMUM_LENGTH,
+      NUMERIC_PRECISION, NUMERIC_SCALE, DATETIME_PRECISION`,
+  },
+  {
+    view: "TRIGGERS",
+    kind: "'trigger'",
+    schema: "TRIGGER_SCHEMA",
+    name: "TRIGGER_NAME",
+    detail: `DEFINER, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULATION, ACTION_ORDER, SQL_MODE,
+      ACTION_STATEMENT`,
+  },
+  {
+    // The status is left out, because a replica stores every event as disabled.
+    view: "EVENTS",
+    kind: "'event'",
+    schema: "EVENT_SCHEMA",
+    name: "EVENT_NAME",
+    detail: `DEFINER, TIME_ZONE, EXECUTE_AT, INTERVAL_VALUE, INTERVAL_FIELD, STARTS, ENDS,
+      ON_COMPLETION, SQL_MODE, EVENT_DEFINITION`,
+  },
+];
+
+const VIEWS_BY_SCOPE = {
+  names: VIEWS_FOR_NAMES,
+  definitions: VIEWS_FOR_DEFINITIONS,
+  complete: COMPLETE_VIEWS,
+} as const;
+
+/** The global privileges that the session lacks for the scope "complete". @throws SqlError */
+export async function findMissingSchemaPrivileges(session: Session): Promise<string[]> {
+  const grants = (await session.query("SHOW GRANTS")).flatMap(Object.values).join("\n");
+  const held = [...grants.matchAll(/^GRANT ([^`]*) ON \*\.\* TO /gm)]
+    .flatMap(([, list = ""]) => list.split(/, ?/));
+  return held.includes("ALL PRIVILEGES")
+    ? []
+    : COMPLETE_SCOPE_PRIVILEGES.filter((privilege) => !held.includes(privilege));
+}
+
 /** Gives the checksum queries a timeout, and shows them generated primary keys. @throws SqlError */
 export async function setSessionLimitsForChecksums(session: Session): Promise<void> {
-  await session.query(SESSION_SETUP_SQL);
+  await session.query(`SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS},
+    /*!80030 show_gipk_in_create_table_and_information_schema = ON, */ time_zone = '+00:00'`);
 }
 
 /** A counter that changes whenever the server has run or applied DDL. @throws SqlError */
 export async function readDdlStatementCount(session: Session): Promise<number> {
   const rows = await session.query(
     "SHOW GLOBAL STATUS WHERE Variable_name REGEXP " +
-      "'^Com_(create|alter|drop|rename)_(db|table|index|view|procedure|function)$'",
+      "'^Com_(create|alter|drop|rename)_(db|table|index|view|procedure|function|trigger|event)$'",
   );
   return rows.reduce((sum, row) => sum + Number(row.Value), 0);
 }
@@ -141,8 +261,8 @@ export function parseSchemaObjectKey(key: string): SchemaObject {
 }
 
 /**
- * Builds a query that returns a CRC32 checksum for each schema object. With the scope
- * "definitions", it also returns one for each table column and for each column of an index.
+ * Builds a query that returns a CRC32 checksum for each schema object, and in the wider scopes for
+ * each of its parts, such as a column.
  */
 function checksumRowsSql(
   depth: SchemaChecksumScope,
@@ -154,9 +274,9 @@ function checksumRowsSql(
     return ` AND ${column} IN (${names.map(() => "?").join(", ")})`;
   };
   const exact = (text: string) => `CONVERT(${text} USING utf8mb4) COLLATE utf8mb4_0900_bin`;
-  const selects = (depth === "names" ? VIEWS_FOR_NAMES : VIEWS_FOR_DEFINITIONS).map((source) => {
-    const { detail = "''", kind, name = "''", schema, view } = source;
-    let filter = `${schema} NOT IN (${SYSTEM_SCHEMAS})`;
+  const selects = VIEWS_BY_SCOPE[depth].map((source) => {
+    const { detail = "''", kind, name = "''", schema, view, where = "TRUE" } = source;
+    let filter = `${where} AND ${schema} NOT IN (${SYSTEM_SCHEMAS})`;
     if (only !== undefined) filter += inList(schema, only.map((one) => one.schema));
     if (only !== undefined && source.name) filter += inList(name, only.map((one) => one.name));
     return `SELECT ${exact(kind)} kind, ${exact(schema)} db, ${exact(name)} name,

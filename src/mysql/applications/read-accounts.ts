@@ -134,12 +134,11 @@ function restrict(sql: string, column: string, values: readonly string[] | undef
 
 const granteeOf = (name: string): string => `'${name}'@'%'`;
 
-/** Reads the accounts with the given user names, or all accounts. @throws SqlError */
-export async function readApplicationAccounts(
+/** Reads the privileges and roles of `grantees` or of all, keyed by 'user'@'host'. @throws SqlError */
+export async function readPrivileges(
   session: Session,
-  names?: readonly string[],
-): Promise<FoundAccounts> {
-  const grantees = names?.map(granteeOf);
+  grantees?: readonly string[],
+): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const privileges = new Map<string, Set<string>>();
   for (const [sql, spell] of PRIVILEGE_SOURCES) {
     for (const row of await session.query(restrict(sql, "grantee", grantees), grantees)) {
@@ -148,6 +147,15 @@ export async function readApplicationAccounts(
       privileges.set(String(row.grantee), held);
     }
   }
+  return privileges;
+}
+
+/** Reads the accounts with the given user names, or all accounts. @throws SqlError */
+export async function readApplicationAccounts(
+  session: Session,
+  names?: readonly string[],
+): Promise<FoundAccounts> {
+  const privileges = await readPrivileges(session, names?.map(granteeOf));
   const accounts = new Map<string, FoundAccount>();
   const otherHosts = new Map<string, string>();
   for (const row of await session.query(restrict(ACCOUNTS_SQL, "name", names), names)) {
