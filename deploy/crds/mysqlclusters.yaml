@@ -1576,14 +1576,17 @@ spec:
                       format: date-time
                     restore:
                       type: object
-                      description: The Restore that supplied this group's data. Once this field is set, a member that starts does not use its old data.
+                      description: The Restore or reclone that supplied this group's data. Once this field is set, a member that starts does not use its old data.
                       required:
                         - uid
                         - previousData
                       properties:
                         uid:
                           type: string
-                          description: metadata.uid of the Restore.
+                          description: metadata.uid of the Restore, or the hash of a plan RecloneStandby.
+                        isStandby:
+                          type: boolean
+                          description: The data is a standby's new copy of its source.
                         previousData:
                           type: string
                           description: What happens to the members' previous data.
@@ -1644,6 +1647,34 @@ spec:
                             maxItems: 32
                             items:
                               type: string
+                reclone:
+                  type: object
+                  description: The last approved plan RecloneStandby. A plan runs only once.
+                  required:
+                    - plan
+                    - generation
+                    - state
+                  properties:
+                    plan:
+                      type: string
+                      description: Hash of the plan.
+                    generation:
+                      type: integer
+                      description: metadata.generation at the approval.
+                      format: int64
+                    errant:
+                      type: string
+                      description: The GTIDs that the plan discards, if the agent reported them.
+                    state:
+                      type: string
+                      description: The members are stopped while Running, and keep their data after Failed.
+                      enum:
+                        - Running
+                        - Copied
+                        - Failed
+                    message:
+                      type: string
+                      description: Why it failed.
                 recoveryWindow:
                   type: object
                   description: The time range available for point-in-time recovery.
@@ -1747,11 +1778,12 @@ spec:
                         description: The plan's ID, which is needed to approve it.
                       action:
                         type: string
-                        description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group; Promote, let a standby take writes without proof that its source has stopped."
+                        description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group; Promote, let a standby take writes without proof that its source has stopped; RecloneStandby, stop a standby, and replace its data with a new copy of its source."
                         enum:
                           - RestartGroup
                           - Reclone
                           - Promote
+                          - RecloneStandby
                       seed:
                         type: string
                         description: The Pod whose data is kept; empty if the running group's data is kept.
@@ -1788,6 +1820,9 @@ spec:
                             stopped:
                               type: boolean
                               description: 'For an unreachable member (fate "Absent"): whether its mysqld is known to have stopped. The plan waits until this is true.'
+                      cost:
+                        type: string
+                        description: "For RecloneStandby: what is discarded, and what is kept."
                       promotion:
                         type: object
                         description: Details of the action Promote.

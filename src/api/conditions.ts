@@ -139,6 +139,7 @@ const OPERATOR_REASONS = {
   Deleting: "the Cluster is being deleted",
   Restoring: "members are stopped while a backup or copy fills the first volume",
   RestoreFailed: "the restore or copy failed; the message says how to retry",
+  ReclonePending: "only a new copy repairs the standby; approve the plan in status.plans",
   Archived: "point-in-time recovery is possible; status.recoveryWindow shows the time range",
   NoArchive: "spec.archive is not set",
   ArchiveUnconfirmed: "the primary's agent is starting or outdated, and reports no recovery window",

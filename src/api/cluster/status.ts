@@ -20,6 +20,7 @@ import { replicaReportSchema } from "../agent/replica.ts";
 import { initialCopyFieldSchema } from "../backup/initial-copy.ts";
 import { recoveryPointSchema, recoveryWindowSchema } from "../backup/recovery-point.ts";
 import { PREVIOUS_DATA_POLICIES } from "../backup/restore.ts";
+import { recloneStatusSchema } from "./reclone.ts";
 import { verificationFieldSchema } from "./verification.ts";
 
 const bootstrapSchema = z.object({
@@ -32,7 +33,8 @@ const bootstrapSchema = z.object({
   at: timestampSchema("When the group was created. While this is set, no agent creates a group.")
     .optional(),
   restore: z.object({
-    uid: z.string().describe("metadata.uid of the Restore."),
+    uid: z.string().describe("metadata.uid of the Restore, or the hash of a plan RecloneStandby."),
+    isStandby: z.boolean().describe("The data is a standby's new copy of its source.").optional(),
     previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(
       "What happens to the members' previous data.",
     ),
@@ -40,7 +42,7 @@ const bootstrapSchema = z.object({
       "Name (UUID) of the replication group that ran before the Restore.",
     ).optional(),
   }).describe(
-    "The Restore that supplied this group's data. Once this field is set, a member that " +
+    "The Restore or reclone that supplied this group's data. Once this field is set, a member that " +
       "starts does not use its old data.",
   ).optional(),
 }).describe(
@@ -148,6 +150,7 @@ export const clusterStatusSchema = z.object({
   ).optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
+  reclone: recloneStatusSchema.optional(),
   recoveryWindow: recoveryWindowSchema.optional(),
   initialCopy: initialCopyFieldSchema.optional(),
   restoredTo: recoveryPointSchema.optional(),

@@ -57,6 +57,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(hasDifference ? [] : keepSchemaWarning(observed)),
     ...findings,
     ...replicaFailures(observed),
+    ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
     ...redundancyWarnings(observed),

@@ -22,7 +22,10 @@ import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
 export type OperatorOwnedStatus =
-  & Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo" | "initialCopy" | "verification">
+  & Omit<
+    ClusterStatus,
+    "bootstrap" | "recovery" | "restoredTo" | "initialCopy" | "verification" | "reclone"
+  >
   & {
     conditions: Condition[];
   };
@@ -47,6 +50,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   // A Promote plan counts only if it comes from the current primary.
   const plans = instances.flatMap(({ report }) => report?.plan ?? [])
     .filter((one) => one.action !== "Promote" || one === replica?.plan);
+  if (plan.reclone?.plan !== undefined) plans.push(plan.reclone.plan);
   const isStopped = plan.effective?.stopping !== undefined && pods.length === 0;
   const before = cluster.status?.stopped;
   const stopped = isStopped
@@ -133,6 +137,7 @@ export function differsFromStoredStatus(cluster: Cluster, next: OperatorOwnedSta
     restoredTo: _restore,
     initialCopy: _copy,
     verification: _verification,
+    reclone: _reclone,
     ...stored
   } = cluster.status ?? {};
   return !sameJson(stored, next);
