@@ -7,6 +7,8 @@ import { initFromSourceSchema, replicaSchema } from "../cluster/replica-fields.t
 const sourceRequestSchema = z.object({
   replica: replicaSchema.omit({ enabled: true }),
   from: initFromSourceSchema,
+  /** The hash of a plan RecloneStandby. The copy is then made beside the volume's existing data. */
+  beside: z.string().optional(),
 });
 
 export const copyRequestSchema = z.union([z.object({ cluster: z.string() }), sourceRequestSchema]);

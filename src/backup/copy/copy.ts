@@ -54,7 +54,10 @@ export async function copyServer(
   signal: AbortSignal,
 ): Promise<RecoveryPoint> {
   const { clock, log, request, requestId, volumeDirectory: volume } = options;
-  if (await exists(dataDirectoryOn(volume))) throw new TerminalError(VOLUME_IN_USE_MESSAGE);
+  const beside = "replica" in request ? request.beside : undefined;
+  if (beside === undefined && await exists(dataDirectoryOn(volume))) {
+    throw new TerminalError(VOLUME_IN_USE_MESSAGE);
+  }
   const restored = restoredDataDirectory(volume);
   if (sameJson(await readLastRestoreRequest(volume), { requestId }) && await exists(restored)) {
     log.info("the copy is already complete");
@@ -84,7 +87,7 @@ export async function copyServer(
   );
 
   const point = { time, gtidExecuted: normaliseGtidSet(copy.executed) };
-  await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, point);
+  await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, { ...point, beside });
   await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, { requestId });
   await rename(binlogReplayDirectory(volume), restored);
   await syncFolder(volume);
