@@ -139,6 +139,9 @@ export const scheduledBackupName = (schedule: string, time: string): string =>
   `${schedule}-${digitsOf(time)}`;
 export const restoreTestJobName = (schedule: Named, time: string): string =>
   jobName(schedule, `-drill-${digitsOf(time)}`);
+/** The Job that compares a Cluster's data. `id` tells one comparison from the next. */
+export const verificationJobName = (cluster: Named, id: string): string =>
+  jobName(cluster, `-verify-${id}`);
 export const isRestoreTestJobName = (job: string): boolean => /-drill-\d+$/.test(job);
 
 /** The ordinal at the end of a Pod's name, or undefined if it has none. */
