@@ -85,7 +85,7 @@ function renderWindow(window: RecoveryWindow | undefined): string {
 
 export function renderRecoveryPlan(
   cluster: string,
-  { action, hash, members, promotion, seed }: RecoveryPlan,
+  { action, cost, hash, members, promotion, seed }: RecoveryPlan,
 ): string {
   const rows = members.map(({ beyond = "", fate, name }) => [
     "",
@@ -95,7 +95,9 @@ export function renderRecoveryPlan(
   ]);
   return [
     `A plan waits for approval: ${action}${seed === "" ? "" : ` from ${seed}`}`,
-    promotion === undefined ? columns(rows) : renderPromotion(promotion),
+    promotion === undefined
+      ? columns(cost === undefined ? rows : [["", "Cost:", cost]])
+      : renderPromotion(promotion),
     `  kubectl mysql plan approve ${cluster} ${hash}    (sets ${APPROVE_PLAN_ANNOTATION})`,
   ].join("\n");
 }
