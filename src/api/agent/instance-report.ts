@@ -105,6 +105,9 @@ const instanceReportSchema = z.object({
   // only when a rolling restart is about to restart its Pod. In all other cases the value is
   // "unchecked".
   switchover: z.enum(["unchecked", "clear"]).optional(),
+  // Whether this member gives each transaction the same GTID as its peers. "unchecked" lasts from a
+  // join or an agent's start until the first conclusive check, and "failed" until a clone.
+  gtidNumbering: z.enum(["unchecked", "passed", "failed"]).optional(),
   applications: applicationsReportSchema.optional(), // Databases and Users (primary only)
   replica: replicaReportSchema.optional(), // replication from spec.replica.source (primary only)
   replicaBy: z.string().optional(), // hashReplicaOptions() of the spec that `replica` describes
