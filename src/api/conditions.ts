@@ -145,6 +145,7 @@ const OPERATOR_REASONS = {
   ArchiveUnconfirmed: "the primary's agent is starting or outdated, and reports no recovery window",
   NoBackup: "the archive's storage has no backup to replay the logs on",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
+  DataDiffers: "a comparison found that a member's data differs, or a standby's from its source",
   RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
   AgentVersionDiffers: "an agent runs another version than the operator",

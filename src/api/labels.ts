@@ -67,6 +67,10 @@ export const AGENT_IMAGE_ANNOTATION = "mysql.oracle.com/agent-image";
 export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
+/** On a Cluster, set by the user: each new value starts a comparison of the data. */
+export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
+/** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */
+export const VERIFY_LOAD_ANNOTATION = "mysql.oracle.com/verify-load";
 /**
  * On the temporary Pod that tests a spec change before a rolling restart: the hash of the change.
  */

@@ -11,6 +11,7 @@ import {
 } from "../../../api/agent/findings.ts";
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import type { ReplicaStatus } from "../../../api/cluster/status.ts";
+import { describeDifferingServers, differingServersOf } from "../../../api/cluster/verification.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
@@ -56,6 +57,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),
     ...(hasDifference ? [] : keepSchemaWarning(observed)),
     ...findings,
+    ...dataDifferences(observed),
     ...replicaFailures(observed),
     ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
@@ -99,6 +101,13 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
       effect: CONDITION_IMPACT_BY_REASON[reason],
     }];
   });
+}
+
+function dataDifferences({ stored }: ProblemInput): Problem[] {
+  const differing = differingServersOf(stored);
+  if (differing.length === 0) return [];
+  const message = describeDifferingServers(differing);
+  return [{ reason: "DataDiffers", message, effect: "degraded" }];
 }
 
 function replicaFailures({ replica }: ProblemInput): Problem[] {
