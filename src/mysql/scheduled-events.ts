@@ -8,7 +8,9 @@ import {
   type ScheduledEventChange,
   type ScheduledEventName,
 } from "./binlog/logged-statements.ts";
+import { readMetadataTag, writeMetadataTag } from "./metadata-tags.ts";
 import { quoteIdentifier } from "./quote.ts";
+import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";
 
 const DISABLED_EVENTS_TAG = "operator_events_off";
@@ -16,8 +18,6 @@ const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
-const DISABLED_EVENTS_SQL =
-  `SELECT attributes->>'$.tags.${DISABLED_EVENTS_TAG}' record FROM mysql_innodb_cluster_metadata.clusters`;
 
 /**
  * Enables the scheduled events that were enabled on the previous primary, and returns their names.
@@ -42,6 +42,19 @@ export async function reenableScheduledEventsOnPrimary(session: Session): Promis
     await writeDisabledEventsTag(session, disabled);
   }
   return toEnable.map(({ id }) => id);
+}
+
+/**
+ * Disables the events that the tag lists and that are enabled here. A standby needs this before its
+ * scheduler starts, because a source disables a finished event without a log entry.
+ * @throws SqlError
+ */
+export async function disableRecordedEvents(session: Session): Promise<void> {
+  const record = await readDisabledEventsTag(session) ?? [];
+  for (const event of await readEvents(session)) {
+    if (event.status !== "ENABLED" || !record.includes(event.id)) continue;
+    await session.query(alterEventStatement(event, "DISABLE"));
+  }
 }
 
 /**
@@ -157,8 +170,7 @@ const enableEventStatement = (event: UserEvent): string => alterEventStatement(e
 
 /** Lists the events that are not enabled; undefined if the account cannot see all. @throws SqlError */
 export async function readDisabledEvents(session: Session): Promise<string[] | undefined> {
-  const grants = (await session.query("SHOW GRANTS")).flatMap(Object.values).join("\n");
-  if (!/^GRANT [^`]*\b(EVENT|ALL PRIVILEGES)\b[^`]* ON \*\.\*/m.test(grants)) return undefined;
+  if ((await findMissingSchemaPrivileges(session)).includes("EVENT")) return undefined;
   return (await readEvents(session)).filter(({ status }) => status !== "ENABLED").map(({ id }) =>
     id
   );
@@ -166,8 +178,8 @@ export async function readDisabledEvents(session: Session): Promise<string[] | u
 
 /** @throws SqlError */
 export async function readDisabledEventsTag(session: Session): Promise<string[] | undefined> {
-  const text = (await session.query(DISABLED_EVENTS_SQL))[0]?.record;
-  return typeof text === "string" ? JSON.parse(text) as string[] : undefined;
+  const text = await readMetadataTag(session, DISABLED_EVENTS_TAG);
+  return text === undefined ? undefined : JSON.parse(text) as string[];
 }
 
 /** @throws SqlError */
@@ -175,11 +187,7 @@ export async function writeDisabledEventsTag(
   session: Session,
   disabled: readonly string[],
 ): Promise<void> {
-  const tags = JSON.stringify({ tags: { [DISABLED_EVENTS_TAG]: disabled } });
-  await session.query(
-    "UPDATE mysql_innodb_cluster_metadata.clusters SET attributes = JSON_MERGE_PATCH(attributes, ?)",
-    [tags],
-  );
+  await writeMetadataTag(session, DISABLED_EVENTS_TAG, disabled);
 }
 
 function quoteDefiner(definer: string): string {

@@ -72,7 +72,7 @@ t.test("the complete scope shows each change of a definition, and only that", as
     const after = await readSchemaObjectChecksums(session, "complete");
     const changed = [...new Set([...before.keys(), ...after.keys()])]
       .filter((key) => before.get(key) !== after.get(key)).map(parseSchemaObjectKey);
-    t.strictSame(changed.map(({ kind, name }) => `${kind} ${name}`), expected, statements.at(-1));
+    t.strictSame(changed.map(({ kind, name }) => `${kind} ${name}`), expected, statements.join());
     before = after;
   }
   const [key = ""] = [...before.keys()].filter((key) => parseSchemaObjectKey(key).name === "t");

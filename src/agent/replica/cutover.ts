@@ -1,7 +1,9 @@
-// Pure: decides whether a standby can take writes without losing one or having a second writer.
+// Pure: decides whether a standby can take writes without losing one or having a second writer,
+// and without applications finding other schemas, accounts or settings than at the source.
 
 import { shortHash } from "../../base/hash.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
+import type { Difference } from "./differences.ts";
 import {
   foreignGtids,
   peerOf,
@@ -21,8 +23,11 @@ export type CutoverObstacle =
   | "SourceIsSite"
   | "SourceNotOrigin"
   | "SourceWritable"
+  | "SourceNotQuiet"
   | "Diverged"
-  | "Behind";
+  | "Behind"
+  /** Every transaction has arrived, but `listReservations` is not empty. */
+  | "Reservations";
 
 export type Cutover =
   | { readonly type: "proven"; readonly term: number }
@@ -33,11 +38,45 @@ export type Cutover =
 
 /** read_only does not stop administrators, so the source must also be quiet for this long. */
 const QUIET_MS = 1_000;
+/** Neither side takes writes meanwhile, so a source that stays busy for this long gets a plan. */
+const MAX_WAIT_FOR_QUIET_MS = 5_000;
 
 const blocked = (obstacle: CutoverObstacle): Cutover => ({ type: "blocked", obstacle });
 
 /** Classifies the cut-over of a site that is closed. */
 export function classifyCutover(facts: SiteFacts): Cutover {
+  const cutover = classifyTransactions(facts);
+  const { comparison, source } = facts;
+  if (cutover.type === "waiting" || !source.isReachable || !shouldFollow(facts)) return cutover;
+  // No plan is offered before it can name the differences.
+  const isCompared = cutover.type === "proven" ? comparison?.isFinal : comparison !== undefined;
+  if (!isCompared) return { type: "waiting", on: "Comparison" };
+  const isHeld = cutover.type === "proven" && listReservations(facts).length > 0;
+  return isHeld ? blocked("Reservations") : cutover;
+}
+
+/** Everything besides missing transactions that an approval of the cut-over accepts. */
+export function listReservations(facts: SiteFacts): Difference[] {
+  const { comparison, knownDifferences = [], source, spec } = facts;
+  if (!shouldFollow(facts)) return [];
+  const isGroup = source.isReachable && source.groupName !== "" && !spec?.peer;
+  return [
+    ...knownDifferences.map((text): Difference => ({ topic: "Data", text })),
+    ...comparison?.differences ?? [],
+    ...(comparison?.overriders ?? []).map((account): Difference => (
+      { topic: "Writers", text: `${account} can write at the source despite read_only` }
+    )),
+    ...isGroup ? [SOURCE_IS_GROUP] : [],
+  ];
+}
+
+const SOURCE_IS_GROUP: Difference = {
+  topic: "Elections",
+  text: "the source is a replication group, whose next primary will be writable",
+};
+
+/** Whether the source has stopped, and all of its transactions have arrived. */
+function classifyTransactions(facts: SiteFacts): Cutover {
   const { channel, executed, extra, id, record, source, spec } = facts;
   if (record.holder === id) return classifyReopening(facts);
   if (spec === undefined) return blocked("NoSource");
@@ -51,7 +90,7 @@ export function classifyCutover(facts: SiteFacts): Cutover {
   if (extra.errant !== "") return blocked("Diverged");
   const stopped = spec.peer ? classifyPeer(facts) : classifyPlainSource(facts, source);
   if (stopped.type !== "proven" || !shouldFollow(facts)) return stopped;
-  if (subtractGtidSets(source.executed, executed) !== "") {
+  if (subtractGtidSets(source.executed, executed, source.heartbeats) !== "") {
     return applies && !channel?.receiver.error
       ? { type: "waiting", on: "Applier" }
       : blocked("Behind");
@@ -86,13 +125,15 @@ function classifyPlainSource({ record }: SiteFacts, source: ReachableSource): Cu
   }
   if (!source.isPrimary || source.isReplica) return blocked("SourceNotOrigin");
   if (!source.isReadOnly) return blocked("SourceWritable");
-  if (source.quietMs < QUIET_MS) return { type: "waiting", on: "Quiet" };
-  return { type: "proven", term: record.term + 1 };
+  if (source.quietMs >= QUIET_MS) return { type: "proven", term: record.term + 1 };
+  return source.lockedMs < MAX_WAIT_FOR_QUIET_MS
+    ? { type: "waiting", on: "Quiet" }
+    : blocked("SourceNotQuiet");
 }
 
 /**
- * The hash that approves a promotion. It is valid for one request and one obstacle. While the source
- * is unreachable, it also covers the transactions that have arrived.
+ * The hash that approves a promotion. It is valid for one request, one obstacle and one list of
+ * reservations. While the source is unreachable, it also covers the transactions that have arrived.
  */
 export function hashPromotion(facts: SiteFacts, obstacle: CutoverObstacle): string {
   const { channel, executed, id, record, source, spec } = facts;
@@ -100,7 +141,6 @@ export function hashPromotion(facts: SiteFacts, obstacle: CutoverObstacle): stri
     ? ""
     : foreignGtids(facts, unionGtidSets(executed, channel?.received ?? ""));
   const { host, port } = spec?.source ?? {};
-  return shortHash(
-    JSON.stringify([id, record.term, record.requestedAt, host, port, obstacle, arrived]),
-  );
+  const request = [id, record.term, record.requestedAt, host, port];
+  return shortHash(JSON.stringify([...request, obstacle, arrived, ...listReservations(facts)]));
 }

@@ -5,15 +5,15 @@ import { formatTime } from "../../base/clock.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { AppliedTransaction } from "../../mysql/source/last-applied.ts";
 import type { Identity } from "../settings.ts";
-import { type Cutover, type CutoverObstacle, hashPromotion } from "./cutover.ts";
+import { type Cutover, type CutoverObstacle, hashPromotion, listReservations } from "./cutover.ts";
+import { describeDifferences } from "./differences.ts";
 import { isPeerWritable, peerOf, type SiteFacts, subtractGtidSets } from "./facts.ts";
 
 const WAITS: Readonly<Record<Extract<Cutover, { type: "waiting" }>["on"], string>> = {
   Source: "The source has not answered yet",
-  Quiet: "The source is read-only, but must also commit nothing for a second. If this persists, " +
-    "an administrator or an event writes there: run SET PERSIST super_read_only = ON at the source",
+  Quiet: "The source is read-only, but must also commit nothing for a second",
   Applier: "The standby is applying the source's remaining transactions",
-  Comparison: "The standby is checking the transactions that the source lacks",
+  Comparison: "The standby is comparing itself with the source",
 };
 
 const OBSTACLES: Readonly<Record<CutoverObstacle, string>> = {
@@ -33,6 +33,10 @@ const OBSTACLES: Readonly<Record<CutoverObstacle, string>> = {
     "Point spec.replica.source to the primary",
   SourceWritable: "The source still takes writes. Stop the applications, and run " +
     "SET PERSIST super_read_only = ON at the source; on a managed service, set the parameter read_only",
+  SourceNotQuiet:
+    "The source is read-only, but an administrator or an event keeps writing there. " +
+    "Stop that writer, or run SET PERSIST super_read_only = ON at the source",
+  Reservations: "The standby has all of the source's transactions, but the cut-over is not safe",
   Diverged:
     "The Cluster has transactions that the source lacks. Decide which of them has the right data",
   Behind: "The standby lacks transactions, and is delayed or has stopped. Remove " +
@@ -52,7 +56,10 @@ export function describeCutover(
   const command = renderApprovalCommand(hashPromotion(facts, cutover.obstacle), identity);
   const isSuperseded = isPeerWritable(facts) && peerOf(facts)?.openedBy !== undefined;
   const reason = (isSuperseded ? `${PEER_WAS_PROMOTED}. ` : "") + OBSTACLES[cutover.obstacle];
-  return `${reason}. To take writes anyway, read the cost in status.plans and run: ${command}`;
+  const reasons = [reason, ...describeDifferences(listReservations(facts))];
+  return `${
+    reasons.join(". ")
+  }. To take writes anyway, read the cost in status.plans and run: ${command}`;
 }
 
 export function planPromotion(
@@ -63,7 +70,10 @@ export function planPromotion(
   // A diverged Cluster's data does not end with a transaction of the source.
   const last = obstacle === "Diverged" ? undefined : lastApplied;
   const promotion = {
-    cost: describeCost(facts),
+    cost: [
+      ...obstacle === "Reservations" ? [] : [describeCost(facts)],
+      ...describeDifferences(listReservations(facts)),
+    ].join(". "),
     ...last && { lastTransaction: last.gtid },
     // MySQL 5.7 records no commit times.
     ...last && last.committedAt > 0 && { lastTransactionTime: formatTime(last.committedAt) },

@@ -15,6 +15,8 @@ export const FINDING_REASONS = {
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
   ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
   DefinersMissing: "replicated objects need an account that this Cluster lacks",
+  SourceDiffers:
+    "a standby's schemas, accounts, events or settings differ from its source's, which holds a cut-over",
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
@@ -56,6 +58,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   MetadataDamaged: "unready",
   ActionFailing: "degraded",
   DefinersMissing: "degraded",
+  SourceDiffers: "warning",
   ConnectionsExhausted: "degraded",
   SettingOverridden: "unapplied",
   RootPasswordDiffers: "unapplied",

@@ -1,0 +1,89 @@
+// Reads what applications depend on besides rows and schema objects, on a source or on a member.
+
+import { sha256 } from "../../base/hash.ts";
+import type { AccountName } from "../accounts/accounts.ts";
+import { ACCOUNT_ATTRIBUTE, readPrivileges } from "../applications/read-accounts.ts";
+import { readMetadataTag, writeMetadataTag } from "../metadata-tags.ts";
+import { parseSchemaObjectKey, type SchemaObjectChecksums } from "../schemas.ts";
+import type { Session } from "../session.ts";
+import { readSettings, type Settings } from "./settings.ts";
+
+export type InventoryAccount = AccountName & {
+  readonly isLocked: boolean;
+  /** A digest of the plugin, the password and the TLS requirements. */
+  readonly login: string;
+  /** The privileges, partial revokes, roles and default roles, sorted. */
+  readonly rights: readonly string[];
+  /** The UID of the Cluster whose User manages the account. Empty if an older agent left it out. */
+  readonly declaredIn: string | undefined;
+};
+
+export type Inventory = {
+  readonly settings: Settings;
+  readonly accounts: readonly InventoryAccount[];
+  /** True if the event scheduler is on, or if only an agent keeps it off. */
+  readonly runsEvents: boolean;
+  readonly enabledEvents: readonly string[];
+};
+
+const RECORD = `User_attributes->'$.metadata."${ACCOUNT_ATTRIBUTE}"'`;
+const ACCOUNTS_SQL = `
+  SELECT CONVERT(User USING utf8mb4) user, Host host, account_locked = 'Y' locked,
+      SHA2(CONCAT_WS(0x00, plugin, authentication_string, password_expired, ssl_type, ssl_cipher,
+        x509_issuer, x509_subject), 256) login,
+      User_attributes->>'$.Restrictions' revokes,
+      (SELECT GROUP_CONCAT(DEFAULT_ROLE_USER, '@', DEFAULT_ROLE_HOST ORDER BY DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST)
+         FROM mysql.default_roles r WHERE r.USER = u.User AND r.HOST = u.Host) roles,
+      IF(${RECORD} IS NULL, NULL, IFNULL(JSON_UNQUOTE(JSON_EXTRACT(${RECORD}, '$.cluster')), '')) cluster
+    FROM mysql.user u ORDER BY 1, 2`;
+const SCHEDULER_SQL = `SELECT @@event_scheduler = 'ON' OR EXISTS (
+    SELECT 1 FROM performance_schema.variables_info
+     WHERE VARIABLE_NAME = 'event_scheduler' AND SET_USER = ?) runs`;
+const ENABLED_EVENTS_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id
+  FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' ORDER BY id`;
+
+/** The session needs SELECT on all schemas. @throws SqlError */
+export async function readInventory(session: Session, agentUser: string): Promise<Inventory> {
+  const privileges = await readPrivileges(session);
+  const accounts = (await session.query(ACCOUNTS_SQL)).map((row): InventoryAccount => ({
+    user: String(row.user),
+    host: String(row.host),
+    isLocked: Number(row.locked) === 1,
+    login: String(row.login),
+    rights: [
+      ...privileges.get(`'${row.user}'@'${row.host}'`) ?? [],
+      ...row.revokes === null ? [] : [`partial revokes ${row.revokes}`],
+      ...row.roles === null ? [] : [`default roles ${row.roles}`],
+    ].sort(),
+    declaredIn: row.cluster === null ? undefined : String(row.cluster),
+  }));
+  const [scheduler] = await session.query(SCHEDULER_SQL, [agentUser]);
+  return {
+    settings: await readSettings(session),
+    accounts,
+    runsEvents: Number(scheduler?.runs) === 1,
+    enabledEvents: (await session.query(ENABLED_EVENTS_SQL)).map(({ id }) => String(id)),
+  };
+}
+
+// The peer's account cannot see triggers and events, because the privileges for that would also let
+// it write. So each site publishes one digest of them in its metadata.
+const HIDDEN_OBJECTS_TAG = "operator_triggers_and_events";
+
+export const isHiddenFromPeer = (key: string): boolean =>
+  ["trigger", "event"].includes(parseSchemaObjectKey(key).kind);
+
+export function digestHiddenObjects(checksums: SchemaObjectChecksums): string {
+  return sha256(JSON.stringify([...checksums].filter(([key]) => isHiddenFromPeer(key)).sort()));
+}
+
+/** Undefined if the site's agent is too old to publish it. @throws SqlError */
+export function readHiddenObjectsDigest(session: Session): Promise<string | undefined> {
+  return readMetadataTag(session, HIDDEN_OBJECTS_TAG);
+}
+
+/** @throws SqlError */
+export async function publishHiddenObjectsDigest(session: Session, digest: string): Promise<void> {
+  if (await readHiddenObjectsDigest(session) === digest) return;
+  await writeMetadataTag(session, HIDDEN_OBJECTS_TAG, digest);
+}
