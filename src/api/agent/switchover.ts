@@ -1,6 +1,7 @@
 // Reads the annotations and status of a Cluster that an agent needs for a planned switchover.
 
 import type { Cluster } from "../cluster/cluster.ts";
+import { listKnownDifferences } from "../cluster/known-differences.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, NEXT_POD_TO_RESTART_ANNOTATION } from "../labels.ts";
 
 export type SwitchoverInputs = {
@@ -8,6 +9,8 @@ export type SwitchoverInputs = {
   readonly restartNext?: string | undefined;
   /** True if the members' schemas differ, so that a new primary might lack databases or tables. */
   readonly schemasDiffer?: boolean;
+  /** What holds a cut-over or a site switchover. */
+  readonly knownDifferences?: readonly string[];
 };
 
 export function hasDifferingSchemas(status: Cluster["status"]): boolean {
@@ -19,5 +22,6 @@ export function readSwitchoverInputs({ metadata, status }: Cluster): SwitchoverI
     forcedTo: metadata.annotations?.[FORCE_SWITCHOVER_ANNOTATION],
     restartNext: metadata.annotations?.[NEXT_POD_TO_RESTART_ANNOTATION],
     schemasDiffer: hasDifferingSchemas(status),
+    knownDifferences: listKnownDifferences(status),
   };
 }
