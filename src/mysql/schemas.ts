@@ -1,6 +1,7 @@
 // Computes checksums of the application's schema objects from the data dictionary. No table is
 // opened and no row is read.
 
+import { shortHash } from "../base/hash.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import type { Session, SqlValue } from "./session.ts";
 
@@ -168,6 +169,9 @@ const VIEWS_BY_SCOPE = {
   definitions: VIEWS_FOR_DEFINITIONS,
   complete: COMPLETE_VIEWS,
 } as const;
+
+/** Checksums from two processes can be compared only if both have the same value here. */
+export const COMPLETE_SCOPE_FORMAT: string = shortHash(checksumRowsSql("complete").sql);
 
 /** The global privileges that the session lacks for the scope "complete". @throws SqlError */
 export async function findMissingSchemaPrivileges(session: Session): Promise<string[]> {
