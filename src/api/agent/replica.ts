@@ -14,7 +14,7 @@ export const REPLICA_STATES = {
   SourceUnreachable: "the source does not answer, or refuses the login",
   SourceLogsPurged: "the source has purged binary logs that the standby needs",
   ReplicationStopped: "the standby cannot receive or apply transactions",
-  ReplicaDiverged: "the standby has transactions that the source lacks",
+  ReplicaDiverged: "the standby's transactions differ from the source's, so it does not follow",
   SourceStillWritten: "the Cluster is active, but its source takes writes too",
 } as const;
 
@@ -27,6 +27,10 @@ export const replicaReportSchema = z.object({
   state: z.enum(Object.keys(REPLICA_STATES) as [ReplicaState]).describe("State of replication."),
   message: z.string().describe("Details, with any remedy."),
   lagSeconds: z.int().describe("How far the standby is behind; absent if unknown.").optional(),
+  errant: z.string().describe("The GTIDs in which a diverged standby differs from its source.")
+    .optional(),
+  needsCopy: z.boolean().describe("True if a transaction fails in a way that no retry cures.")
+    .optional(),
   cutover: z.string().describe("Why a requested cut-over waits.").optional(),
 }).describe("Replication from spec.replica.source.");
 
