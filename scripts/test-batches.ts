@@ -85,10 +85,12 @@ async function runSteps(steps: readonly Step[], env: Environment): Promise<Count
 
 function runFileStep(step: FileStep, batchEnv: Environment): Promise<Count> {
   const { jobs = 1, limitSeconds = DEFAULT_LIMIT_SECONDS, runtime = NODE } = step;
+  const files = filesOf(step);
+  const histories = files.some((file) => file.includes("e2e/history")) ? Number(HISTORY_SEEDS) : 0;
   const options = {
-    files: filesOf(step),
+    files,
     runtime,
-    limitSeconds: Math.max(limitSeconds, SECONDS_PER_HISTORY_SEED * Number(HISTORY_SEEDS)),
+    limitSeconds: Math.max(limitSeconds, SECONDS_PER_HISTORY_SEED * histories),
     env: { ...step.env, ...batchEnv, ...process.env as Environment },
   };
   if (options.files.length === 0) {

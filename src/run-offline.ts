@@ -50,7 +50,7 @@ export async function runOfflineBackupCommand(
  * The backup code is shared with the Jobs, so its error messages name fields of Kubernetes
  * resources. These replacements make the messages name command-line flags instead.
  */
-export const ERROR_TEXT_REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
+const ERROR_TEXT_REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
   [/name the archive's Secret as until\.encryptionKeySecret/, "add its key to --key-file"],
   [/in the credentials' Secret/, "in --credentials"],
   [/the credentials' Secret/, "--credentials"],

@@ -12,7 +12,7 @@ import { IPV4 } from "../../fixtures/kubernetes/plan.ts";
 import { type Database, rootPassword } from "./database.ts";
 import { read } from "./api.ts";
 import { ROOT } from "./kubectl.ts";
-import { oncePerClient, PAUSE_MS, type Report, type Writer } from "./writer.ts";
+import { hostOfMember, oncePerClient, PAUSE_MS, type Report, type Writer } from "./writer.ts";
 
 export const CONTROL_PLANE_NETWORK = `--net=/run/netns/${process.env["PREFIX"] ?? "mo"}-cp`;
 
@@ -36,7 +36,7 @@ export async function startWriterOutside(
   const address = await serviceAddress(database, "primary");
   const program = [process.execPath, join(ROOT, "fixtures/writer/main.ts")];
   const { namespace, name } = standby ?? database;
-  const names = members.map((pod) => `${pod}.${name}.${namespace}.svc.cluster.local`);
+  const names = members.map((pod) => hostOfMember({ name, namespace }, pod));
   const watched = names.length > 0 ? [IPV4.dns, names.join()] : [];
   const hosts = standby ? [address, standby.address] : [address];
   const args = [clients * hosts.length, number, password, pauseMs, ...watched].map(String);

@@ -107,13 +107,17 @@ function agentImage({ name, namespace }: Database): Promise<string> {
   return kubectl(["-n", namespace, "get", "statefulset", name, "-o", image]);
 }
 
+export function hostOfMember({ name, namespace }: Database, pod: string): string {
+  return `${pod}.${name}.${namespace}.svc.cluster.local`;
+}
+
 function podSpec(
   { name, namespace }: Database,
   { image, writer }: { image: string; writer: string },
   options: WriterOptions,
 ): object {
   const { hosts, clients, number = 0, awayFrom = "nowhere", pauseMs = PAUSE_MS } = options;
-  const names = options.members?.map((pod) => `${pod}.${name}.${namespace}.svc.cluster.local`);
+  const names = options.members?.map((pod) => hostOfMember({ name, namespace }, pod));
   const watched = names ? ["resolv.conf", names.join()] : [];
   const args = [hosts.join(","), clients, number, "/secret/password", pauseMs, ...watched].map(
     String,
