@@ -112,7 +112,12 @@ function deriveActiveState(facts: SiteFacts): Description {
       "Both sites take writes. Set spec.replica.enabled to true on one of them",
     );
   }
-  return subtractGtidSets(foreignGtids(facts, source.executed), executed) === "" ? active : state(
+  const lacked = subtractGtidSets(
+    foreignGtids(facts, source.executed),
+    executed,
+    source.heartbeats,
+  );
+  return lacked === "" ? active : state(
     "SourceStillWritten",
     "The former source has transactions that this Cluster lacks. Stop its clients, copy the rows " +
       "that you need, and remove spec.replica",

@@ -7,6 +7,7 @@ import type { Channel, ChannelAddress } from "../../mysql/source/channel.ts";
 import { recordUuidOf, type SiteRecord } from "../../mysql/source/site-record.ts";
 import type { SourceState } from "../../mysql/source/source-state.ts";
 import type { WriteLock } from "../../mysql/source/write-lock.ts";
+import type { Comparison } from "./differences.ts";
 
 /** The facts that need no answer from the source. */
 export type LocalSiteFacts = {
@@ -23,6 +24,8 @@ export type LocalSiteFacts = {
   /** The role that the spec asks for. Undefined if the Cluster is paused or was never read. */
   readonly wanted: "Active" | "Standby" | undefined;
   readonly approvedPlan: string | undefined;
+  /** Differences in the data that the Cluster's status records. */
+  readonly knownDifferences?: readonly string[] | undefined;
   /** The current time, in RFC 3339 format. */
   readonly time: string;
 };
@@ -30,8 +33,13 @@ export type LocalSiteFacts = {
 export type ReachableSource = SourceState & {
   readonly isReachable: true;
   readonly address: ChannelAddress;
-  /** How long the source has been read-only with an unchanged GTID set. */
+  /** How long the source has been read-only. */
+  readonly lockedMs: number;
+  /** How long, and since when, it has been read-only and has committed only `heartbeats`. */
   readonly quietMs: number;
+  readonly quietSince: number;
+  /** Transactions of a locked or former source that changed no application data. */
+  readonly heartbeats: string;
 };
 
 export type SourceFacts =
@@ -52,6 +60,8 @@ export type SiteFacts = LocalSiteFacts & {
   readonly record: SiteRecord;
   readonly source: SourceFacts;
   readonly extra: ExtraTransactions;
+  /** Undefined until the standby has been compared with its source. */
+  readonly comparison: Comparison | undefined;
   /** False for a thread of the channel that was restarted recently. */
   readonly mayRetry: { readonly receiver: boolean; readonly applier: boolean };
   /** True if the source has been away since the receiver started, so its connection may be dead. */

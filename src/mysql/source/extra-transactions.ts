@@ -1,20 +1,16 @@
-// Classifies the transactions that a standby has and its source lacks. Most are internal: MySQL
-// Shell and the agents write metadata and accounts. Any other one means that the data differs.
+// Classifies the transactions that only a standby, or only its locked source, has. Most are internal:
+// MySQL Shell and the agents write metadata and accounts, and a managed service writes heartbeats.
+// Any other one means that the data differs.
 
-import {
-  binlogFileName,
-  findOldestNeededBinlog,
-  readBinlogPosition,
-  readExecutedGtids,
-} from "../binlog/binary-logs.ts";
+import { readExecutedGtids } from "../binlog/binary-logs.ts";
 import { readBinaryLogEvents } from "../queries.ts";
-import { gtidOfEvent } from "../replication/gtid.ts";
+import { gtidOfEvent, normaliseGtidSet } from "../replication/gtid.ts";
 import { GtidSet } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
 
 /** A binary log position, and a GTID set that contains every transaction before it. */
 export type ScanStart = {
-  readonly number: number;
+  readonly file: string;
   readonly position: number;
   readonly before: GtidSet;
 };
@@ -23,17 +19,22 @@ const INTERNAL_TABLE = /^table_id: \d+ \((mysql|mysql_innodb_cluster_metadata\w*
 const STATEMENT_PREFIX = /^(use `([^`]|``)*`; )?(\s|\/\*[^!][\s\S]*?\*\/)*/;
 const INTERNAL_STATEMENT =
   /^(BEGIN|COMMIT|FLUSH|ANALYZE|OPTIMIZE|GRANT|REVOKE|(CREATE|ALTER|DROP|RENAME)\s+(USER|ROLE)|SET\s+(PASSWORD|DEFAULT\s+ROLE))\b/i;
+/** Amazon RDS logs its heartbeat as a statement. */
+const HEARTBEAT_STATEMENT = /^(INSERT|REPLACE) INTO mysql\.rds_\w+\s*\([\w, ]*\)\s*VALUES\b/i;
 
 /** Whether a row of SHOW BINLOG EVENTS may change application data or schemas. */
 export function changesApplicationData({ info, type }: { type: string; info: string }): boolean {
   if (type === "Table_map") return !INTERNAL_TABLE.test(info);
-  return type === "Query" && !INTERNAL_STATEMENT.test(info.replace(STATEMENT_PREFIX, ""));
+  if (type !== "Query") return false;
+  const statement = info.replace(STATEMENT_PREFIX, "");
+  return !INTERNAL_STATEMENT.test(statement) && !HEARTBEAT_STATEMENT.test(statement);
 }
 
 /** @throws SqlError */
 export async function readScanStart(session: Session): Promise<ScanStart> {
-  const { number, position } = await readBinlogPosition(session);
-  return { number, position, before: new GtidSet(await readExecutedGtids(session)) };
+  const newest = (await session.query("SHOW BINARY LOGS")).at(-1);
+  const before = new GtidSet(await readExecutedGtids(session));
+  return { file: String(newest?.Log_name), position: Number(newest?.File_size), before };
 }
 
 /**
@@ -46,38 +47,45 @@ export async function findInternalTransactions(
   gtids: GtidSet,
   hint: ScanStart | undefined,
 ): Promise<GtidSet> {
-  const { numbers } = await readBinlogPosition(session);
-  if (hint !== undefined && gtids.minus(hint.before).contains(gtids)) {
-    const { internal, unseen } = await scanLogs(session, gtids, numbers, hint);
-    if (unseen === 0) return internal;
+  const files = (await session.query("SHOW BINARY LOGS")).map((row) => String(row.Log_name));
+  const [row] = await session.query("SELECT @@global.gtid_purged purged");
+  const internal = new GtidSet();
+  let unseen = gtids.minus(new GtidSet(normaliseGtidSet(String(row?.purged))));
+  const isHinted = hint !== undefined && files.includes(hint.file) &&
+    gtids.minus(hint.before).contains(gtids);
+  const hinted = isHinted ? files.slice(files.indexOf(hint.file)) : [];
+  const starts = [
+    ...hinted.map((file, index) => ({ file, position: index === 0 ? hint?.position : undefined })),
+    ...files.toReversed().map((file) => ({ file, position: undefined })),
+  ];
+  for (const { file, position } of starts) {
+    if (unseen.size === 0) break;
+    const { changing, seen } = await scanLog(session, unseen, file, position);
+    internal.addAll(seen.minus(changing));
+    unseen = unseen.minus(seen);
   }
-  const others = new GtidSet(await readExecutedGtids(session)).minus(gtids);
-  const number = await findOldestNeededBinlog(session, numbers, others) ?? 0;
-  return (await scanLogs(session, gtids, numbers, { number })).internal;
+  return internal;
 }
 
-async function scanLogs(
+async function scanLog(
   session: Session,
   gtids: GtidSet,
-  numbers: readonly number[],
-  start: { readonly number: number; readonly position?: number },
-): Promise<{ internal: GtidSet; unseen: number }> {
+  file: string,
+  position: number | undefined,
+): Promise<{ seen: GtidSet; changing: GtidSet }> {
   const seen = new GtidSet();
   const changing = new GtidSet();
   let unseen = gtids.size;
   let current: GtidSet | undefined;
-  for (const number of numbers.filter((one) => one >= start.number)) {
-    const position = number === start.number ? start.position : undefined;
-    for await (const event of readBinaryLogEvents(session, binlogFileName(number), position)) {
-      if (event.type.startsWith("Gtid")) {
-        if (unseen === 0) return { internal: seen.minus(changing), unseen };
-        const gtid = new GtidSet(gtidOfEvent(event.info));
-        current = gtids.contains(gtid) ? gtid : undefined;
-        if (current === undefined) continue;
-        seen.addAll(current);
-        unseen -= current.size;
-      } else if (current !== undefined && changesApplicationData(event)) changing.addAll(current);
-    }
+  for await (const event of readBinaryLogEvents(session, file, position)) {
+    if (event.type.startsWith("Gtid")) {
+      if (unseen === 0) break;
+      const gtid = new GtidSet(gtidOfEvent(event.info));
+      current = gtids.contains(gtid) ? gtid : undefined;
+      if (current === undefined) continue;
+      seen.addAll(current);
+      unseen -= current.size;
+    } else if (current !== undefined && changesApplicationData(event)) changing.addAll(current);
   }
-  return { internal: seen.minus(changing), unseen };
+  return { seen, changing };
 }

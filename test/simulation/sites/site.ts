@@ -146,7 +146,10 @@ export class Site {
       : {
         isReachable: true,
         address: ADDRESS,
+        lockedMs: Infinity,
         quietMs: Infinity,
+        quietSince: 0,
+        heartbeats: "",
         uuid: id,
         groupName: id,
         isPrimary: true,
@@ -165,6 +168,7 @@ export class Site {
     const facts = {
       ...sourced,
       extra,
+      comparison: { differences: [], overriders: [], isFinal: true },
       mayRetry: { receiver: true, applier: true },
       wasSourceAway: false,
     };

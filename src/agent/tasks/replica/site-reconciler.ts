@@ -7,7 +7,11 @@ import { assertNever } from "../../../base/errors.ts";
 import { sameJson } from "../../../base/json.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../../mysql/queries.ts";
-import { readDisabledEventsTag, writeDisabledEventsTag } from "../../../mysql/scheduled-events.ts";
+import {
+  disableRecordedEvents,
+  readDisabledEventsTag,
+  writeDisabledEventsTag,
+} from "../../../mysql/scheduled-events.ts";
 import type { Session } from "../../../mysql/session.ts";
 import * as channel from "../../../mysql/source/channel.ts";
 import {
@@ -38,10 +42,12 @@ import {
 } from "../../replica/facts.ts";
 import { endClientSessions, type EndSessionsOptions } from "./end-sessions.ts";
 import { ExtraTransactionChecker } from "./extra-checker.ts";
+import { SourceComparer, type SourceComparerOptions } from "./source-comparer.ts";
 import { SourceObserver, type SourceObserverOptions } from "./source-observer.ts";
 
 export type SiteReconcilerOptions =
   & SourceObserverOptions
+  & SourceComparerOptions
   & EndSessionsOptions
   & ContextFields<"log">
   & {
@@ -66,6 +72,7 @@ export class SiteReconciler {
   readonly #options: SiteReconcilerOptions;
   readonly #session: Session;
   readonly #source: SourceObserver;
+  readonly #comparer: SourceComparer;
   readonly #extra: ExtraTransactionChecker;
   #retryAt = { receiver: -Infinity, applier: -Infinity };
   #wasSourceAway = false;
@@ -75,6 +82,7 @@ export class SiteReconciler {
     this.#options = options;
     this.#session = session;
     this.#source = new SourceObserver(options);
+    this.#comparer = new SourceComparer(options, this.#source);
     this.#extra = new ExtraTransactionChecker(options.local);
   }
 
@@ -130,7 +138,7 @@ export class SiteReconciler {
     const { record } = local;
     const step = decideLocally(local);
     if (step !== undefined || record === undefined) return { local, step };
-    const source = await this.#source.observe(local.spec, local.id);
+    const source = await this.#source.observe(local);
     this.#wasSourceAway ||= !source.isReachable;
     const sourced = { ...local, record, source, channel: this.#rememberErrors(local) };
     const extra = source.isReachable && shouldFollow(sourced)
@@ -141,7 +149,8 @@ export class SiteReconciler {
       receiver: now >= this.#retryAt.receiver,
       applier: now >= this.#retryAt.applier,
     };
-    const facts = { ...sourced, extra, mayRetry, wasSourceAway: this.#wasSourceAway };
+    const seen = { ...sourced, extra, mayRetry, wasSourceAway: this.#wasSourceAway };
+    const facts = { ...seen, comparison: this.#comparer.poll(seen) };
     return { local, facts, step: decideWithSource(facts) };
   }
 
@@ -163,8 +172,9 @@ export class SiteReconciler {
   /** A promotion needs the current spec and approval, not the cached ones. */
   async #isStillWanted(step: SiteStep, local: LocalSiteFacts): Promise<boolean> {
     if (step.type !== "write-record" || step.record.openIn === undefined) return true;
-    const { approvedPlan, spec, wanted } = local;
-    return sameJson(requestOf(await this.#options.readCluster()), { approvedPlan, spec, wanted });
+    const { approvedPlan, knownDifferences, spec, wanted } = local;
+    const request = { approvedPlan, knownDifferences, spec, wanted };
+    return sameJson(requestOf(await this.#options.readCluster()), request);
   }
 
   async #perform(step: SiteStep, facts: LocalSiteFacts): Promise<void> {
@@ -180,6 +190,10 @@ export class SiteReconciler {
       case "lock-writes":
         return await lockWrites(session, lock, AGENT_USER);
       case "unlock-writes":
+        if (facts.disabledEvents?.length) {
+          const asRoot = await this.#options.root.openSession();
+          await disableRecordedEvents(asRoot).finally(() => asRoot.close());
+        }
         return await unlockWrites(session, nextRecordGtid(id, executed));
       case "write-record":
         if (isRelease(facts, step.record)) await endClientSessions(session, this.#options);
@@ -210,11 +224,12 @@ export class SiteReconciler {
 
 function requestOf(
   cluster: ClusterFacts | undefined,
-): Pick<LocalSiteFacts, "approvedPlan" | "spec" | "wanted"> {
+): Pick<LocalSiteFacts, "approvedPlan" | "knownDifferences" | "spec" | "wanted"> {
   const spec = cluster?.spec?.replica;
   const role = spec?.enabled ? "Standby" : "Active";
   return {
     approvedPlan: cluster?.approvedPlan,
+    knownDifferences: cluster?.switchover?.knownDifferences,
     spec,
     wanted: cluster?.paused === false ? role : undefined,
   };

@@ -1,5 +1,6 @@
 // Turns the observations of a site into the instance report's fields `replica` and `plan`.
 
+import type { Finding } from "../../../api/agent/findings.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import {
   formatSourceAddress,
@@ -21,6 +22,7 @@ import type { AgentMetrics } from "../../publish/metrics.ts";
 import { classifyCutover, type CutoverObstacle } from "../../replica/cutover.ts";
 import { describeCutover, planPromotion } from "../../replica/describe-cutover.ts";
 import { deriveReplicaState } from "../../replica/describe-state.ts";
+import { describeDifferences } from "../../replica/differences.ts";
 import { foreignGtids, shouldFollow, type SiteFacts } from "../../replica/facts.ts";
 import { deriveLagSeconds, deriveUnappliedSamples, type SourceSample } from "../../replica/lag.ts";
 
@@ -48,6 +50,7 @@ const LOSING_OBSTACLES: readonly CutoverObstacle[] = [
 export class SiteReporter {
   readonly #options: SiteReporterOptions;
   #report: SiteReport = {};
+  #differences: readonly string[] = [];
   #reportedAt = -Infinity;
   #samples: readonly SourceSample[] = [];
   #sampledSince: number | undefined;
@@ -63,9 +66,16 @@ export class SiteReporter {
     return this.#report;
   }
 
+  get findings(): readonly Finding[] {
+    if (this.#differences.length === 0) return [];
+    const message = ["The standby differs from its source", ...this.#differences].join(". ");
+    return [{ reason: "SourceDiffers", message }];
+  }
+
   /** Withdraws the report, because it can no longer be verified. */
   clear(isStandby = false): void {
     this.#report = {};
+    this.#differences = [];
     this.#options.metrics.setReplica({
       isStandby,
       isFollowing: false,
@@ -80,6 +90,7 @@ export class SiteReporter {
     const { record, spec, viewId, wanted } = facts;
     const isStandby = !isSiteOpen(record, viewId);
     if (!isStandby && spec === undefined) return this.clear();
+    this.#differences = describeDifferences(facts.comparison?.differences ?? []);
     const lagSeconds = this.#measureLag(facts);
     const cutover = isStandby && wanted === "Active" ? classifyCutover(facts) : undefined;
     const replica: ReplicaReport = {

@@ -70,7 +70,7 @@ export class SiteTask implements Task {
   }
 
   get findings(): readonly Finding[] {
-    return this.#failure.findings;
+    return [...this.#failure.findings, ...this.#reporter.findings];
   }
 
   get report(): SiteReport {
@@ -169,12 +169,15 @@ function identify({ groupName, metadata, viewUuid }: DataFacts): SiteIdentity {
 }
 
 function deriveRole(
-  { id, record, viewId, wanted }:
+  { id, lock, record, viewId, wanted }:
     & Pick<LocalSiteFacts, "id" | "record" | "viewId">
     & Partial<LocalSiteFacts>,
 ): SiteRole {
   if (record === undefined) return "locked";
-  if (isSiteOpen(record, viewId) && wanted !== "Standby") return "active";
+  // Events must not run before the step that unlocks the site has disabled the finished ones.
+  if (isSiteOpen(record, viewId) && wanted !== "Standby") {
+    return lock?.survivesElection ? "locked" : "active";
+  }
   return record.holder !== id && record.mayFollow ? "standby" : "locked";
 }
 

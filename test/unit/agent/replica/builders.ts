@@ -43,7 +43,10 @@ const STANDBY: SiteFacts = {
   source: {
     isReachable: true,
     address: ADDRESS,
+    lockedMs: 0,
     quietMs: 0,
+    quietSince: 0,
+    heartbeats: "",
     uuid: OTHER,
     groupName: "",
     isPrimary: true,
@@ -55,6 +58,7 @@ const STANDBY: SiteFacts = {
     purged: "",
   },
   extra: NO_EXTRA,
+  comparison: { differences: [], overriders: [], isFinal: true },
   mayRetry: { receiver: true, applier: true },
   wasSourceAway: false,
 };
