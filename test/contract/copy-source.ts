@@ -35,8 +35,11 @@ export const SOURCE_DATA: readonly string[] = [
   "GRANT SELECT (gross) ON shop.a_view TO buyer",
   "SET sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES'",
   `CREATE TRIGGER shop.zeroth AFTER INSERT ON shop.texts FOR EACH ROW PRECEDES told SET @a = CONCAT('é\\', NEW."id")`,
-  "SET GLOBAL event_scheduler = OFF",
-  "CREATE EVENT shop.eager ON SCHEDULE EVERY 1 SECOND DO DELETE FROM shop.log",
+  "SET GLOBAL event_scheduler = ON",
+  "CREATE TABLE shop.origin (port INT PRIMARY KEY)",
+  "INSERT INTO shop.origin VALUES (@@port)",
+  // It is due at once, and changes data on any server but the source.
+  "CREATE EVENT shop.eager ON SCHEDULE EVERY 1 SECOND DO IF (SELECT port FROM shop.origin) <> @@port THEN DELETE FROM shop.log; END IF",
   "ALTER DATABASE shop COLLATE utf8mb4_bin",
 ];
 

@@ -34,12 +34,18 @@ export function requestFor({ host, port }: Endpoint, from: object = {}): SourceR
   return copyRequestSchema.parse({ replica: { source }, from }) as SourceRequest;
 }
 
-type PodOptions = { readonly port: number; readonly program?: ServerProgram };
+/** What a Cluster has in `spec.server.env` and `spec.mysqld`. */
+type PodSpec = {
+  readonly env?: Readonly<Record<string, string>>;
+  readonly mysqld?: Readonly<Record<string, string>>;
+};
+type PodOptions = PodSpec & { readonly port: number; readonly program?: ServerProgram };
 
 export class CopyPod {
   readonly access: TemporaryServer;
   readonly root: string;
   report: CopyReport | undefined;
+  #spec: PodSpec = {};
   #kill = (): Promise<unknown> => Promise.resolve();
 
   private constructor(root: string, port: number) {
@@ -55,15 +61,22 @@ export class CopyPod {
   }
 
   /** Creates the files and an empty data directory, and starts the temporary mysqld. */
-  static async start(t: Test, { port, program }: PodOptions): Promise<CopyPod> {
+  static async start(t: Test, { port, program, ...spec }: PodOptions): Promise<CopyPod> {
     const pod = new CopyPod(await mkdtemp(`${tmpdir()}/copy-`), port);
     t.teardown(async () => {
       await pod.#kill();
       await rm(pod.root, { recursive: true, force: true, maxRetries: 3 });
     });
     await pod.#writeFiles(program ?? rootServer(findServerRoot()));
+    await pod.#configure(spec);
     await pod.retry();
     return pod;
+  }
+
+  /** Restarts the temporary mysqld with another spec. Nothing may have been copied yet. */
+  async changeSpec(spec: PodSpec): Promise<void> {
+    await this.#configure(spec);
+    (await this.serve("data.replaying", [`--init-file=${this.root}/init.sql`])).close();
   }
 
   /** Starts over, like the Job's next Pod. */
@@ -115,7 +128,7 @@ export class CopyPod {
   }
 
   get #env(): Record<string, string> {
-    return { PATH: `${this.root}:/usr/bin:/bin` };
+    return { ...this.#spec.env, PATH: `${this.root}:/usr/bin:/bin` };
   }
 
   async #initialize(...args: string[]): Promise<void> {
@@ -124,20 +137,29 @@ export class CopyPod {
   }
 
   async #writeFiles({ base, command, plugins }: ServerProgram): Promise<void> {
-    const { access: { login, server: { port } }, root } = this;
+    const { access: { login }, root } = this;
     const user = process.getuid?.() === 0 ? "--user=root" : "";
     const paths = `--basedir=${base} --plugin-dir=${plugins} --lc-messages-dir=${base}/share/mysql`;
     const mysqld = `#!/bin/sh\nexec ${command.join(" ")} "$@" ${user} ${paths}\n`;
     await writeFile(`${root}/mysqld`, mysqld, { mode: 0o755 });
     await writeFile(`${root}/password`, login.password.reveal());
     await mkdir(`${root}/volume`);
+  }
+
+  async #configure(spec: PodSpec): Promise<void> {
+    const { access: { server: { port } }, root } = this;
+    this.#spec = spec;
     const names = { clusterName: "main", podName: "main-0", podNamespace: "db", podUid: "1" };
     const fast = {
       innodb_flush_log_at_trx_commit: 2,
       sync_binlog: 0,
       innodb_flush_method: "nosync",
     };
-    const settings = { leaseName: "main", baseServerId: port * 10, mysqld: fast };
+    const settings = {
+      leaseName: "main",
+      baseServerId: port * 10,
+      mysqld: { ...fast, ...spec.mysqld },
+    };
     await writeMysqldStartupFiles({
       identity: instanceIdentityOf({ ...names, clusterDomain: "test", port }),
       settings: parseAgentSettings(JSON.stringify(settings)),

@@ -41,12 +41,15 @@ t.test(
     );
     await t.rejects(pod.copy(request), { code: "TERMINAL", message: /lists 9 obstacles/ });
     for (const obstacle of pod.report?.obstacles ?? []) {
-      await runSql(source, ...obstacle.replace(/^.*Run: /, "").split("; "));
+      const modes = /Set gtid_mode to (.*?)\./.exec(obstacle)?.[1]?.split(", then ");
+      const steps = modes?.map((mode) => `SET PERSIST gtid_mode = ${mode}`);
+      await runSql(source, ...steps ?? [obstacle.replace(/^.*Run: /, "")]);
     }
 
     const point = await underLoad(source, () => pod.copy(request));
     t.hasStrict(pod.report, { method: "Dump", copiedBytes: pod.report?.totalBytes });
-    t.strictSame([pod.report?.obstacles, pod.report?.warnings], [[], []]);
+    t.strictSame([pod.report?.obstacles, pod.report?.changedColumns], [[], []]);
+    t.match(pod.report?.warnings, { length: 1, 0: /run as an administrator.*`zeroth`/ });
     t.strictSame(await pod.copy(request), point, "a repeated Job finds the complete copy");
     const copy = await pod.takeOver(t);
     t.equal(await readExecutedGtids(copy), point.gtidExecuted, "the agent will recognise the data");

@@ -27,8 +27,10 @@ export const initialCopySchema = z.object({
   totalBytes: z.int(),
   /** What prevents the copy, each with its remedy. */
   obstacles: z.array(z.string()),
-  /** Where the copy differs from its source. */
+  /** Where the copy differs from its source, and what will matter at the cut-over. */
   warnings: z.array(z.string()),
+  /** The columns whose values a dump has changed. Absent in an older Job's report. */
+  changedColumns: z.array(z.string()).optional(),
 });
 
 /** The field in the CRD. It leaves out the properties, so readers must parse the value. */

@@ -25,7 +25,7 @@ const sourceSchema = withValidationRules(
       'Secret with "username" and "password" (at most 32 bytes). A peer needs only "password".',
     ),
     caBundle: z.string().max(65_536).regex(/-----BEGIN CERTIFICATE-----/).describe(
-      "The source's CA certificates, as PEM. Default: TLS without verification.",
+      "The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Default: TLS without verification.",
     ).optional(),
     verifyIdentity: z.boolean().describe(
       "Requires the source's certificate to name the host. Default: false.",

@@ -10,6 +10,7 @@ import type { Endpoint } from "../../mysql/shell/request.ts";
 import { openClonedServer, runClone } from "../create/clone.ts";
 import { removeGroupReplicationState } from "../scratch-server.ts";
 import { listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
+import { lockAccountsWithoutPlugin } from "./accounts.ts";
 import { type CopyContext, withCopySession } from "./context.ts";
 import { accountOf, ACCOUNTS_SQL, firstColumnOf } from "./facts.ts";
 import { isApplicationAccount, isBuiltInAccount } from "../../api/cluster/source-scope.ts";
@@ -57,6 +58,7 @@ export async function copyByClone(
     await removeGroupReplicationState(session);
     await removeChannels(session);
     await removeSourceAccounts(session, context);
+    await lockAccountsWithoutPlugin(session, context.warn);
     const [row] = await session.query(
       "SELECT SUM(ESTIMATE) size FROM performance_schema.clone_progress",
     );

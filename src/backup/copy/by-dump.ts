@@ -10,6 +10,7 @@ import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { createAccounts, readAccounts } from "./accounts.ts";
+import { assertNoObstacles } from "./check.ts";
 import {
   accessToSource,
   type CopyContext,
@@ -25,11 +26,17 @@ import {
   readDefinitions,
 } from "./definitions.ts";
 import { qualifiedNameOf } from "./facts.ts";
-import { copyRows } from "./rows.ts";
+import { copyRows, type RowCopy } from "./rows.ts";
+import { classifyCompressedColumns } from "./schema-obstacles.ts";
 import { isApplicationSchemaSql } from "../../api/cluster/source-scope.ts";
 import { openSnapshot } from "./snapshot.ts";
 
-type Dump = CopyContext & {
+type DumpContext = CopyContext & Pick<RowCopy, "timeZone"> & {
+  /** The donor's time zone tables are filled. They then replace those of the temporary mysqld. */
+  readonly hasZoneTables: boolean;
+};
+
+type Dump = DumpContext & {
   readonly source: ServerAccess;
   /** The source's session that holds the snapshot. */
   readonly reader: Session;
@@ -56,6 +63,8 @@ const DEFAULT_SETTINGS = [
 const SIZES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, TABLE_ROWS count, DATA_LENGTH bytes
   FROM information_schema.TABLES WHERE ${isApplicationSchemaSql("TABLE_SCHEMA")}`;
+const ZONE_TABLES = ["", "_name", "_transition", "_transition_type", "_leap_second"]
+  .map((suffix) => `time_zone${suffix}`);
 /** Unknown database, column or table, and "table definition has changed". */
 const SCHEMA_CHANGE_ERRORS = [1049, 1054, 1146, 1412];
 const SCHEMA_CHANGED = "the source's schema changed during the dump. Pause schema changes, " +
@@ -63,7 +72,7 @@ const SCHEMA_CHANGED = "the source's schema changed during the dump. Pause schem
 
 /** Returns the GTID set of the copy. */
 export async function copyByDump(
-  context: CopyContext,
+  context: DumpContext,
   donor: Endpoint,
   signal: AbortSignal,
 ): Promise<string> {
@@ -99,6 +108,7 @@ async function runDump(dump: Dump, signal: AbortSignal): Promise<string> {
   const { inspector, log, reader, source, writer } = dump;
   const alterations = await countTableAlterations(inspector);
   const before = await readDefinitions(inspector);
+  assertNoObstacles(classifyCompressedColumns(before));
   const tables = before.filter(({ kind }) => kind === "TABLE").map(({ id }) => id);
   const snapshot = await openSnapshot(reader, { source, tables }, signal);
   log.info("snapshot opened", snapshot);
@@ -109,7 +119,10 @@ async function runDump(dump: Dump, signal: AbortSignal): Promise<string> {
     definitions.filter(({ kind }) => kinds.includes(kind));
 
   await setSessionVariables(writer, [...LOAD_SETTINGS, ...DEFAULT_SETTINGS]);
-  await createAccounts(writer, accounts);
+  await reader.query("SET SESSION character_set_results = NULL");
+  await reader.query("SAVEPOINT no_table");
+  if (dump.hasZoneTables) await copyZoneTables(dump);
+  await createAccounts(writer, accounts, dump.warn);
   await createTablespaces(writer, ofKind("TABLE"));
   for (const one of ofKind("DATABASE", "TABLE", "FUNCTION", "PROCEDURE", "EVENT")) {
     await createObject(writer, one);
@@ -120,6 +133,16 @@ async function runDump(dump: Dump, signal: AbortSignal): Promise<string> {
   for (const trigger of ofKind("TRIGGER")) await createObject(writer, trigger);
   await writer.query("SET GLOBAL gtid_purged = ?", [snapshot.gtids]);
   return snapshot.gtids;
+}
+
+/** With the source's tables, a named zone exists here too and has the same rules, as in a clone. */
+async function copyZoneTables(dump: Dump): Promise<void> {
+  for (const name of ZONE_TABLES) {
+    const id = quoteIdentifier("mysql", name);
+    await dump.writer.query(`TRUNCATE TABLE ${id}`);
+    await copyRows({ ...dump, count: () => {} }, { id, schema: "mysql", name, statement: "" });
+  }
+  await dump.reader.query("ROLLBACK TO SAVEPOINT no_table");
 }
 
 async function copyTables(
@@ -136,8 +159,6 @@ async function copyTables(
   const report = (bytes: number): void =>
     progress({ method: "Dump", copiedBytes: finishedBytes + Math.floor(bytes), totalBytes });
   report(0);
-  await reader.query("SET SESSION character_set_results = NULL");
-  await reader.query("SAVEPOINT no_table");
   for (const table of tables) {
     const { bytes = 0, count: estimate = 0 } = sizes.get(table.id) ?? {};
     let copied = 0;
@@ -174,7 +195,10 @@ async function createObject(writer: Session, definition: Definition): Promise<vo
   } catch (cause) {
     if (sqlErrno(cause) === undefined) throw cause;
     const what = `${kind.toLowerCase()} ${id}`;
-    throw new TerminalError(`cannot create the ${what}; change it at the source`, { cause });
+    throw new TerminalError(
+      `cannot create the ${what}; use the method Clone, or make it valid for this MySQL version at the source`,
+      { cause },
+    );
   } finally {
     await writer.query(`SET SESSION ${DEFAULT_SETTINGS.join()}`);
     if (differs) await writer.query("ALTER DATABASE COLLATE ?", [String(current)]);

@@ -3,10 +3,10 @@
 import type { SourceRequest } from "../../api/backup/initial-copy.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import { SqlError } from "../../mysql/session.ts";
-import { type Endpoint, formatEndpoint } from "../../mysql/shell/request.ts";
+import type { Endpoint } from "../../mysql/shell/request.ts";
 import { accessToSource, type CopyContext, withCopySession } from "./context.ts";
-import { readServerFacts, type ServerFacts } from "./facts.ts";
-import { classifyPassword, type SourceFacts } from "./obstacles.ts";
+import { readServerFacts, type ServerFacts, type SourceFacts } from "./facts.ts";
+import { classifyPassword, classifyVerifiedHosts } from "./obstacles.ts";
 
 /** The check has found obstacles. The message has the first one only. */
 export class ObstaclesError extends TerminalError {
@@ -26,12 +26,20 @@ export function donorOf({ from, replica: { source } }: SourceRequest): Endpoint 
   return { host: from.host ?? source.host, port: from.port ?? source.port };
 }
 
-/** @throws ObstaclesError if a login cannot work, and Error if a retry may help */
+export function formatAddress({ host, port }: Endpoint): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+/**
+ * These logins also verify the donor's identity for a clone, whose own connection checks only the CA.
+ * @throws ObstaclesError if a login cannot work, and Error if a retry may help
+ */
 export async function readSourceFacts(
   context: CopyContext,
   request: SourceRequest,
   signal: AbortSignal,
 ): Promise<Omit<SourceFacts, "target" | "freeBytes">> {
+  assertNoObstacles(classifyVerifiedHosts(request.replica.source, donorOf(request).host));
   const passwordBytes = Buffer.byteLength(context.sourceLogin.password.reveal());
   const read = async (server: Endpoint): Promise<ServerFacts> => {
     try {
@@ -39,16 +47,19 @@ export async function readSourceFacts(
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
       const { isPermanent, remedy } = classifyLoginFailure(error, request.replica.peer);
-      const message = `Cannot read ${formatEndpoint(server)}: ${describeError(error)}. ${remedy}`;
+      const message = `Cannot read ${formatAddress(server)}: ${describeError(error)}. ${remedy}`;
       const others = classifyPassword(passwordBytes);
       if (isPermanent || others.length > 0) throw new ObstaclesError([`${message}.`, ...others]);
       throw new Error(message);
     }
   };
   const donor = await read(donorOf(request));
-  const isSame = formatEndpoint(donorOf(request)) === formatEndpoint(request.replica.source);
+  const isSame = formatAddress(donorOf(request)) === formatAddress(request.replica.source);
   const source = isSame ? donor : await read(request.replica.source);
-  return { ...request, donor, source, passwordBytes };
+  // Two addresses may lead to one server.
+  const isAlias = source.variables.server_uuid === donor.variables.server_uuid &&
+    source.variables.server_id === donor.variables.server_id;
+  return { ...request, donor: isAlias ? source : donor, source, passwordBytes };
 }
 
 function classifyLoginFailure(

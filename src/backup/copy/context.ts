@@ -15,8 +15,8 @@ export type CopyContext = TemporaryServer & {
   readonly runDirectory: string;
   readonly log: Logger;
   readonly progress: (progress: CopyProgress) => void;
-  /** Reports a difference between the copy and its source. */
-  readonly warn: (message: string) => void;
+  /** Reports a difference from the source. `changedColumn` is given if values differ. */
+  readonly warn: (message: string, changedColumn?: string) => void;
 };
 
 /** Listing the tables of a large server, or checking one large table, can take this long. */

@@ -34,9 +34,11 @@ import { CloneRefusedError, copyByClone } from "./by-clone.ts";
 import { copyByDump } from "./by-dump.ts";
 import { assertNoObstacles, donorOf, readSourceFacts } from "./check.ts";
 import { accessToSource, type CopyContext, withCopySession } from "./context.ts";
-import { readServerFacts } from "./facts.ts";
-import { classifyClusterClone, type CopyFacts, decideSourceCopy } from "./obstacles.ts";
+import { type CopyFacts, readServerFacts } from "./facts.ts";
+import { classifyClusterClone, decideSourceCopy } from "./obstacles.ts";
 import { classifyTables } from "./schema-obstacles.ts";
+import { defaultZoneOf } from "./time-obstacles.ts";
+import { classifyWarnings } from "./warnings.ts";
 
 type ClusterRequest = { readonly members: readonly Endpoint[] };
 type TargetFacts = Omit<CopyFacts, "donor">;
@@ -79,7 +81,7 @@ export async function copyServer(
     throw new Error("the copy lacks transactions that the source had before it was copied");
   }
   // A table may have been created since the check.
-  if ("replica" in request) assertNoObstacles(classifyTables(copy, target).flat());
+  if ("replica" in request) assertNoObstacles(classifyTables(copy, target, true).flat());
   await withCopySession(
     options,
     (session) => stopTemporaryServer(session, options, signal),
@@ -103,10 +105,17 @@ async function copySource(
 ): Promise<string> {
   const facts = { ...request, ...await readSourceFacts(context, request, signal) };
   const { method, obstacles } = decideSourceCopy(facts);
+  for (const warning of classifyWarnings(facts)) context.warn(warning);
   assertNoObstacles(obstacles);
   const donor = donorOf(request);
   context.log.info("copying", { from: donor.host, method });
-  if (method === "Dump") return await copyByDump(context, donor, signal);
+  if (method === "Dump") {
+    const zones = {
+      timeZone: defaultZoneOf(facts.source),
+      hasZoneTables: facts.donor.zoneNames.length > 0,
+    };
+    return await copyByDump({ ...context, ...zones }, donor, signal);
+  }
   try {
     await copyByClone(context, donor, signal);
     return facts.donor.executed;

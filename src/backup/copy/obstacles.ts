@@ -1,74 +1,72 @@
 // Pure: decides whether a source can be copied and followed, and by which method. Every obstacle is
-// one message that ends with its remedy.
+// one message that ends with its remedy. A remedy must not harm the source or its replicas.
 
-import type { CopyMethod, SourceRequest } from "../../api/backup/initial-copy.ts";
-import { MAX_SOURCE_PASSWORD_BYTES } from "../../api/cluster/replica-fields.ts";
+import type { CopyMethod } from "../../api/backup/initial-copy.ts";
+import { MAX_SOURCE_PASSWORD_BYTES, type ReplicaSpec } from "../../api/cluster/replica-fields.ts";
+import { isApplicationAccount, SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
 import { parseVersion, seriesOf, SUPPORTED_MYSQL_SERIES } from "../../api/cluster/version.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
-import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
-import type { ServerFacts } from "./facts.ts";
+import { classifyDonor } from "./donor-obstacles.ts";
+import type { CopyFacts, ServerFacts, SourceFacts } from "./facts.ts";
+import { classifyBinaryLog } from "./log-obstacles.ts";
+import { interleave, type MessagesByKind, when } from "./messages.ts";
+import { XA_PRIVILEGE } from "./prepared-xa.ts";
+import { describeSettingChange, haveSameVendor } from "./providers.ts";
 import {
   classifyMissingDefiners,
   classifyOmittedDefiners,
   classifyTables,
 } from "./schema-obstacles.ts";
-import { isApplicationAccount, SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
-
-export type CopyFacts = {
-  /** The server that is copied. */
-  readonly donor: ServerFacts;
-  /** The temporary mysqld, which has the first member's version and settings. */
-  readonly target: ServerFacts;
-  readonly freeBytes: number;
-};
-
-export type SourceFacts = CopyFacts & SourceRequest & {
-  /** The server that is followed. If it is not the donor, it was read after the donor. */
-  readonly source: ServerFacts;
-  readonly passwordBytes: number;
-};
+import { classifyDormantEvents, classifyNamedZones, classifySystemZone } from "./time-obstacles.ts";
 
 export type CopyDecision = {
   readonly method: CopyMethod;
   readonly obstacles: readonly string[];
 };
 
-/** For each kind of obstacle, its instances. */
-type Obstacles = readonly (readonly string[])[];
-
 const FOLLOW_PRIVILEGES = ["REPLICATION SLAVE", "REPLICATION CLIENT", "SELECT"];
 const PRIVILEGES_BY_METHOD = {
   Clone: ["SELECT", "BACKUP_ADMIN"],
   Dump: ["SELECT", "EVENT", "SHOW VIEW", "TRIGGER", "LOCK TABLES"],
 };
-const MIN_RETENTION_HOURS = 24;
 const MIN_CLONE_PACKET_BYTES = 2 << 20;
-const GTID_MODES = ["OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"];
-
-const when = (applies: boolean, message: string): string[] => applies ? [message] : [];
+/**
+ * The settings that the Cluster must take from the source. Where a value is given, only that one
+ * matters: it lets the source accept statements at which the standby would stop.
+ */
+export const REQUIRED_SETTINGS: Readonly<Record<string, string | undefined>> = {
+  lower_case_table_names: undefined,
+  partial_revokes: undefined,
+  log_bin_trust_function_creators: "ON",
+  innodb_strict_mode: "OFF",
+};
 
 /** The decision for `initFrom.source`. */
 export function decideSourceCopy(facts: SourceFacts): CopyDecision {
-  const { donor, from, replica } = facts;
+  const { donor, from, replica, source } = facts;
   const method = decideMethod(facts);
   const obstacles = interleave([
     ...classifyVersion(facts),
     classifyPassword(facts.passwordBytes),
     ...classifyPrivileges(facts, method),
-    ...classifyBinaryLog(facts.source),
-    classifyRetention(facts),
+    ...classifyBinaryLog(facts),
     classifyServerIds(facts),
-    ...classifyDonorHistory(facts),
+    ...classifyDonor(facts),
     ...classifyTarget(facts),
-    ...classifyTables(donor, facts.target),
+    classifyApplierSettings(facts),
+    classifySystemZone(facts),
+    classifyNamedZones(facts, method),
+    classifyDormantEvents(source),
+    ...classifyTables(donor, facts.target, source.hasReplicas || donor !== source),
     classifyAuthentication(facts),
     classifyOmittedDefiners(donor),
     // A peer already runs as a Cluster without these definers.
     replica.peer ? [] : classifyMissingDefiners(donor),
     ...method === "Clone" ? classifyClone(facts, from.host ?? replica.source.host) : [
-      donor.brokenViews.map((name) => `The view ${name} is invalid. Run: DROP VIEW ${name};`),
+      donor.brokenViews.map((name) =>
+        `The view ${name} is invalid. Repair it, or drop it if nothing needs its definition. Run: DROP VIEW ${name};`
+      ),
     ],
   ]);
   return { method, obstacles };
@@ -88,20 +86,27 @@ function decideMethod(facts: SourceFacts): CopyMethod {
   if (from.method !== "Auto") return from.method;
   const canClone = classifyClone(facts, from.host ?? replica.source.host).flat().length === 0 &&
     missingPrivileges(donor, ["BACKUP_ADMIN"]).length === 0;
-  return canClone ? "Clone" : "Dump";
-}
-
-/** Puts one obstacle of each kind first, so that a truncated list still shows every kind. */
-function interleave(kinds: Obstacles): string[] {
-  const first = kinds.flatMap((kind) => kind.slice(0, 1));
-  return [...new Set([...first, ...kinds.flat()])];
+  // A peer's account is meant to clone, so the user is told what prevents that.
+  const mustClone = replica.peer && missingPrivileges(donor, PRIVILEGES_BY_METHOD.Dump).length > 0;
+  return canClone || mustClone ? "Clone" : "Dump";
 }
 
 export function classifyPassword(bytes: number): string[] {
   return when(
     bytes > MAX_SOURCE_PASSWORD_BYTES,
-    `Replication cannot send a password of more than ${MAX_SOURCE_PASSWORD_BYTES} bytes. Put a ` +
-      "shorter one into credentialsSecret, and run as that account: SET PASSWORD = '...';",
+    `Replication cannot send a password of more than ${MAX_SOURCE_PASSWORD_BYTES} bytes. Create a ` +
+      "separate account with a shorter one, and put it into credentialsSecret.",
+  );
+}
+
+/** Neither the driver nor MySQL's channel can match such a host with a certificate's names. */
+export function classifyVerifiedHosts(source: ReplicaSpec["source"], donorHost: string): string[] {
+  return [...new Set([source.host, donorHost])].flatMap((host) =>
+    when(
+      source.verifyIdentity && /^[\d.]+$|:|\.$/.test(host),
+      `verifyIdentity cannot check the host ${host}. Use a DNS name that its certificate lists, ` +
+        "without a final dot.",
+    )
   );
 }
 
@@ -111,7 +116,7 @@ function versionOf({ variables }: ServerFacts): { series: string; patch: number;
   return { series: version ? seriesOf(version) : "", patch: version?.patch ?? 0, text };
 }
 
-function classifyVersion({ donor, source, target }: SourceFacts): Obstacles {
+function classifyVersion({ donor, source, target }: SourceFacts): MessagesByKind {
   const supported: readonly string[] = SUPPORTED_MYSQL_SERIES;
   const ours = versionOf(target).series;
   return [source, donor].map((server) => {
@@ -120,7 +125,11 @@ function classifyVersion({ donor, source, target }: SourceFacts): Obstacles {
       return ["MySQL cannot follow MariaDB. Load a dump with kubectl mysql import instead."];
     }
     if (!supported.includes(series)) {
-      return [`The source runs MySQL ${text}. Upgrade it to one of ${supported.join(", ")}.`];
+      return [
+        `The source runs MySQL ${text}. Upgrade it to one of ${
+          supported.join(", ")
+        }, after its replicas.`,
+      ];
     }
     const ahead = supported.indexOf(ours) - supported.indexOf(series);
     return when(
@@ -141,11 +150,13 @@ function missingPrivileges({ grants }: ServerFacts, needed: readonly string[]): 
 function classifyPrivileges(
   { donor, replica, source }: SourceFacts,
   method: CopyMethod,
-): Obstacles {
+): MessagesByKind {
   const account = quoteAccount(source.account);
   const missing = new Set([
     ...missingPrivileges(source, [...FOLLOW_PRIVILEGES, ...replica.peer ? [] : ["EVENT"]]),
-    ...missingPrivileges(donor, PRIVILEGES_BY_METHOD[method]),
+    // Without REPLICATION CLIENT, a replica's filters are hidden.
+    ...missingPrivileges(donor, [...PRIVILEGES_BY_METHOD[method], "REPLICATION CLIENT"]),
+    ...missingPrivileges(donor, method === "Dump" && donor.usesXa ? [XA_PRIVILEGE] : []),
   ]);
   const caveat = missing.has("SELECT") ? ", so tables and accounts are not fully checked" : "";
   // A partial revoke would hide a schema, or some of its objects, without any error.
@@ -158,65 +169,13 @@ function classifyPrivileges(
       `The account has a partial revoke. Run: GRANT ${lost} ON \`${schema}\`.* TO ${account};`,
     );
   });
-  const grant = `GRANT ${[...missing].join(", ")} ON *.* TO ${account};`;
-  return [
-    when(
-      missing.size > 0,
-      `The account lacks privileges (method ${method})${caveat}. Run: ${grant}`,
-    ),
-    revoked,
-  ];
-}
-
-function classifyBinaryLog(source: ServerFacts): Obstacles {
-  const { binlog_format: format = "ROW", gtid_mode: mode = "ON", log_bin } = source.variables;
-  const { log_replica_updates, log_slave_updates } = source.variables;
-  const isRds = source.rdsRetentionHours !== undefined;
-  const gtidSteps = GTID_MODES.slice(GTID_MODES.indexOf(mode) + 1)
-    .map((step) => `SET PERSIST gtid_mode = ${step};`).join(" ");
-  const gtidRemedy = isRds
-    ? "Set gtid-mode and enforce_gtid_consistency to ON in its parameter group, and reboot it."
-    : `Run: SET PERSIST enforce_gtid_consistency = ON; ${gtidSteps}`;
-  const formatRemedy = isRds
-    ? "Set binlog_format to ROW in its parameter group."
-    : "Run: SET PERSIST binlog_format = 'ROW';";
-  const logRemedy = isRds
-    ? "Turn on its automated backups."
-    : "Restart it with the option log_bin.";
-  return [
-    when(log_bin !== "ON", `The source writes no binary log. ${logRemedy}`),
-    when(mode !== "ON", `The source has gtid_mode=${mode}. ${gtidRemedy}`),
-    when(
-      format !== "ROW",
-      `The source has binlog_format=${format}; its clients must reconnect after the change. ${formatRemedy}`,
-    ),
-    when(
-      source.hasLogFilter,
-      "The source filters its binary log. Restart it without binlog_do_db and binlog_ignore_db.",
-    ),
-    when(
-      source.hasChannel && (log_replica_updates ?? log_slave_updates) !== "ON",
-      "The source does not log what it replicates. Restart it with log_replica_updates=ON.",
-    ),
-  ];
-}
-
-function classifyRetention({ replica, source }: SourceFacts): string[] {
-  const { rdsRetentionHours, variables } = source;
-  const needed = MIN_RETENTION_HOURS + Math.ceil(replica.delaySeconds / 3600);
-  const problem = `The source keeps its binary logs for less than ${needed} hours. Run:`;
-  if (rdsRetentionHours !== undefined) {
-    return when(
-      rdsRetentionHours < needed,
-      `${problem} CALL mysql.rds_set_configuration('binlog retention hours', ${needed});`,
-    );
-  }
-  const seconds = Number(variables.binlog_expire_logs_seconds) ||
-    Number(variables.expire_logs_days) * 86_400 || Infinity;
-  return when(
-    variables.binlog_expire_logs_auto_purge !== "OFF" && seconds < needed * 3600,
-    `${problem} SET PERSIST binlog_expire_logs_seconds = ${needed * 3600};`,
-  );
+  const privileges = `${[...missing].join(", ")} ON *.*`;
+  const problem = replica.peer && method === "Dump"
+    ? "The peer's account may only clone, because a dump needs privileges that let it write. " +
+      "Use the method Clone, or grant them at the other site only until the copy is complete " +
+      `(REVOKE ${privileges} FROM ${account} takes them back)`
+    : `The account lacks privileges (method ${method})${caveat}`;
+  return [when(missing.size > 0, `${problem}. Run: GRANT ${privileges} TO ${account};`), revoked];
 }
 
 function classifyServerIds({ replica, source, target }: SourceFacts): string[] {
@@ -229,7 +188,13 @@ function classifyServerIds({ replica, source, target }: SourceFacts): string[] {
     ids.some((id) => id >= first && id < first + MAX_MEMBERS);
   let free = 1000;
   while (free === base || overlaps(free)) free += 1000;
-  if (own === 0) return [`The source has no server ID. Run: SET PERSIST server_id = ${free};`];
+  if (own === 0) {
+    return [
+      `The source has no server ID. It needs one that no other server has. ${
+        describeSettingChange(source, "server_id", free)
+      }`,
+    ];
+  }
   return when(
     overlaps(base),
     `The server IDs ${base} to ${base + MAX_MEMBERS - 1} of this Cluster overlap the source's. ` +
@@ -237,27 +202,7 @@ function classifyServerIds({ replica, source, target }: SourceFacts): string[] {
   );
 }
 
-function classifyDonorHistory({ donor, source }: SourceFacts): Obstacles {
-  if (donor === source) return [];
-  const executed = new GtidSet(donor.executed);
-  const extra = String(executed.minus(new GtidSet(source.executed)));
-  const replica = "The replica in spec.initFrom.source";
-  return [
-    when(donor.variables.gtid_mode !== "ON", `${replica} has no GTIDs. Name another replica.`),
-    when(
-      extra !== "",
-      `${replica} has transactions that the source lacks: ${
-        describeGtidSet(extra)
-      }. Name another replica.`,
-    ),
-    when(
-      !executed.contains(new GtidSet(source.purged)),
-      `${replica} lacks transactions that the source has purged. Name another replica.`,
-    ),
-  ];
-}
-
-function classifySetting({ donor, target }: CopyFacts, name: string): string[] {
+function classifySetting({ donor, target }: Omit<CopyFacts, "freeBytes">, name: string): string[] {
   const [theirs, ours] = [donor.variables[name], target.variables[name]];
   return when(
     theirs !== undefined && theirs !== ours,
@@ -265,7 +210,14 @@ function classifySetting({ donor, target }: CopyFacts, name: string): string[] {
   );
 }
 
-function classifyTarget(facts: CopyFacts): Obstacles {
+function classifyApplierSettings({ source, target }: SourceFacts): string[] {
+  return Object.entries(REQUIRED_SETTINGS)
+    .filter(([name, value]) => value !== undefined && source.variables[name] === value)
+    .flatMap(([name]) => classifySetting({ donor: source, target }, name))
+    .map((message) => `A schema change could stop replication. ${message}`);
+}
+
+function classifyTarget(facts: CopyFacts): MessagesByKind {
   const bytes = facts.donor.tables.reduce((sum, table) => sum + table.bytes, 0);
   const gib = (size: number): string => `${(size / 2 ** 30).toFixed(2)} GiB`;
   return [
@@ -281,19 +233,20 @@ function classifyTarget(facts: CopyFacts): Obstacles {
   ];
 }
 
+/** An account whose plugin the Cluster cannot have is copied locked instead (accounts.ts). */
 function classifyAuthentication({ donor, target }: CopyFacts): string[] {
-  return donor.accounts.filter(isApplicationAccount)
-    .filter(({ plugin }) => !target.plugins.includes(plugin))
-    .map((account) => {
-      const canEnable = account.plugin === "mysql_native_password" &&
-        versionOf(target).series === "8.4";
-      return `This Cluster lacks the authentication plugin ${account.plugin}. ` +
-        (canEnable ? 'Set mysql_native_password: "ON" in spec.mysqld, or run: ' : "Run: ") +
-        `ALTER USER ${quoteAccount(account)} IDENTIFIED WITH caching_sha2_password BY '...';`;
-    });
+  const plugin = "mysql_native_password";
+  const user = donor.accounts.filter(isApplicationAccount)
+    .find((account) => account.plugin === plugin && !account.isLocked);
+  if (user === undefined || target.plugins.includes(plugin)) return [];
+  return when(
+    versionOf(target).series === "8.4",
+    `This Cluster lacks the authentication plugin of accounts such as ${quoteAccount(user)}. ` +
+      `Set ${plugin}: "ON" in spec.mysqld.`,
+  );
 }
 
-function classifyClone(facts: CopyFacts, host: string): Obstacles {
+function classifyClone(facts: CopyFacts, host: string): MessagesByKind {
   const { donor, target } = facts;
   const [theirs, ours] = [versionOf(donor), versionOf(target)];
   // Before 8.0.37, CLONE works only between servers of the same release.
@@ -310,12 +263,19 @@ function classifyClone(facts: CopyFacts, host: string): Obstacles {
       `A clone needs the source's platform, ${platformOf(donor)}. Use such nodes, or a dump.`,
     ),
     when(
+      !haveSameVendor(donor, target),
+      `The source is another vendor's build (${donor.variables.version_comment}), whose files ` +
+        "this Cluster may misread. Use the method Dump.",
+    ),
+    when(
       !donor.plugins.includes("clone"),
       "The source lacks the clone plugin. Run: INSTALL PLUGIN clone SONAME 'mysql_clone.so';",
     ),
     when(
       Number(donor.variables.max_allowed_packet) < MIN_CLONE_PACKET_BYTES,
-      `A clone needs larger packets. Run: SET PERSIST max_allowed_packet = ${MIN_CLONE_PACKET_BYTES};`,
+      `A clone needs larger packets. ${
+        describeSettingChange(donor, "max_allowed_packet", MIN_CLONE_PACKET_BYTES)
+      }`,
     ),
     when(host.includes(":"), "A clone cannot use an IPv6 address. Use the source's DNS name."),
     classifySetting(facts, "innodb_page_size"),

@@ -33,10 +33,17 @@ export async function withCopyReport<T>(
 ): Promise<T> {
   let progress: CopyProgress = { copiedBytes: 0, totalBytes: 0 };
   let obstacles: string[] = [];
-  const warnings: string[] = [];
+  // The check runs twice if a refused clone is followed by a dump.
+  const warnings = new Set<string>();
+  const changedColumns: string[] = [];
   let published: CopyReport | undefined;
   const publishChange = async (): Promise<void> => {
-    const report = { ...progress, obstacles, warnings: truncateMessages(warnings) };
+    const report = {
+      ...progress,
+      obstacles,
+      warnings: truncateMessages([...warnings]),
+      changedColumns: truncateMessages(changedColumns),
+    };
     if (sameJson(report, published)) return;
     try {
       await publish(report);
@@ -53,9 +60,10 @@ export async function withCopyReport<T>(
     }
     await publishChange();
   })();
-  const warn = (warning: string): void => {
+  const warn = (warning: string, changedColumn?: string): void => {
     log.warn("the copy has a warning", { warning });
-    warnings.push(warning);
+    warnings.add(warning);
+    if (changedColumn !== undefined) changedColumns.push(changedColumn);
   };
   try {
     return await work({ progress: (latest) => progress = latest, warn });

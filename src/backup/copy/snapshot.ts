@@ -7,10 +7,16 @@
 //   2. Otherwise a second session locks all tables for reading, which waits for their writers.
 //   3. Writers take precedence over a waiting read lock, so overlapping transactions can keep it
 //      waiting forever. The last resort is a write lock, which also delays readers.
+//
+// No XA transaction may be prepared either (prepared-xa.ts).
 
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
+import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
+import { assertNoObstacles } from "./check.ts";
 import { type ServerAccess, withCopySession } from "./context.ts";
+import { when } from "./messages.ts";
+import { readPreparedXids } from "./prepared-xa.ts";
 
 export type SnapshotLock = "none" | "READ" | "WRITE";
 export type Snapshot = { readonly gtids: string; readonly lock: SnapshotLock };
@@ -21,6 +27,8 @@ const LOCKS = ["READ", "WRITE", "READ", "WRITE", "READ", "WRITE"] as const;
 const LOCK_TIMEOUT_MS = 2_000;
 /** Lets the applications catch up after a failed attempt. */
 const PAUSE_MS = 2_000;
+/** An XA transaction that stays prepared for this many pauses is not about to end. */
+const XA_PAUSES = 3;
 /** Lock wait timeout, deadlock, and a write lock on a read-only server. */
 const LOCK_ERRORS = [1205, 1213, 1290];
 
@@ -31,6 +39,7 @@ export async function openSnapshot(
   signal: AbortSignal,
 ): Promise<Snapshot> {
   await reader.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+  await waitForPreparedXa(reader, source, signal);
   for (let attempt = 0; attempt < ATTEMPTS_WITHOUT_LOCK; attempt++) {
     const snapshot = await startTransaction(reader, "none");
     if (snapshot !== undefined) return snapshot;
@@ -46,9 +55,31 @@ export async function openSnapshot(
     await source.clock.sleep(PAUSE_MS, signal);
   }
   throw new Error(
-    "cannot lock the source's tables to open a snapshot. End its long transactions (see " +
-      "information_schema.INNODB_TRX), or name a stopped replica in spec.initFrom.source.host",
+    "cannot lock the source's tables to open a snapshot. Wait until its long transactions have " +
+      "ended (see information_schema.INNODB_TRX), or name a stopped replica in spec.initFrom.source.host",
   );
+}
+
+/** Such a transaction keeps its locks, so locking the tables would only block the applications. */
+async function waitForPreparedXa(
+  reader: Session,
+  { clock }: ServerAccess,
+  signal: AbortSignal,
+): Promise<void> {
+  let waiting = await readPreparedXids(reader);
+  for (let pauses = 0; pauses < XA_PAUSES && waiting.length > 0; pauses++) {
+    await clock.sleep(PAUSE_MS, signal);
+    const prepared = new Set(await readPreparedXids(reader));
+    waiting = waiting.filter((xid) => prepared.has(xid));
+  }
+  assertNoObstacles(when(
+    waiting.length > 0,
+    `A dump would lack the rows of the prepared XA transactions ${
+      formatTruncatedNameList(waiting)
+    }. ` +
+      "Let their transaction manager end them, because only it knows whether they must commit. " +
+      "If the copied server is a stopped replica, let it catch up.",
+  ));
 }
 
 async function lockTables(locker: Session, locks: readonly string[]): Promise<boolean> {
@@ -74,7 +105,8 @@ async function startTransaction(
   // Under a lock, a replica's applier may own a GTID while it waits for that lock.
   const isCommitting = lock === "none" &&
     (await reader.query("SELECT @@GLOBAL.gtid_owned owned"))[0]?.owned !== "";
-  if (!isCommitting && await readExecutedGtids(reader) === gtids) return { gtids, lock };
+  const isClean = !isCommitting && (await readPreparedXids(reader)).length === 0;
+  if (isClean && await readExecutedGtids(reader) === gtids) return { gtids, lock };
   await reader.query("ROLLBACK");
   return undefined;
 }

@@ -49,7 +49,7 @@ t.test("every snapshot has exactly the transactions of its GTID set", LIMIT, asy
   t.ok(locks.includes("WRITE"), "overlapping transactions keep a read lock waiting");
 
   t.teardown(await server.hold("BEGIN", "INSERT INTO shop.ticks VALUES ()"));
-  await t.rejects(takeSnapshot(), /End its long transactions/);
+  await t.rejects(takeSnapshot(), /its long transactions/);
 });
 
 t.test("a disturbed dump fails, and the next attempt starts over", LIMIT, async (t) => {
@@ -94,7 +94,8 @@ t.test("a disturbed dump fails, and the next attempt starts over", LIMIT, async 
   await pod.copy(request);
   const growthMb = (process.resourceUsage().maxRSS - before) / 1024;
   t.ok(growthMb < 200, `700 MB were copied with ${growthMb} MB more memory`);
-  t.match(pod.report?.warnings, [
+  t.strictSame(pod.report?.changedColumns, ["`shop`.`exact`.`j`"]);
+  t.match(pod.report?.warnings.slice(-3), [
     /method is Dump.*latin1/,
     /Not copied: GRANT INSERT/,
     /JSON column/,

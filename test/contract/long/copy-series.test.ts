@@ -38,7 +38,8 @@ for (const { grant, method, name, pod: options } of CASES) {
       await runSql(source, `GRANT ${grant} ON *.* TO mover`);
       const pod = await CopyPod.start(t, { port: 14_881, ...options });
       await underLoad(source, () => pod.copy(requestFor(source.server)));
-      t.strictSame([pod.report?.method, pod.report?.warnings], [method, []]);
+      t.equal(pod.report?.method, method);
+      t.match(pod.report?.warnings, { length: 1, 0: /run as an administrator.*`zeroth`/ });
       await assertFollowsExactly(t, await pod.takeOver(t), source);
     },
   );
