@@ -33,6 +33,11 @@ const PROVIDER_USERS = [
   "debian-sys-maint",
 ];
 
+/** True for an account of the provider or of MySQL itself, which no application uses. */
+export function isProviderAccount({ user }: AccountName): boolean {
+  return PROVIDER_USERS.includes(user) || user.startsWith("mysql.");
+}
+
 /** True for an account that every Cluster has, with its own password. */
 export function isBuiltInAccount({ host, user }: AccountName): boolean {
   return /^mysql\.(sys|session|infoschema)$/.test(user) ||
