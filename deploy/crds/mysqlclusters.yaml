@@ -1497,7 +1497,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         caBundle:
                           type: string
-                          description: "The source's CA certificates, as PEM. Default: TLS without verification."
+                          description: "The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Default: TLS without verification."
                           maxLength: 65536
                           pattern: -----BEGIN CERTIFICATE-----
                         verifyIdentity:
@@ -1753,6 +1753,12 @@ spec:
                       type: integer
                       description: How far the standby is behind; absent if unknown.
                       format: int64
+                    errant:
+                      type: string
+                      description: The GTIDs in which a diverged standby differs from its source.
+                    needsCopy:
+                      type: boolean
+                      description: True if a transaction fails in a way that no retry cures.
                     cutover:
                       type: string
                       description: Why a requested cut-over waits.

@@ -152,6 +152,7 @@ const OPERATOR_REASONS = {
   EvenMembers: "one member fewer would tolerate as many failures",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
+  SourceNotVerified: "without replica.source.caBundle, an impostor could obtain the password",
   MixedVersions: "the members run different versions",
 } as const;
 

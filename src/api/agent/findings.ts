@@ -17,6 +17,7 @@ export const FINDING_REASONS = {
   DefinersMissing: "replicated objects need an account that this Cluster lacks",
   SourceDiffers:
     "a standby's schemas, accounts, events or settings differ from its source's, which holds a cut-over",
+  PeerNotFollowing: "the standby site is broken or lags, so losing this site would lose writes",
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
@@ -24,9 +25,9 @@ export const FINDING_REASONS = {
   SwitchoverBlocked:
     "a switchover is blocked by a long statement, a lagging member or differing schemas",
   BinaryLogsPurged:
-    "low space forced a purge of binary logs that the archive or an absent member needed",
+    "low space forced a purge of binary logs that the archive, an absent member or the peer site needed",
   BinaryLogsRetained:
-    "binary logs use too much space, but the archive or an absent member needs them",
+    "binary logs use too much space, but the archive, an absent member or the peer site needs them",
   VolumeSpaceLow: "a member's data volume has little free space, even after purging binary logs",
   VolumeAtMaximum: "a data volume is filling up and has reached spec.volumeAutoExpansion.maxSize",
   MemoryOvercommitted: "sizes that the user has set do not fit the memory limit",
@@ -59,6 +60,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   ActionFailing: "degraded",
   DefinersMissing: "degraded",
   SourceDiffers: "warning",
+  PeerNotFollowing: "degraded",
   ConnectionsExhausted: "degraded",
   SettingOverridden: "unapplied",
   RootPasswordDiffers: "unapplied",

@@ -39,8 +39,11 @@ export class SourceObserver {
     this.#writes = new SourceWriteWatcher(options.clock);
   }
 
-  /** Never throws. */
-  async observe({ executed, id, record, spec, viewId }: LocalSiteFacts): Promise<SourceFacts> {
+  /** Never throws. `inspect` reads more in the same session, and its failure counts as an absence. */
+  async observe(
+    { executed, id, record, spec, viewId }: LocalSiteFacts,
+    inspect?: (session: Session, state: SourceState) => Promise<void>,
+  ): Promise<SourceFacts> {
     const { clock } = this.#options;
     if (spec === undefined) {
       return { isReachable: false, error: "spec.replica is not set", failingMs: Infinity };
@@ -56,6 +59,7 @@ export class SourceObserver {
           readAt: startedAt,
           taken: record && isSiteOpen(record, viewId) ? executed : undefined,
         });
+        await inspect?.(session, state);
         this.#failure = undefined;
         return { ...state, ...writes, isReachable: true, address: this.#addressOf(spec) };
       } catch (error) {

@@ -59,6 +59,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...findings,
     ...dataDifferences(observed),
     ...replicaFailures(observed),
+    ...unverifiedSource(plan),
     ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
@@ -114,6 +115,14 @@ function replicaFailures({ replica }: ProblemInput): Problem[] {
   if (replica === undefined || replica.state === "Unknown") return [];
   if (!isReplicaFailure(replica.state)) return [];
   return [{ reason: replica.state, message: replica.message, effect: "degraded" }];
+}
+
+function unverifiedSource({ effective }: ClusterPlan): Problem[] {
+  const source = effective?.context.spec.replica?.source;
+  if (source === undefined || source.caBundle !== undefined) return [];
+  const message = "The source's certificate is not verified, so an impostor could obtain the " +
+    "password and read all data. Set spec.replica.source.caBundle to the source's CA certificate";
+  return [warning("SourceNotVerified", message)];
 }
 
 function restartObstacles(instances: readonly Instance[]): Problem[] {
