@@ -13,6 +13,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { clusters, databases, users } from "../../api/group.ts";
 import { configMaps, pods, roleBindings, roles } from "../../api/kinds.ts";
+import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { AGENT_REPORT_ANNOTATION, DROP_FINALIZER, RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { applicationsName } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
@@ -102,8 +103,9 @@ function observe(key: string, memory: Memory, context: Context): ApplicationsSna
   const list = <T extends KubeObject>(type: ResourceType<T>): T[] =>
     stores.of(type).byIndex(BY_CLUSTER, key).map((one) => recent.latest(one));
   const cluster = get(clusters, key);
-  // A Restore replaces the accounts, so nothing that was verified before it still holds.
-  const isRestoring = cluster?.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined;
+  // A Restore or reclone replaces the accounts, so nothing that was verified before it still holds.
+  const isRestoring = cluster?.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined ||
+    runningRecloneOf(cluster?.status) !== undefined;
   const report = cluster && !isRestoring ? findPrimaryReport(cluster, stores) : undefined;
   const since = memory.reportMissingSince ?? clock.monotonic();
   memory.reportMissingSince = report === undefined ? since : undefined;

@@ -10,8 +10,10 @@ import { planClusterOperations } from "./operation-order.ts";
 import { type NewPasswords, planSupportingObjectWrites } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
-import { computeEffectiveSpec } from "./operations/effective-spec.ts";
+import { computeEffectiveSpec, type EffectiveSpec } from "./operations/effective-spec.ts";
 import { planInitFromBackup } from "./operations/restore/init-from-backup.ts";
+import { planReclone } from "./operations/restore/reclone.ts";
+import { deriveRecloneOffer } from "./operations/restore/reclone-offer.ts";
 import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/restore/release-claim.ts";
 import type { RenderSettings } from "./render/context.ts";
 
@@ -64,9 +66,29 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
           recheckAfterMs: POLL_INTERVAL_MS,
         };
       }
-      const { needsPolling, ...plan } = planClusterOperations(snapshot, effective, prerequisites);
+      const { needsPolling, ...operations } = planClusterOperations(
+        snapshot,
+        effective,
+        prerequisites,
+      );
       const recheckAfterMs = needsPolling ? POLL_INTERVAL_MS : options.resyncMs;
-      return { ...plan, verdict, effective, recheckAfterMs };
+      return withReclone(snapshot, { ...operations, verdict, effective, recheckAfterMs });
     }
   }
+}
+
+/** Adds the offer to reclone a standby, or the next step of an approved reclone. */
+function withReclone(
+  snapshot: ClusterSnapshot,
+  plan: ClusterPlan & { readonly effective: EffectiveSpec },
+): ClusterPlan {
+  const { actions, effective } = plan;
+  const offer = deriveRecloneOffer(snapshot, effective);
+  const step = planReclone(snapshot, effective, offer);
+  if (step === undefined) return offer === undefined ? plan : { ...plan, reclone: offer };
+  if ("transition" in step) {
+    return { ...plan, actions: [step.transition], recheckAfterMs: POLL_INTERVAL_MS };
+  }
+  const stopping = { reason: "Restoring", message: step.message } as const;
+  return { ...plan, actions: [...actions, ...step.actions], effective: { ...effective, stopping } };
 }

@@ -1,4 +1,4 @@
-// The Job that copies a running server to the volume of a new Cluster's first member. Pure.
+// The Job that copies a running server to the volume of a Cluster's first member. Pure.
 
 import { binlogReplayDirectory, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { CopyRequest } from "../../api/backup/initial-copy.ts";
@@ -30,7 +30,7 @@ const SOURCE_VOLUME = "mysql-operator-source";
 
 export function renderCopyJob(
   metadata: ObjectMeta,
-  { claimName, clusterName, template, volume }: RestoreDestination,
+  { claimName, clusterName, inPlace, template, volume }: RestoreDestination,
   source: CopySource,
 ): Job {
   const { request, secrets } = source;
@@ -40,7 +40,7 @@ export function renderCopyJob(
   ));
   const access = "cluster" in request ? { clientOf: request.cluster } : {};
   return withoutRetryOfPermanentFailure(renderJob(metadata, template, access, {
-    affinity: affinityForVolumeProvisioning(template),
+    ...(inPlace === undefined && { affinity: affinityForVolumeProvisioning(template) }),
     initContainers: [
       mysqldConfigInitContainer(template, clusterName, JOB_RESOURCES),
       { ...initialize, args: ["copy"] },

@@ -7,6 +7,9 @@ import {
   PERMANENT_FAILURE_EXIT_CODE,
   POD_PATHS,
 } from "../../api/agent/pod-paths.ts";
+import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import type { BootstrapStatus } from "../../api/cluster/status.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import {
   type RecoveryTargetSpec,
@@ -20,6 +23,7 @@ import {
   temporaryServerContainer,
 } from "./job-pod.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
+import { renderRecoveryPointPatch } from "./restored-point.ts";
 import { containerWithBackupStorage, JOB_RESOURCES, renderJob } from "./storage-job.ts";
 import type { BackupStorageSettings } from "./storage-volumes.ts";
 
@@ -33,7 +37,7 @@ export type RestoreDestination = {
   readonly volume: string;
   readonly claimName: string;
   readonly until?: RecoveryTargetSpec | undefined;
-  /** Set if a Restore replaces the data of an existing, stopped Cluster. */
+  /** Set if a Restore or reclone replaces the data of an existing, stopped Cluster. */
   readonly inPlace?: { readonly uid: string; readonly previousData: PreviousDataPolicy };
 };
 
@@ -101,6 +105,28 @@ export function renderRestoreJob(
     ],
   });
   return withoutRetryOfPermanentFailure(job);
+}
+
+/**
+ * Renders the status patch that ends the Cluster's group. Each member then moves its data aside when
+ * it starts, and the first one creates a new group on the data that a Job has put on its volume.
+ * Send it only while no member has a Pod.
+ */
+export function renderRestartOnRestoredData(
+  { status }: Cluster,
+  restore: NonNullable<BootstrapStatus["restore"]>,
+  point: RecoveryPoint | undefined,
+): object {
+  const before = status?.bootstrap;
+  const endedGroup = before?.groupName ?? before?.restore?.endedGroup;
+  const none = { instance: null, serverUuid: null, intentAt: null, groupName: null, at: null };
+  const reset = before?.restore?.isStandby && { isStandby: null };
+  return {
+    bootstrap: { ...none, restore: { ...reset, ...restore, ...(endedGroup && { endedGroup }) } },
+    recovery: null,
+    // The status keeps the point that the Job has reached, because the Job may be deleted.
+    restoredTo: renderRecoveryPointPatch(point),
+  };
 }
 
 /** A retry after a permanent failure would only repeat the work and fail again. */

@@ -3,12 +3,10 @@
 
 import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
-import { jobs, type Pod, pods } from "../../api/kinds.ts";
-import { formatSelector, selectorLabels } from "../../api/labels.ts";
-import { jobNameForRestore, ordinalOf, podName } from "../../api/names.ts";
+import { jobs } from "../../api/kinds.ts";
+import { jobNameForRestore } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
-import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
@@ -16,6 +14,7 @@ import {
   createBackupOrRestoreController,
   lookUpClusterAndStatefulSet,
 } from "../jobs/job-controller.ts";
+import { listMemberPods } from "../member-pods.ts";
 import type { ControllerOptions } from "../options.ts";
 import {
   archiveKeySecretReferences,
@@ -68,7 +67,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(jobNameForRestore(metadata)), signal),
         findBackup(client, of(spec.backup.name), signal),
-        membersOf(client, { namespace, name: spec.cluster.name }, signal),
+        listMemberPods(client, { namespace, name: spec.cluster.name }, signal),
       ]);
       const own = job !== undefined && isControlledBy(job, restore) ? [job] : [];
       const backupSpec = parseBackupSpec(backup?.spec);
@@ -102,16 +101,4 @@ export function createRestoreController(options: ControllerOptions): Controller 
       };
     },
   }, options);
-}
-
-async function membersOf(
-  client: KubeClient,
-  { namespace, name }: { readonly namespace: string | undefined; readonly name: string },
-  signal: AbortSignal,
-): Promise<Pod[]> {
-  const labelSelector = formatSelector(selectorLabels(name));
-  const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
-  return items.filter(({ metadata }) =>
-    metadata.name === podName(name, ordinalOf(metadata.name) ?? -1)
-  );
 }

@@ -11,6 +11,7 @@
 // the previous data is deleted earlier if the volume cannot also hold the restored data.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
+import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
@@ -22,8 +23,13 @@ import type { RestoreSpec } from "../../api/backup/restore.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { describePodProblem } from "../pod-problem.ts";
-import { renderRestoreJob, RESTORE_CONTAINER, type RestoreSource } from "../jobs/restore-job.ts";
-import { describeRecoveryPoint, renderRecoveryPointPatch } from "../jobs/restored-point.ts";
+import {
+  renderRestartOnRestoredData,
+  renderRestoreJob,
+  RESTORE_CONTAINER,
+  type RestoreSource,
+} from "../jobs/restore-job.ts";
+import { describeRecoveryPoint } from "../jobs/restored-point.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import { describeWhetherOldDataSurvived } from "./previous-data.ts";
 import {
@@ -147,7 +153,7 @@ export function planPhysicalRestoreProgress(
   job: Job,
   { previousData }: RestoreSpec,
 ): RestorePlan {
-  const { cluster, members, pods, restore: { metadata: { name, uid } } } = snapshot;
+  const { cluster, members, pods, restore: { metadata: { name, uid = "" } } } = snapshot;
   const outcome = jobOutcome(job, pods, RESTORE_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   const fail = (why: string): RestorePlan => {
@@ -174,19 +180,13 @@ export function planPhysicalRestoreProgress(
     );
   }
   if (members.length > 0) return running("The data is restored; waiting for all members to stop");
-  const { groupName, restore } = cluster.status?.bootstrap ?? {};
-  const endedGroup = groupName ?? restore?.endedGroup;
-  const none = { instance: null, serverUuid: null, intentAt: null, groupName: null, at: null };
-  const bootstrap = { ...none, restore: { uid, previousData, ...(endedGroup && { endedGroup }) } };
-  // Copy the point in time that the restore reached into the Cluster's status, so that it is still
-  // known after the Job is deleted.
-  const restoredTo = renderRecoveryPointPatch(parseRecoveryPoint(outcome.message));
+  const point = parseRecoveryPoint(outcome.message);
   const patch: KubeWrite = {
     type: "patch",
     resource: clusters,
     object: cluster,
     subresource: "status",
-    body: { status: { bootstrap, recovery: null, restoredTo } },
+    body: { status: renderRestartOnRestoredData(cluster, { uid, previousData }, point) },
     reason: `the Cluster must restart on the data of Restore ${name}`,
   };
   return running(MEMBERS_STARTING, { patch });
@@ -206,6 +206,7 @@ export function planPhysicalRestoreStart(
   if (cluster === undefined) return wait("does not exist");
   if (cluster.metadata.deletionTimestamp !== undefined) return wait("is being deleted");
   if (cluster.spec?.paused) return wait("is paused, so its members cannot be stopped");
+  if (runningRecloneOf(cluster.status)) return wait("is being recloned; see its conditions");
   if (statefulSet === undefined) return wait("has no StatefulSet yet; see its conditions");
   const { replicas, template, volumeClaimTemplates: [claim] = [] } = statefulSet.spec;
   const volume = claim?.metadata?.name;

@@ -30,7 +30,12 @@ export type KubeWrite = {
   readonly object: KubeObject;
   readonly reason: string;
   /** If the write succeeds, a Kubernetes Event with this `reason` is emitted. */
-  readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced" | "VolumeExpanding";
+  readonly event?:
+    | "PodReplaced"
+    | "MemberRestarted"
+    | "AgentReplaced"
+    | "VolumeExpanding"
+    | "RestoreFailed";
   /**
    * For `evict`: evicts the Pod even if its resourceVersion has changed. This avoids a version
    * conflict, which is costly: Kubernetes counts the failed eviction against the

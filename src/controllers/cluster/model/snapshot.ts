@@ -33,8 +33,14 @@ export type InitFromBackupObjects = {
   readonly pods: readonly Pod[];
   /** The existing volume claims that the members would use. */
   readonly claims: readonly PersistentVolumeClaim[];
-  /** One message for each missing Secret or claim that the backup storage needs. */
+  /** One message for each missing Secret or claim that the Job needs. */
   readonly missing: readonly string[];
+};
+
+/** The objects that are fetched from the API server while a standby is being recloned. */
+export type RecloneObjects = Pick<InitFromBackupObjects, "job" | "pods" | "missing"> & {
+  /** True if any member has a Pod. */
+  readonly hasMembers: boolean;
 };
 
 /**
@@ -98,6 +104,7 @@ export type ClusterSnapshot = {
    * Undefined if there is no such Restore, or if it was deleted.
    */
   readonly restoring?: Restore | undefined;
+  readonly reclone?: RecloneObjects | undefined;
   /**
    * The creation and modification times of the ConfigMaps that the Pods mount. They are read only
    * while a Pod fails to start; otherwise the list is empty.

@@ -19,7 +19,7 @@ import {
   findBackupLocation,
   restoreJobSequenceNumber,
 } from "../operations/restore/init-from-backup.ts";
-import { copySecretReferences } from "../operations/restore/init-from-server.ts";
+import { buildCopyRequest, copySecretReferences } from "../operations/restore/init-from-server.ts";
 import type { InitFromBackupObjects } from "../model/snapshot.ts";
 
 export async function fetchObjectsForInitFromBackup(
@@ -51,13 +51,15 @@ export async function fetchObjectsForInitFromBackup(
   const sourceCluster = sourceName
     ? await client.of(clusters).get(of(sourceName), signal)
     : undefined;
-  const references = source === undefined ? copySecretReferences(spec, sourceCluster) : [
-    ...backupStorageReferences(
-      source,
-      initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
-    ),
-    ...archiveKeySecretReferences(initFrom?.until, "spec.initFrom.until"),
-  ];
+  const references = source === undefined
+    ? copySecretReferences(buildCopyRequest(spec), sourceCluster)
+    : [
+      ...backupStorageReferences(
+        source,
+        initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
+      ),
+      ...archiveKeySecretReferences(initFrom?.until, "spec.initFrom.until"),
+    ];
   return {
     sourceCluster,
     backup,

@@ -45,6 +45,7 @@ import {
   type SecretReferenceCheckContext,
 } from "./references.ts";
 import { fetchObjectsForInitFromBackup } from "./init-from.ts";
+import { fetchObjectsForReclone } from "./reclone.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import {
   disabledOptionalObjects,
@@ -158,6 +159,7 @@ export async function readClusterSnapshot(
   const restoring = restoreName === undefined
     ? undefined
     : await observer.client.of(restores).get({ namespace, name: restoreName }, signal);
+  const reclone = await fetchObjectsForReclone(observer.client, cluster, parsed.spec, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
   const podsBlockingClaimDeletion = await fetchPodsBlockingClaimDeletion(
     observer.client,
@@ -188,6 +190,7 @@ export async function readClusterSnapshot(
     preflightPod: restart.preflightPod,
     ...(backup !== undefined && { restore: backup }),
     ...(restoring !== undefined && { restoring }),
+    ...(reclone !== undefined && { reclone }),
   };
 }
 

@@ -1,10 +1,11 @@
-// Stops the members in order, for `spec.stopped` or an in-place restore.
+// Stops the members in order, for `spec.stopped`, an in-place restore or a standby's reclone.
 //
 // The first member (ordinal 0) stops last, so it has every acknowledged transaction. When all
 // members are back, it can reboot the group without a clone or the user's approval. If all members
 // stopped at once, it could be unknown which one has the latest data.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import { podName } from "../../../api/names.ts";
 import { activeRestoreName } from "./restore/in-place.ts";
@@ -29,7 +30,10 @@ export function planShutdown(
   running: number,
 ): ShutdownPlan | undefined {
   const { cluster: { metadata, status }, pods, reports } = snapshot;
-  const restore = activeRestoreName(snapshot);
+  const restoreName = activeRestoreName(snapshot);
+  const restore = restoreName === undefined
+    ? runningRecloneOf(status) && "the standby's reclone"
+    : `Restore ${restoreName}. See its status for progress`;
   if (!spec.stopped && restore === undefined) return undefined;
   if (spec.volumeClaimTemplate === undefined && status?.bootstrap !== undefined) {
     const why = "without spec.volumeClaimTemplate the data would be lost with the Pods";
@@ -41,8 +45,7 @@ export function planShutdown(
     if (restore === undefined) {
       return { replicas, reason: "Stopped", message: `spec.stopped is set: ${what}` };
     }
-    const message = `All members are stopped for Restore ${restore}. See its status for progress`;
-    return { replicas, reason: "Restoring", message };
+    return { replicas, reason: "Restoring", message: `All members are stopped for ${restore}` };
   };
   if (pods.length === 0) return stop(0, `no member is running; ${keptObjects}`);
   const lastToStop = podName(metadata.name, 0);

@@ -27,9 +27,9 @@ export const CLUSTER_EVENT_DEFINITIONS = {
   ReferenceMissing: { type: "Warning", when: "a Secret or ConfigMap, or a key in it, is missing" },
   Restoring: {
     type: "Normal",
-    when: "a backup is being restored to the first member's volume while the members are stopped",
+    when: "a backup or copy fills the first member's volume while the members are stopped",
   },
-  RestoreFailed: { type: "Warning", when: "a backup could not be restored" },
+  RestoreFailed: { type: "Warning", when: "a restore, a first copy or a reclone has failed" },
   ChangeRefused: {
     type: "Warning",
     when: "a change to a running Cluster is refused, or fails the preflight check",
@@ -193,6 +193,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "RestartObstacle",
   "AgentVersionDiffers",
   "BackupsDisabled",
+  "ReclonePending",
   "ResizePending",
   "VolumeExpansionPending",
   "SidecarNotReady",

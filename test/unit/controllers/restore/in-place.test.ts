@@ -43,6 +43,11 @@ t.test("an in-place Restore stops the members, restores the data and starts a ne
       ...["ClusterNotReady", /is paused/, ""] as const,
     ],
     [
+      "the Cluster is being recloned",
+      given({ cluster: aClusterWith({}, { reclone: { plan: "p", state: "Running" } }) }),
+      ...["ClusterNotReady", /is being recloned/, ""] as const,
+    ],
+    [
       "the Cluster has no volumes",
       given({
         statefulSet: { ...statefulSet, spec: { ...statefulSet.spec, volumeClaimTemplates: [] } },

@@ -9,6 +9,7 @@ import { clusters } from "../../../../api/group.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../../api/kinds.ts";
 import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../../api/names.ts";
+import type { RestoreDestination } from "../../../jobs/restore-job.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
@@ -67,6 +68,17 @@ export function renderFirstMemberVolumeClaim(
       labels: { ...template?.metadata?.labels, ...selectorLabels(name) },
     },
   } as PersistentVolumeClaim;
+}
+
+/** Where a Job puts the data that the first member starts on. */
+export function firstMemberDestination(effective: EffectiveSpec): RestoreDestination {
+  const { template, volumeClaimTemplates } = effective.statefulSet.spec;
+  return {
+    clusterName: effective.context.cluster.metadata.name,
+    template,
+    volume: volumeClaimTemplates?.[0]?.metadata?.name ?? "",
+    claimName: renderFirstMemberVolumeClaim(effective).metadata.name,
+  };
 }
 
 export function planMarkingClaimAsRestored(

@@ -27,7 +27,6 @@ import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-t
 import type { KubeWrite } from "../../../write/apply.ts";
 import { describeArchiveStorageChange } from "../../../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
-import { fingerprint } from "../../../write/fingerprint.ts";
 import { renderCopyJob } from "../../../jobs/copy-job.ts";
 import {
   renderRestoreJob,
@@ -43,6 +42,7 @@ import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/stor
 import { planClaimPatch } from "../in-place/expand-volumes.ts";
 import {
   classifyVolumeClaimsForRestore,
+  firstMemberDestination,
   planMarkingClaimAsRestored,
   renderFirstMemberVolumeClaim,
 } from "./claims.ts";
@@ -54,6 +54,7 @@ import {
   describeObstacles,
   findCopyReport,
 } from "./init-from-server.ts";
+import { hashJobInputs, INPUTS_HASH_ANNOTATION, planJobTermination } from "./job-inputs.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
 import type { ClusterSnapshot, InitFromBackupObjects } from "../../model/snapshot.ts";
 
@@ -81,9 +82,6 @@ export function findBackupLocation(
   const { encryptionKeySecret, storageProvider } = backup.spec;
   return { path, storageProvider, encryptionKeySecret } as RestoreSource;
 }
-
-/** This Job annotation holds a hash of the Cluster settings that the restore depends on. */
-const INPUTS_HASH_ANNOTATION = "mysql.oracle.com/restore-inputs";
 
 /** Returns 1 for the Job NAME-restore, 2 for NAME-restore-2 and so on; 0 for any other name. */
 export function restoreJobSequenceNumber(clusterName: string, { metadata: { name } }: Job): number {
@@ -114,6 +112,7 @@ export function planInitFromBackup(
   if (claims.state === "occupied") return restoreStep("RestoreFailed", claims.message);
   const { job, pods } = restore;
   const outcome = job && jobOutcome(job, pods, RESTORE_CONTAINER);
+  const report = findCopyReport(cluster, pods);
   const isCurrent = job !== undefined && isForThisSpec(job, snapshot, effective);
   const recorded = cluster.status?.restoredTo;
   const { name: claimName } = renderFirstMemberVolumeClaim(effective).metadata;
@@ -132,20 +131,28 @@ export function planInitFromBackup(
       ...reached ? [planRecoveryPointStatusPatch(cluster, reached)] : [],
       planMarkingClaimAsRestored(claim, effective),
     ];
-    return restoreStep("Restoring", describeResult(snapshot, point), actions);
+    return restoreStep("Restoring", describeResult(point, report), actions);
   }
   if (job !== undefined && outcome?.state === "running") {
-    const what = isCurrent
-      ? describeActivity(snapshot, effective, findCopyReport(snapshot))
-      : "was created for an earlier spec. A new Job starts when the old Job ends or is deleted. " +
-        "The old Job is still running";
-    return restoreStep(
-      "Restoring",
-      `Job ${job.metadata.name} ${what}${describeJobProblems(outcome)}`,
+    const problems = describeJobProblems(outcome);
+    const running = (what: string, actions?: KubeWrite[]): RestorePlan =>
+      restoreStep("Restoring", `Job ${job.metadata.name} ${what}${problems}`, actions);
+    if (isCurrent) return running(describeActivity(snapshot, effective, report));
+    // The next Job can reuse a restored backup, but never a copy that was made for another spec.
+    const isCopy = buildCopyRequest(effective.context.spec) !== undefined;
+    if (isCopy || problems !== "" || job.status?.failed) {
+      return running(
+        "was created for an earlier spec. It is being stopped, and a new Job starts within minutes",
+        planJobTermination(pods, "the spec has changed"),
+      );
+    }
+    return running(
+      "was created for an earlier spec. A new Job starts when the old Job ends or is deleted. " +
+        "The old Job is still running",
     );
   }
   if (isCurrent && outcome?.state === "failed") {
-    return restoreStep("RestoreFailed", describeFailure(snapshot, job, outcome.failure));
+    return restoreStep("RestoreFailed", describeFailure(job, outcome.failure, report));
   }
   const renderer = chooseJob(snapshot, effective, restore);
   if (typeof renderer !== "function") return renderer;
@@ -163,32 +170,23 @@ function describeActivity(
 }
 
 function describeFailure(
-  snapshot: ClusterSnapshot,
   { metadata: { name } }: Job,
   failure: string,
+  report?: InitialCopyStatus,
 ): string {
-  const report = findCopyReport(snapshot);
   if (report?.obstacles.length) return describeObstacles(name, report);
   return `Job ${name} has failed: ${failure}. Correct the Cluster's spec, ` +
     `which starts a new Job. If the cause is elsewhere, fix it and delete Job ${name}`;
 }
 
-function describeResult(snapshot: ClusterSnapshot, point: RecoveryPoint | undefined): string {
+function describeResult(point: RecoveryPoint | undefined, report?: InitialCopyStatus): string {
   const result = point ? `Restored to ${describeRecoveryPoint(point)}` : "The data is restored";
-  const hasWarnings = findCopyReport(snapshot)?.warnings.length;
+  const hasWarnings = report?.warnings.length;
   return hasWarnings ? `${result}. Read the warnings in status.initialCopy` : result;
 }
 
-function hashRestoreInputs({ userText }: ClusterSnapshot, { context }: EffectiveSpec): string {
-  const { initFrom, mysqld, volumeClaimTemplate } = context.spec;
-  return fingerprint({
-    initFrom,
-    mysqld,
-    volumeClaimTemplate,
-    userText,
-    image: context.serverImage,
-    copy: buildCopyRequest(context.spec),
-  });
+function hashRestoreInputs(snapshot: ClusterSnapshot, effective: EffectiveSpec): string {
+  return hashJobInputs(snapshot, effective, buildCopyRequest(effective.context.spec));
 }
 
 /**
@@ -242,7 +240,7 @@ function chooseJob(
   const request = buildCopyRequest(spec);
   if (request !== undefined) {
     const requestId = `${snapshot.cluster.metadata.uid}-${hashRestoreInputs(snapshot, effective)}`;
-    const source = { request, requestId, secrets: copySecretReferences(spec, sourceCluster) };
+    const source = { request, requestId, secrets: copySecretReferences(request, sourceCluster) };
     return (metadata, destination) => renderCopyJob(metadata, destination, source);
   }
   const until = spec.initFrom?.until;
@@ -281,11 +279,8 @@ function startRestoreJob(
     ...jobMetadata(initFromJobName(clusterName) + suffix, cluster, clusterName),
     annotations: { [INPUTS_HASH_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
   };
-  const { template, volumeClaimTemplates } = effective.statefulSet.spec;
-  const volume = volumeClaimTemplates?.[0]?.metadata?.name ?? "";
   const wanted = renderFirstMemberVolumeClaim(effective);
-  const claimName = wanted.metadata.name;
-  const job = renderer(metadata, { clusterName, template, volume, claimName });
+  const job = renderer(metadata, firstMemberDestination(effective));
   const createAction = {
     type: "create",
     reason: "the Cluster starts from the data in spec.initFrom",

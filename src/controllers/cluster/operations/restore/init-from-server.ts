@@ -12,7 +12,7 @@ import {
   parseClusterSpec,
 } from "../../../../api/cluster/cluster.ts";
 import { USERNAME_KEY } from "../../../../api/cluster/replica-fields.ts";
-import { secrets } from "../../../../api/kinds.ts";
+import { type Pod, secrets } from "../../../../api/kinds.ts";
 import { PASSWORD_KEY, rootPasswordSecretName } from "../../../../api/names.ts";
 import type { SpecObjectReference } from "../../../references.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
@@ -32,10 +32,9 @@ export function buildCopyRequest({ initFrom, replica }: ClusterSpec): CopyReques
 
 /** The Secrets with which the Job logs in. `original` is the Cluster in `initFrom.clone`. */
 export function copySecretReferences(
-  spec: ClusterSpec,
-  original: Cluster | undefined,
+  request: CopyRequest | undefined,
+  original?: Cluster,
 ): SpecObjectReference[] {
-  const request = buildCopyRequest(spec);
   if (request === undefined) return [];
   if ("replica" in request) {
     const { peer, source: { credentialsSecret: { name } } } = request.replica;
@@ -86,12 +85,13 @@ export function classifyCopyRefusal(
   };
 }
 
-/** The report of the current Job. The status may still hold that of an earlier Job. */
+/** The report of the Job with these Pods. The status may still hold that of an earlier Job. */
 export function findCopyReport(
-  { cluster, restore }: ClusterSnapshot,
+  { status }: Cluster,
+  pods: readonly Pod[],
 ): InitialCopyStatus | undefined {
-  const report = initialCopySchema.safeParse(cluster.status?.initialCopy).data;
-  return restore?.pods.some(({ metadata }) => metadata.uid === report?.podUid) ? report : undefined;
+  const report = initialCopySchema.safeParse(status?.initialCopy).data;
+  return pods.some(({ metadata }) => metadata.uid === report?.podUid) ? report : undefined;
 }
 
 /** What the Job does. Progress has steps of 10%, because each new message causes an Event. */

@@ -161,6 +161,10 @@ t.test("a corrected spec starts a new Job", async (t) => {
     ],
   ];
   for (const [name, { made }, expected] of rows) t.strictSame(made, expected, name);
+  const evictions = (...pods: ReturnType<typeof aTry>[]) =>
+    pass({ ...first("running"), pods }, until).plan.actions.filter(({ type }) => type === "evict");
+  t.equal(evictions(aTry("restore", 1)).length, 0, "an outdated Job may finish its download");
+  t.equal(evictions(failed, aTry("restore", 2)).length, 1, "a failing outdated Job is ended");
 });
 
 t.test("the StatefulSet is created only after the data is restored", async (t) => {

@@ -10,7 +10,7 @@ import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
 import { aJob, aTry } from "../../../job-builders.ts";
 import { aCluster, aSnapshot, DATA_VOLUME, OPTIONS } from "../../builders.ts";
 
-type Pass = { readonly said: string; readonly job: Job | undefined };
+type Pass = { readonly said: string; readonly job: Job | undefined; readonly evicted: string[] };
 
 function pass(
   spec: object,
@@ -21,7 +21,14 @@ function pass(
   const restore = { pods: [], claims: [], missing: [], ...facts };
   const { actions, verdict } = planCluster(aSnapshot({ cluster, restore }), OPTIONS);
   const job = actions.find(({ object }) => object.kind === "Job")?.object as Job | undefined;
-  return { job, said: verdict.state === "waiting" ? `${verdict.reason}: ${verdict.message}` : "" };
+  const evicted = actions.filter(({ type }) => type === "evict").map(({ object }) =>
+    object.metadata.name
+  );
+  return {
+    job,
+    evicted,
+    said: verdict.state === "waiting" ? `${verdict.reason}: ${verdict.message}` : "",
+  };
 }
 
 const replica = { enabled: true, source: { host: "old", credentialsSecret: { name: "login" } } };
@@ -92,4 +99,15 @@ t.test("a corrected source starts a new Job, and a requested cut-over does not",
     pass({ ...SOURCE, replica: { ...replica, ...change } }, { job }).job?.metadata.name;
   t.equal(next({ source: { ...replica.source, host: "older" } }), "main-restore-2");
   t.equal(next({ enabled: false }), undefined);
+});
+
+t.test("a running copy is ended when its source is corrected", async (t) => {
+  const job = pass(SOURCE).job;
+  const pods = [aTry("restore", 1, [1, "not a DNS name"]), aTry("restore", 2)];
+  const corrected = { ...replica, source: { ...replica.source, host: "older" } };
+  const outdated = pass({ ...SOURCE, replica: corrected }, { job, pods });
+  t.hasStrict(outdated, { job: undefined }, "no two Jobs write to the volume");
+  t.strictSame(outdated.evicted, ["try-2"]);
+  t.match(outdated.said, /earlier spec. It is being stopped/);
+  t.strictSame(pass(SOURCE, { job, pods }).evicted, [], "a current Job keeps retrying");
 });
