@@ -32,13 +32,14 @@ export async function readGroupRebootBlockers(session: Session): Promise<string[
   const channels = await readNames(session, UNMANAGED_CHANNELS_SQL);
   const [table = ""] = tables;
   // A change on a standby would make it diverge.
-  const place = channels.includes(SOURCE_CHANNEL) ? " at the source" : "";
+  const remedy = channels.includes(SOURCE_CHANNEL)
+    ? "Add one to each table at the source. Use existing columns, or fill a new table and swap the " +
+      "two, because each replica would number a new AUTO_INCREMENT column differently"
+    : `Add one to each table, for example: ALTER TABLE ${quoteTable(table)} ` +
+      "ADD COLUMN my_row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY FIRST";
   return [
     ...tables.length === 0 ? [] : [
-      `tables without a primary key: ${
-        formatTruncatedNameList(tables)
-      }. Add one to each table${place}, for example: ALTER TABLE ${quoteTable(table)} ` +
-      "ADD COLUMN my_row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY FIRST",
+      `tables without a primary key: ${formatTruncatedNameList(tables)}. ${remedy}`,
     ],
     ...channels.filter((name) => name !== SOURCE_CHANNEL).map((name) =>
       `the unmanaged replication channel '${name}'. When it is no longer needed, run: ` +
