@@ -6,11 +6,14 @@ import { isSiteOpen } from "../../mysql/source/site-record.ts";
 import {
   foreignGtids,
   internalGtids,
+  intersectGtidSets,
+  isDamaged,
   peerOf,
   type ReachableSource,
   shouldFollow,
   type SiteFacts,
   type SiteStep,
+  SOURCE_GRACE_MS,
   subtractGtidSets,
 } from "./facts.ts";
 
@@ -19,18 +22,44 @@ export function decideChannel(facts: SiteFacts): SiteStep | undefined {
   if (isSiteOpen(record, viewId)) return decideSkip(facts);
   if (!shouldFollow(facts) || extra.errant !== "") return channel && { type: "remove-channel" };
   // The applier needs no source: it works through the relay log.
-  const applier = channel && decideApplier(facts, channel);
+  if (isDamaged(record) && channel?.receiver.isRunning) return { type: "stop-receiver" };
+  const applier = decideReplay(facts) ?? (channel && decideApplier(facts, channel));
   if (applier !== undefined || !source.isReachable) return applier;
+  if (isDamaged(record) || channel?.isReplay) return undefined;
   if (source.disabledEvents !== undefined && !sameJson(source.disabledEvents, disabledEvents)) {
     return { type: "record-events", disabled: source.disabledEvents };
   }
   return extra.unchecked === "" ? decideReceiver(facts, source) : undefined;
 }
 
-function decideApplier({ mayRetry, spec }: SiteFacts, channel: Channel): SiteStep | undefined {
+/** Applies saved relay logs while the source cannot send their transactions again. */
+function decideReplay(facts: SiteFacts): SiteStep | undefined {
+  const { channel, executed, record, saved, source } = facts;
+  const unapplied = subtractGtidSets(saved?.gtids ?? "", executed);
+  const isOnlyCopy = unapplied !== "" &&
+    (source.isReachable
+      ? isDamaged(record) || intersectGtidSets(unapplied, source.purged) !== ""
+      : source.failingMs >= SOURCE_GRACE_MS);
+  if (channel?.isReplay) {
+    const isOver = unapplied === "" || source.isReachable && !isOnlyCopy;
+    return isOver ? { type: "remove-channel" } : undefined;
+  }
+  if (saved === undefined || !isOnlyCopy || record.fault?.cause === "Errant") return undefined;
+  if (channel === undefined) return { type: "replay-saved", saved };
+  const hasMore = subtractGtidSets(unapplied, channel.received) !== "" &&
+    subtractGtidSets(channel.received, executed, unapplied) === "";
+  return hasMore ? { type: "remove-channel" } : undefined;
+}
+
+function decideApplier(facts: SiteFacts, channel: Channel): SiteStep | undefined {
+  const { executed, mayRetry, spec } = facts;
   const newDelaySeconds = spec?.delaySeconds === channel.delaySeconds
     ? undefined
     : spec?.delaySeconds;
+  // With both threads stopped, the change would discard the relay log. A removal saves it.
+  const wouldDiscard = newDelaySeconds !== undefined && !channel.receiver.isRunning &&
+    subtractGtidSets(channel.received, executed) !== "";
+  if (wouldDiscard) return { type: "remove-channel" };
   const isDue = newDelaySeconds !== undefined || !channel.applier.isRunning && mayRetry.applier;
   return isDue ? { type: "restart-applier", newDelaySeconds } : undefined;
 }
@@ -38,7 +67,8 @@ function decideApplier({ mayRetry, spec }: SiteFacts, channel: Channel): SiteSte
 function decideReceiver(facts: SiteFacts, source: ReachableSource): SiteStep | undefined {
   const { channel, mayRetry, wasSourceAway } = facts;
   const { address } = source;
-  const newAddress = sameJson(address, channel?.address) ? undefined : address;
+  const isCurrent = sameJson(address, channel?.address) && !channel?.reconnects;
+  const newAddress = isCurrent ? undefined : address;
   const isConnected = channel?.receiver.isRunning && channel.sourceUuid === source.uuid &&
     !wasSourceAway;
   if (newAddress === undefined && (isConnected || !mayRetry.receiver)) return undefined;

@@ -17,9 +17,11 @@ import {
 } from "../../mysql/source/site-record.ts";
 import { classifyCutover, hashPromotion } from "./cutover.ts";
 import { decideChannel } from "./decide-channel.ts";
-import { type LocalSiteFacts, peerOf, type SiteFacts, type SiteStep } from "./facts.ts";
+import { isDamaged, type LocalSiteFacts, peerOf, type SiteFacts, type SiteStep } from "./facts.ts";
+import { decideFollowerRecord, decideLocalFault, decideRollback } from "./faults.ts";
 
 const FIRST_TERM = 1;
+export const FOLLOWER_RECORD_REASON = "the source has changed";
 
 const write = (why: string, record: SiteRecord): SiteStep => ({
   type: "write-record",
@@ -60,11 +62,14 @@ export function decideLocally(facts: LocalSiteFacts): SiteStep | undefined {
     };
     return write("spec.replica was added", { ...active, mayFollow: true, internal: "" });
   }
+  const noted = decideLocalFault(facts, record);
+  const noting = noted && write("a forced restart or a fault is noted", noted);
   if (isSiteOpen(record, viewId) && wanted !== "Standby") {
     if (channel !== undefined) return { type: "remove-channel" };
-    return lock.survivesElection ? { type: "unlock-writes" } : undefined;
+    return lock.survivesElection ? { type: "unlock-writes" } : noting;
   }
   if (!lock.isReadOnly || !lock.survivesElection || lock.runsEvents) return { type: "lock-writes" };
+  if (noting !== undefined) return noting;
   if (wanted === "Active" && record.requestedAt === undefined) {
     return write("a cut-over is requested", { ...record, openIn: undefined, requestedAt: time });
   }
@@ -82,9 +87,13 @@ export function decideLocally(facts: LocalSiteFacts): SiteStep | undefined {
 /** The next step once `decideLocally` has none. */
 export function decideWithSource(facts: SiteFacts): SiteStep | undefined {
   if (facts.lock.isSuperReadOnly) return undefined;
+  const compared = decideRollback(facts);
+  if (compared !== undefined) return write("the restart is compared with the peer", compared);
   // Even a paused site must stop taking writes when its peer has been promoted.
   const yielding = decideYield(facts);
   if (yielding !== undefined || facts.wanted === undefined) return yielding;
+  const followed = decideFollowerRecord(facts);
+  if (followed !== undefined) return write(FOLLOWER_RECORD_REASON, followed);
   return decideBookkeeping(facts) ?? decideChannel(facts) ??
     (facts.wanted === "Standby" ? decideRelease(facts) : decidePromotion(facts));
 }
@@ -150,9 +159,12 @@ function decidePromotion(facts: SiteFacts): SiteStep | undefined {
     openIn: groupStartOf(viewId),
     requestedAt: undefined,
     mayFollow: true,
+    fault: undefined,
+    sourceSeen: undefined,
+    restart: record.restart && { id: record.restart.id },
   });
   if (cutover.type === "proven") {
-    return write("the cut-over is safe", opened(cutover.term));
+    return isDamaged(record) ? undefined : write("the cut-over is safe", opened(cutover.term));
   }
   if (cutover.type === "waiting" || approvedPlan !== hashPromotion(facts, cutover.obstacle)) {
     return undefined;

@@ -4,7 +4,10 @@ import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Channel, ChannelAddress } from "../../mysql/source/channel.ts";
-import { recordUuidOf, type SiteRecord } from "../../mysql/source/site-record.ts";
+import type { ForcedRestart } from "../../mysql/source/restart-record.ts";
+import type { SavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
+import { recordUuidOf, type SiteRecord, type SourceSeen } from "../../mysql/source/site-record.ts";
+import type { SourceHistory } from "../../mysql/source/source-history.ts";
 import type { SourceState } from "../../mysql/source/source-state.ts";
 import type { WriteLock } from "../../mysql/source/write-lock.ts";
 import type { Comparison } from "./differences.ts";
@@ -26,6 +29,10 @@ export type LocalSiteFacts = {
   readonly approvedPlan: string | undefined;
   /** Differences in the data that the Cluster's status records. */
   readonly knownDifferences?: readonly string[] | undefined;
+  /** The forced restart by which this site's group started, if it did. */
+  readonly restart?: ForcedRestart | undefined;
+  /** The saved relay logs on this member that hold unapplied transactions. */
+  readonly saved?: SavedRelayLogs | undefined;
   /** The current time, in RFC 3339 format. */
   readonly time: string;
 };
@@ -66,10 +73,18 @@ export type SiteFacts = LocalSiteFacts & {
   readonly mayRetry: { readonly receiver: boolean; readonly applier: boolean };
   /** True if the source has been away since the receiver started, so its connection may be dead. */
   readonly wasSourceAway: boolean;
+  /** Read after `source`, if that is reachable and a peer, or is followed. */
+  readonly history?: SourceHistory | undefined;
+  /** The last observation of the source, if that is newer than the record's. */
+  readonly seen?: SourceSeen | undefined;
+  /** For a holder: its transactions after `history` was read, with those that were committing. */
+  readonly committing?: string | undefined;
 };
 
 export type SiteStep =
   | { readonly type: "admit-administrators" | "lock-writes" | "unlock-writes" | "remove-channel" }
+  | { readonly type: "stop-receiver" }
+  | { readonly type: "replay-saved"; readonly saved: SavedRelayLogs }
   | { readonly type: "write-record"; readonly record: SiteRecord; readonly why: string }
   | { readonly type: "skip-transactions"; readonly gtids: string }
   | { readonly type: "record-events"; readonly disabled: readonly string[] }
@@ -79,9 +94,31 @@ export type SiteStep =
 
 /** A shorter absence of the source, such as its failover, is not reported as a failure. */
 export const SOURCE_GRACE_MS = 10_000;
+/** A greater lag, in addition to any delay, is reported as a failure. */
+export const MAX_LAG_SECONDS = 30;
 
 export function subtractGtidSets(set: string, ...others: readonly string[]): string {
   return new GtidSet(set).minus(new GtidSet(unionGtidSets(...others))).toString();
+}
+
+export function intersectGtidSets(one: string, other: string): string {
+  return subtractGtidSets(one, subtractGtidSets(one, other));
+}
+
+/** The transactions that this member has applied, or can apply without the source. */
+export function heldGtids({ channel, executed, saved }: LocalSiteFacts): string {
+  return unionGtidSets(executed, channel?.received ?? "", saved?.gtids ?? "");
+}
+
+/** True if the site has a fault that only a new copy or an approved promotion ends. */
+export function isDamaged({ fault }: SiteRecord): boolean {
+  return fault !== undefined && fault.cause !== "Errant" && fault.cause !== "Purged";
+}
+
+/** False once the site has taken writes, was recreated, or has seen the source lose transactions. */
+export function isReplayable(saved: SavedRelayLogs, id: string, record: SiteRecord): boolean {
+  const { holder, sourceSeen } = record;
+  return saved.site === id && holder !== id && saved.losses === (sourceSeen?.losses ?? 0);
 }
 
 type SourcedFacts = Pick<SiteFacts, "executed" | "id" | "record" | "source" | "spec">;

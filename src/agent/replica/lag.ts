@@ -3,7 +3,7 @@
 
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Channel } from "../../mysql/source/channel.ts";
-import { isChannelRunning } from "./facts.ts";
+import { isChannelRunning, MAX_LAG_SECONDS } from "./facts.ts";
 
 /** The source's GTID set at a monotonic time. */
 export type SourceSample = { readonly at: number; readonly executed: string };
@@ -39,12 +39,18 @@ export type LagInput = {
   readonly channel: Channel | undefined;
 };
 
-/** Returns undefined if the backlog predates the samples, and MySQL cannot tell its age either. */
+/**
+ * Returns undefined while a backlog from before the samples may be older than it seems. MySQL's own
+ * figure is too low until the applier has reached the oldest transaction.
+ */
 export function deriveLagSeconds(
   { at, channel, oldest, sampledSince }: LagInput,
 ): number | undefined {
   if (oldest === undefined) return 0;
-  if (!isChannelRunning(channel) && oldest.at === sampledSince) return undefined;
-  // MySQL's own figure covers a backlog from before the first sample.
-  return Math.max(Math.floor((at - oldest.at) / 1000), channel?.secondsBehind ?? 0);
+  const atLeast = Math.max(Math.floor((at - oldest.at) / 1000), channel?.secondsBehind ?? 0);
+  if (oldest.at !== sampledSince) return atLeast;
+  if (channel === undefined || !isChannelRunning(channel)) return undefined;
+  return channel.isDelaying || atLeast > channel.delaySeconds + MAX_LAG_SECONDS
+    ? atLeast
+    : undefined;
 }

@@ -26,6 +26,8 @@ export type VariableOverrideCheckInput = {
   readonly wanted: string;
   readonly user: UserMysqldSettings;
   readonly agentUser: string;
+  /** True while the agent may be creating or rebooting the group. */
+  readonly mayBootstrap?: boolean;
 };
 
 type ExpectedValue = {
@@ -86,7 +88,7 @@ const withoutAgentSql = (value: string): string => withoutHold(withoutFenceMarke
 
 /** Returns a message for each overridden variable, sorted by variable name. */
 export function describeOverriddenVariables(input: VariableOverrideCheckInput): string[] {
-  const { agentUser, variables } = input;
+  const { agentUser, mayBootstrap = false, variables } = input;
   const expected = expectedValues(input);
   const sentences = new Map<string, string>();
   for (const variable of variables) {
@@ -98,7 +100,8 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
       !isEquivalentVariableValue(type, withoutFenceMarker(from), withoutAgentSql(value));
     const { persisted, setBy, source, value } = variable;
     const isSetByAgent = source === "DYNAMIC" && setBy === agentUser &&
-      (AGENT_TUNED_VARIABLES.has(key) || isConnectionReserve(variable, wanted));
+      (AGENT_TUNED_VARIABLES.has(key) || isConnectionReserve(variable, wanted) ||
+        mayBootstrap && key === "group_replication_bootstrap_group");
     const isSet = (source === "PERSISTED" || source === "DYNAMIC") && !isSetByAgent;
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
       differs(value, wanted.value);

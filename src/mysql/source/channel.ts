@@ -4,9 +4,15 @@
 //
 // MySQL discards the relay log if a channel is changed while both of its threads are stopped. So
 // each thread is reconfigured separately.
+//
+// The receiver does not keep reconnecting by itself. The agent starts it again, after it has checked
+// that the source has neither lost a transaction nor logged one that the receiver would skip.
 
 import { normaliseGtidSet, parseGtidSet } from "../replication/gtid.ts";
+import { GtidSet } from "../replication/gtid-set.ts";
 import { type Login, type Row, type Session, sqlErrno } from "../session.ts";
+import { restoreRelayLogs, type SavedRelayLogs, saveRelayLogs } from "./saved-relay-logs.ts";
+import { readSiteRecord } from "./site-record.ts";
 
 export const SOURCE_CHANNEL = "mysql_operator_source";
 export const HAS_SOURCE_CHANNEL_SQL =
@@ -15,6 +21,9 @@ export const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
 
 const FOR_CHANNEL = `FOR CHANNEL '${SOURCE_CHANNEL}'`;
 const STOP_TIMEOUT_MS = 120_000;
+/** MySQL's minimum, because 0 means no limit. */
+const CONNECTION_ATTEMPTS = 1;
+const DRAIN_SECONDS = 5;
 const LOCK = "'mysql-operator.source-channel'";
 /** mysqld releases the lock after this long without a statement, as when an agent's node dies. */
 const LOCK_EXPIRY_SECONDS = 60;
@@ -42,6 +51,12 @@ export type Channel = {
   readonly sourceUuid: string;
   readonly received: string;
   readonly secondsBehind: number;
+  /** True while the applier waits for `delaySeconds` to pass. */
+  readonly isDelaying?: boolean;
+  /** True if the channel has no source, and applies saved relay logs. */
+  readonly isReplay?: boolean;
+  /** True for a channel of an earlier release, whose receiver keeps reconnecting. */
+  readonly reconnects?: boolean;
 };
 
 /** Returns undefined if the channel does not exist. @throws SqlError */
@@ -64,6 +79,9 @@ export async function readChannel(session: Session): Promise<Channel | undefined
     sourceUuid: String(row.Source_UUID),
     received: normaliseGtidSet(String(row.Retrieved_Gtid_Set)),
     secondsBehind: Number(row.Seconds_Behind_Source ?? 0),
+    isDelaying: row.SQL_Remaining_Delay !== null,
+    isReplay: Number(row.Auto_Position) === 0,
+    reconnects: Number(row.Source_Retry_Count) !== CONNECTION_ATTEMPTS,
   };
 }
 
@@ -76,8 +94,8 @@ async function readWorkerError(session: Session): Promise<string | undefined> {
   return row && String(row.message);
 }
 
-const ADDRESS_OPTIONS =
-  "SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?";
+const ADDRESS_OPTIONS = "SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_SSL_CA = ?, " +
+  `SOURCE_SSL_VERIFY_SERVER_CERT = ?, SOURCE_RETRY_COUNT = ${CONNECTION_ATTEMPTS}`;
 
 function addressValues(
   { caFile, host, port, verifyIdentity }: ChannelAddress,
@@ -89,9 +107,29 @@ function addressValues(
 export async function createChannel(session: Session, address: ChannelAddress): Promise<void> {
   await session.query(
     `CHANGE REPLICATION SOURCE TO ${ADDRESS_OPTIONS}, SOURCE_SSL = 1, SOURCE_AUTO_POSITION = 1,
-       SOURCE_CONNECT_RETRY = 5, SOURCE_RETRY_COUNT = 1000000000 ${FOR_CHANNEL}`,
+       SOURCE_CONNECT_RETRY = 1 ${FOR_CHANNEL}`,
     addressValues(address),
   );
+}
+
+/** Creates a channel without a source, and starts to apply the saved logs. */
+export async function replayRelayLogs(
+  session: Session,
+  saved: SavedRelayLogs,
+  { dataDirectory, delaySeconds }: { dataDirectory: string; delaySeconds: number },
+): Promise<void> {
+  await session.query(
+    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = ?, RELAY_LOG_POS = ?,
+       SOURCE_DELAY = ? ${FOR_CHANNEL}`,
+    [await restoreRelayLogs(dataDirectory, saved), saved.position, delaySeconds],
+    STOP_TIMEOUT_MS,
+  );
+  await restartApplier(session, undefined);
+}
+
+/** @throws SqlError */
+export async function stopReceiver(session: Session): Promise<void> {
+  await session.query(`STOP REPLICA IO_THREAD ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS);
 }
 
 /** mysqld keeps the password only in memory, so no backup contains it. @throws SqlError */
@@ -100,7 +138,7 @@ export async function restartReceiver(
   { password, user }: Login,
   newAddress: ChannelAddress | undefined,
 ): Promise<void> {
-  await session.query(`STOP REPLICA IO_THREAD ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS);
+  await stopReceiver(session);
   if (newAddress !== undefined) {
     const sql = `CHANGE REPLICATION SOURCE TO ${ADDRESS_OPTIONS} ${FOR_CHANNEL}`;
     await session.query(sql, addressValues(newAddress));
@@ -127,9 +165,11 @@ export async function restartApplier(
  * Parallel workers can deadlock for good when a member joins. The group may order a later
  * transaction before the view change and an earlier one after it, and then each waits for the other
  * to commit. Servers that resolve this, such as 9.7 but not 8.4.2, define a log message for it.
+ * A small member keeps no statistics of errors (config/sizing.ts), so the version counts too.
  */
 const RESOLVES_JOIN_DEADLOCK_SQL =
-  `SELECT 1 FROM performance_schema.events_errors_summary_global_by_error
+  `SELECT 1 FROM DUAL WHERE VERSION() REGEXP '^(9[.][7-9]|[1-9][0-9])'
+    UNION SELECT 1 FROM performance_schema.events_errors_summary_global_by_error
     WHERE ERROR_NAME = 'ER_RPL_MTA_ALLOW_COMMIT_OUT_OF_ORDER'`;
 
 async function startApplier(session: Session): Promise<void> {
@@ -146,11 +186,48 @@ async function startApplier(session: Session): Promise<void> {
   }
 }
 
-/** Removes the channel and its relay log, if they exist. @throws SqlError */
-export async function removeChannel(session: Session): Promise<void> {
-  for (const statement of ["STOP REPLICA", "RESET REPLICA ALL"]) {
-    await ifChannelExists(session.query(`${statement} ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS));
+/**
+ * Stops the channel for a switchover, after a short wait for the received transactions. What
+ * remains stays in the relay log, which the former primary's agent saves.
+ * @throws SqlError
+ */
+export async function drainChannel(session: Session): Promise<void> {
+  if (await readChannel(session) === undefined) return;
+  await stopReceiver(session);
+  const channel = await readChannel(session);
+  if (channel?.applier.isRunning && channel.delaySeconds === 0) {
+    const wait = `DO WAIT_FOR_EXECUTED_GTID_SET(?, ${DRAIN_SECONDS})`;
+    await session.query(wait, [channel.received], STOP_TIMEOUT_MS);
   }
+  await session.query(`STOP REPLICA ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS);
+}
+
+/**
+ * Removes the channel, if it exists, and saves the transactions that it has not applied. A failure
+ * to save them is returned, because it must not keep the server out of its group.
+ * @throws SqlError
+ */
+export async function removeChannel(session: Session): Promise<{ unsaved?: unknown }> {
+  await ifChannelExists(session.query(`STOP REPLICA ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS));
+  const result = await saveUnapplied(session).then(() => ({}), (unsaved: unknown) => ({ unsaved }));
+  await ifChannelExists(session.query(`RESET REPLICA ALL ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS));
+  return result;
+}
+
+async function saveUnapplied(session: Session): Promise<void> {
+  const [row] = await ifChannelExists(session.query(`SHOW REPLICA STATUS ${FOR_CHANNEL}`));
+  if (row === undefined || Number(row.Auto_Position) === 0) return;
+  const [{ directory, executed, site } = {}] = await session.query(
+    "SELECT @@datadir directory, @@global.gtid_executed executed, @@group_replication_group_name site",
+  );
+  const gtids = new GtidSet(String(row.Retrieved_Gtid_Set)).minus(new GtidSet(String(executed)));
+  if (gtids.size === 0) return;
+  await saveRelayLogs(String(directory), String(row.Relay_Log_File), {
+    site: String(site),
+    losses: (await readSiteRecord(session))?.sourceSeen?.losses ?? 0,
+    gtids: gtids.toString(),
+    position: Number(row.Relay_Log_Pos),
+  });
 }
 
 async function ifChannelExists(statement: Promise<Row[]>): Promise<Row[]> {

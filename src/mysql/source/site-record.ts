@@ -10,6 +10,35 @@ import { parseJson } from "../../base/json.ts";
 import { countTransactions, filterGtidsBySource } from "../replication/gtid.ts";
 import { type Session, sqlErrno } from "../session.ts";
 
+const faultSchema = z.object({
+  /**
+   * Errant and Purged end when the source gets or offers the transactions. Only a new copy or an
+   * approved promotion ends Anonymous, Reused and RolledBack, and the causes of newer agents.
+   */
+  cause: z.string(),
+  gtids: z.string(),
+});
+
+const sourceSeenSchema = z.object({
+  at: z.string(),
+  /** The server's UUID, its binary log position, and GTIDs that precede that position. */
+  server: z.string(),
+  log: z.number(),
+  position: z.number(),
+  gtids: z.string(),
+  /** The source's group, its start, and its GTIDs that this site had before that start. */
+  group: z.string(),
+  start: z.string(),
+  had: z.string(),
+  /** The ID of the source's last forced restart. */
+  restart: z.string(),
+  /** How often the source has lost transactions that this site had not received. */
+  losses: z.number(),
+});
+
+export type SiteFault = z.infer<typeof faultSchema>;
+export type SourceSeen = z.infer<typeof sourceSeenSchema>;
+
 const siteRecordSchema = z.object({
   /** Grows whenever the right to write passes to another site. The higher term wins. */
   term: z.number(),
@@ -29,12 +58,20 @@ const siteRecordSchema = z.object({
   mayFollow: z.boolean(),
   /** GTIDs that changed no application data, such as MySQL Shell's. The peer skips them. */
   internal: z.string(),
+  /** Why replication cannot make this site equal to its source. */
+  fault: faultSchema.optional(),
+  /** The source when this site, as a standby, last found its history intact. */
+  sourceSeen: sourceSeenSchema.optional(),
+  /** This group's last forced restart. `kept` stays until it is compared with the peer. */
+  restart: z.object({ id: z.string(), kept: z.string().optional() }).optional(),
 });
 
 export type SiteRecord = z.infer<typeof siteRecordSchema>;
 
 const CLUSTERS_TABLE = "mysql_innodb_cluster_metadata.clusters";
-export const SITE_RECORD_SQL = "attributes->>'$.tags.operator_site'";
+const SITE_TAG = "operator_site";
+const tagSql = (tag: string): string => `attributes->>'$.tags.${tag}'`;
+export const SITE_RECORD_SQL = tagSql(SITE_TAG);
 /** Unknown schema, unknown table and invalid view. Other errors do not prove absent metadata. */
 export const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
@@ -71,9 +108,14 @@ export function nextRecordGtid(siteId: string, executed: string): string {
 
 /** @throws SqlError */
 export async function readSiteRecord(session: Session): Promise<SiteRecord | undefined> {
+  return parseSiteRecord(await readClusterTag(session, SITE_TAG));
+}
+
+/** @throws SqlError */
+export async function readClusterTag(session: Session, tag: string): Promise<string | undefined> {
   try {
-    const [row] = await session.query(`SELECT ${SITE_RECORD_SQL} site FROM ${CLUSTERS_TABLE}`);
-    return parseSiteRecord(row?.site);
+    const [row] = await session.query(`SELECT ${tagSql(tag)} site FROM ${CLUSTERS_TABLE}`);
+    return typeof row?.site === "string" ? row.site : undefined;
   } catch (error) {
     if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
     throw error;
@@ -90,10 +132,14 @@ export async function writeSiteRecord(
   record: SiteRecord,
   gtid = "AUTOMATIC",
 ): Promise<void> {
-  const patch = JSON.stringify({ tags: { operator_site: JSON.stringify(record) } });
   await session.query("SET gtid_next = ?", [gtid]);
-  await session.query(`UPDATE ${CLUSTERS_TABLE} SET attributes = JSON_MERGE_PATCH(attributes, ?)`, [
-    patch,
-  ]);
+  await writeClusterTag(session, SITE_TAG, record);
   await session.query("SET gtid_next = 'AUTOMATIC'");
+}
+
+/** Stores `value` as JSON text. @throws SqlError */
+export async function writeClusterTag(session: Session, tag: string, value: object): Promise<void> {
+  await session.query(`UPDATE ${CLUSTERS_TABLE} SET attributes = JSON_MERGE_PATCH(attributes, ?)`, [
+    JSON.stringify({ tags: { [tag]: JSON.stringify(value) } }),
+  ]);
 }

@@ -44,11 +44,11 @@ export class VariableOverrideObserver implements Task {
     return [...this.#overrides, ...this.#failure.findings];
   }
 
-  poll({ local }: TaskInput, scheduler: TaskScheduler): void {
-    if (local.server === "up") scheduler.startIfDue(() => this.#read());
+  poll({ isSteady, local }: TaskInput, scheduler: TaskScheduler): void {
+    if (local.server === "up") scheduler.startIfDue(() => this.#read(!isSteady));
   }
 
-  async #read(): Promise<number> {
+  async #read(mayBootstrap: boolean): Promise<number> {
     const { local, log, serverFiles } = this.#options;
     try {
       const { user = {}, wanted, written } = await serverFiles();
@@ -59,6 +59,7 @@ export class VariableOverrideObserver implements Task {
         wanted: wanted.text,
         user,
         agentUser: AGENT_USER,
+        mayBootstrap,
       });
       this.#failure.succeeded();
       const isStable = found.every((message) => this.#previousMessages.includes(message));

@@ -2,7 +2,7 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
-import { BINLOG_ARCHIVE_DISPLAY_NAME } from "./log-readers.ts";
+import { BINLOG_ARCHIVE_DISPLAY_NAME, PEER_SITE_DISPLAY_NAME } from "./log-readers.ts";
 
 const EXPAND_VOLUME_ADVICE = "raise storage in spec.volumeClaimTemplate";
 const MISSING_PRIVILEGE_MESSAGE =
@@ -29,6 +29,8 @@ export const VOLUME_SPACE_LOW_WARNING: Finding = {
 export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
   const consequence = reader === BINLOG_ARCHIVE_DISPLAY_NAME
     ? "Check the Cluster's Archiving condition. If its reason is NoBackup, the archive has a gap, so create a new Backup"
+    : reader === PEER_SITE_DISPLAY_NAME
+    ? "If that site reports SourceLogsPurged, approve its reclone plan"
     : `If no other member has the purged logs, ${reader} rejoins by cloning a donor`;
   const message =
     `the volume was almost full, so the agent purged binary logs that ${reader} may ` +
@@ -39,6 +41,8 @@ export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
 export function binlogsStillNeededWarning(reader: string): Finding {
   const remedy = reader === BINLOG_ARCHIVE_DISPLAY_NAME
     ? "Fix the problem that the Cluster's Archiving condition reports"
+    : reader === PEER_SITE_DISPLAY_NAME
+    ? "Check the connection to that site, and its condition Replicating"
     : `Bring ${reader} back online`;
   return logsRetainedWarning(
     `the binary logs exceed their size limit, but are kept because ${reader} still needs them. ` +

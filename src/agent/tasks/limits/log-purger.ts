@@ -3,10 +3,11 @@
 // mostly just reads file sizes.
 //
 // The task warns if it cannot purge logs, or if the volume stays low on space. It also warns if it
-// had to purge logs that a reader still needed. A reader is another member or the binary log
-// archive.
+// had to purge logs that a reader still needed. A reader is another member, the peer site or
+// the binary log archive.
 
 import type { Finding } from "../../../api/agent/findings.ts";
+import type { ReplicaSpec } from "../../../api/cluster/replica-fields.ts";
 import { describeError } from "../../../base/errors.ts";
 import {
   acquireAgentTaskLock,
@@ -56,6 +57,7 @@ type PurgerOptions = ContextFields<"clock" | "log"> & {
   >;
   readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
   readonly archive: Pick<BinlogArchiver, "readArchived"> | undefined;
+  readonly readPeerSite?: (spec: ReplicaSpec) => Promise<string>;
   readonly rootLogin: () => Promise<Login>;
   /** Reads the my.cnf of this Pod. */
   readonly readMyCnf: () => Promise<string>;
@@ -97,6 +99,8 @@ export class BinaryLogPurger implements Task {
   readonly #neededLogPurgedAt = new Map<string, number>();
   #spaceLowSince: number | undefined;
   #rootRefusedAt = -Infinity;
+  /** spec.replica, as last read. */
+  #replica: ReplicaSpec | undefined;
 
   constructor(options: PurgerOptions) {
     this.#options = options;
@@ -117,6 +121,7 @@ export class BinaryLogPurger implements Task {
   }
 
   poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
+    if (cluster?.spec !== undefined) this.#replica = cluster.spec.replica;
     if (local.server === "up") scheduler.startIfDue(() => this.#round(local, cluster));
   }
 
@@ -147,7 +152,7 @@ export class BinaryLogPurger implements Task {
     view: RunningServer,
     cluster: ClusterFacts | undefined,
   ): Promise<Finding[]> {
-    const { archive, clock, local, readers } = this.#options;
+    const { archive, clock, local, readers, readPeerSite } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
     if (isVolumeSpaceLow(facts)) this.#spaceLowSince ??= clock.monotonic();
@@ -159,7 +164,13 @@ export class BinaryLogPurger implements Task {
     const state = `${this.#newest?.number} ${allMembersOnline(view) && view.member.viewId}`;
     if (!isDue && (state === this.#positionsReadFor || !facts.isInGroup)) return [];
     this.#positionsReadFor = state;
-    const positions = await readers.read(view, archive && (() => archive.readArchived(cluster)));
+    const positions = await readers.read(
+      view,
+      archive && (() => archive.readArchived(cluster)),
+      this.#hasPeerSite(view)
+        ? async () => this.#replica && await readPeerSite?.(this.#replica)
+        : undefined,
+    );
     if (!isDue) return [];
     return await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "purge");
@@ -169,6 +180,11 @@ export class BinaryLogPurger implements Task {
       const { givenUp } = decideBinlogPurge({ ...facts, readers: everything });
       return givenUp.map(binlogsKeptByUserSettingWarning);
     });
+  }
+
+  /** The site record knows the peer even if the Cluster has not been read. */
+  #hasPeerSite({ data }: RunningServer): boolean {
+    return this.#replica?.peer ?? data?.metadata?.site?.peer !== undefined;
   }
 
   async #observe({ member }: RunningServer): Promise<BinlogRetentionInput> {

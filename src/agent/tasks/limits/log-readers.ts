@@ -1,6 +1,6 @@
-// Tracks which transactions the other members and the binary log archive already have. They are
-// called readers, because they may still need to read this member's binary logs. Every agent tracks
-// them, because any member can become a recovery donor or the primary.
+// Tracks which transactions the other members, the peer site and the binary log archive already
+// have. They are called readers, because they may still need to read this member's binary logs.
+// Every agent tracks them, because any member can become a recovery donor or the primary.
 //
 // If a reader does not answer, its last known GTID set is used. GTID sets only grow, so an outdated
 // set can cause extra logs to be kept, but never causes needed logs to be purged.
@@ -11,6 +11,7 @@ import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { readGtidsAndMetadata } from "../../../mysql/queries.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
+import { internalGtids } from "../../replica/facts.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { openPeerSession, parseAddress } from "../../observe/peers.ts";
 
@@ -27,6 +28,7 @@ export type PeerAndArchiveGtidSets = ReadonlyMap<string, GtidSet | undefined>;
 type ReadGtids = () => Promise<string | undefined>;
 
 export const BINLOG_ARCHIVE_DISPLAY_NAME = "the archive";
+export const PEER_SITE_DISPLAY_NAME = "the peer site";
 /**
  * How long to wait for the GTID sets of the peers and the archive. The wait is short because it
  * delays the purge of binary logs. An answer that arrives later is used in the next check.
@@ -44,20 +46,26 @@ export class PeerAndArchiveGtidTracker {
 
   /**
    * Returns the GTID sets of the peers and the archive. `archived` reads the archive's set, and is
-   * undefined if the Cluster has no archive.
+   * undefined if the Cluster has no archive. `atPeerSite` is undefined without spec.replica.peer.
    */
   async read(
     local: RunningServer,
     archived: ReadGtids | undefined,
+    atPeerSite?: ReadGtids,
   ): Promise<PeerAndArchiveGtidSets> {
     const readers = this.#peersOf(local);
     if (archived !== undefined) readers.set(BINLOG_ARCHIVE_DISPLAY_NAME, archived);
+    if (atPeerSite !== undefined) readers.set(PEER_SITE_DISPLAY_NAME, atPeerSite);
     const answers = Promise.all(
       [...readers].map(([name, readGtids]) => this.#refresh(name, readGtids)),
     );
     const deadline = startDeadline(this.#options.clock, READ_TIMEOUT_MS);
     await Promise.race([answers, untilAborted(deadline.signal)]);
     deadline.clear();
+    // The peer site skips this site's internal transactions, so it needs no log for them.
+    const { executed = "", groupName = "", metadata } = local.data ?? {};
+    const internal = metadata?.site ? internalGtids(groupName, metadata.site, executed) : "";
+    this.#known.get(PEER_SITE_DISPLAY_NAME)?.addAll(new GtidSet(internal));
     return new Map([...readers.keys()].map((name) => [name, this.#known.get(name)]));
   }
 

@@ -14,9 +14,11 @@ import {
 } from "../../../mysql/scheduled-events.ts";
 import type { Session } from "../../../mysql/session.ts";
 import * as channel from "../../../mysql/source/channel.ts";
+import { listSavedRelayLogs, type SavedRelayLogs } from "../../../mysql/source/saved-relay-logs.ts";
 import {
   nextRecordGtid,
   readSiteRecord,
+  type SiteRecord,
   writeSiteRecord,
 } from "../../../mysql/source/site-record.ts";
 import {
@@ -30,18 +32,27 @@ import type { ContextFields } from "../../context.ts";
 import { type ClusterFacts, isPrimary } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { type ChannelObservation, withUnresolvedErrors } from "../../replica/channel-errors.ts";
-import { decideLocally, decideWithSource, isRelease } from "../../replica/decide.ts";
+import {
+  decideLocally,
+  decideWithSource,
+  FOLLOWER_RECORD_REASON,
+  isRelease,
+} from "../../replica/decide.ts";
 import {
   extraGtids,
   foreignGtids,
+  isReplayable,
   type LocalSiteFacts,
   NO_EXTRA,
   shouldFollow,
   type SiteFacts,
   type SiteStep,
+  subtractGtidSets,
 } from "../../replica/facts.ts";
+import { findForcedRestart } from "../../replica/faults.ts";
 import { endClientSessions, type EndSessionsOptions } from "./end-sessions.ts";
 import { ExtraTransactionChecker } from "./extra-checker.ts";
+import { SourceHistoryObserver } from "./history-observer.ts";
 import { SourceComparer, type SourceComparerOptions } from "./source-comparer.ts";
 import { SourceObserver, type SourceObserverOptions } from "./source-observer.ts";
 
@@ -52,6 +63,7 @@ export type SiteReconcilerOptions =
   & ContextFields<"log">
   & {
     readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
+    readonly dataDirectory: string;
     /** Reads the Cluster from the API server. */
     readonly readCluster: () => Promise<ClusterFacts>;
   };
@@ -72,16 +84,20 @@ export class SiteReconciler {
   readonly #options: SiteReconcilerOptions;
   readonly #session: Session;
   readonly #source: SourceObserver;
+  readonly #history: SourceHistoryObserver;
   readonly #comparer: SourceComparer;
   readonly #extra: ExtraTransactionChecker;
   #retryAt = { receiver: -Infinity, applier: -Infinity };
   #wasSourceAway = false;
   #before: ChannelObservation | undefined;
+  /** The folders of saved relay logs that could not be replayed. */
+  readonly #unusable = new Set<string>();
 
   constructor(options: SiteReconcilerOptions, session: Session) {
     this.#options = options;
     this.#session = session;
     this.#source = new SourceObserver(options);
+    this.#history = new SourceHistoryObserver(this.#source, session);
     this.#comparer = new SourceComparer(options, this.#source);
     this.#extra = new ExtraTransactionChecker(options.local);
   }
@@ -107,9 +123,12 @@ export class SiteReconciler {
     if (!await channel.tryLockChannel(this.#session, 0)) return undefined;
     await this.#perform(step, local);
     await channel.unlockChannel(this.#session);
-    this.#options.log.info("replica step", {
+    const isRoutine = step.type === "write-record" && step.why === FOLLOWER_RECORD_REASON &&
+      sameJson(step.record.fault, local.record?.fault);
+    this.#options.log[isRoutine ? "debug" : "info"]("replica step", {
       step: step.type,
-      ...step.type === "write-record" && { why: step.why, term: step.record.term },
+      ...step.type === "write-record" &&
+        { why: step.why, term: step.record.term, fault: step.record.fault },
     });
     return pass;
   }
@@ -121,24 +140,42 @@ export class SiteReconciler {
     const session = this.#session;
     const member = await readMemberFacts(session);
     if (!isPrimary(member)) return undefined;
+    const { viewId } = member;
+    const executed = await readExecutedGtids(session);
+    const record = await readSiteRecord(session);
+    const saved = record && await this.#findSaved(site.id, record, executed);
+    const found = await channel.readChannel(session);
     return {
       ...site,
-      ...requestOf(cluster),
-      viewId: member.viewId,
-      executed: await readExecutedGtids(session),
-      record: await readSiteRecord(session),
+      ...requestOf(cluster, { id: site.id, viewId }),
+      viewId,
+      executed,
+      record,
+      saved,
       lock: await readWriteLock(session),
-      channel: await channel.readChannel(session),
+      channel: found?.isReplay ? { ...found, received: saved?.gtids ?? "" } : found,
       disabledEvents: await readDisabledEventsTag(session),
       time: formatTime(this.#options.clock.now()),
     };
+  }
+
+  async #findSaved(
+    id: string,
+    record: SiteRecord,
+    executed: string,
+  ): Promise<SavedRelayLogs | undefined> {
+    if (record.holder === id) return undefined;
+    return (await listSavedRelayLogs(this.#options.dataDirectory)).find((saved) =>
+      isReplayable(saved, id, record) && !this.#unusable.has(saved.folder) &&
+      subtractGtidSets(saved.gtids, executed) !== ""
+    );
   }
 
   async #decide(local: LocalSiteFacts): Promise<SitePass> {
     const { record } = local;
     const step = decideLocally(local);
     if (step !== undefined || record === undefined) return { local, step };
-    const source = await this.#source.observe(local);
+    const { history, source } = await this.#history.observe(local, record);
     this.#wasSourceAway ||= !source.isReachable;
     const sourced = { ...local, record, source, channel: this.#rememberErrors(local) };
     const extra = source.isReachable && shouldFollow(sourced)
@@ -149,9 +186,11 @@ export class SiteReconciler {
       receiver: now >= this.#retryAt.receiver,
       applier: now >= this.#retryAt.applier,
     };
-    const seen = { ...sourced, extra, mayRetry, wasSourceAway: this.#wasSourceAway };
+    const seen = { ...sourced, ...history, extra, mayRetry, wasSourceAway: this.#wasSourceAway };
     const facts = { ...seen, comparison: this.#comparer.poll(seen) };
-    return { local, facts, step: decideWithSource(facts) };
+    const next = decideWithSource(facts);
+    if (next === undefined) this.#history.accept(facts);
+    return { local, facts, step: next };
   }
 
   #rememberErrors(local: LocalSiteFacts): channel.Channel | undefined {
@@ -172,9 +211,9 @@ export class SiteReconciler {
   /** A promotion needs the current spec and approval, not the cached ones. */
   async #isStillWanted(step: SiteStep, local: LocalSiteFacts): Promise<boolean> {
     if (step.type !== "write-record" || step.record.openIn === undefined) return true;
-    const { approvedPlan, knownDifferences, spec, wanted } = local;
-    const request = { approvedPlan, knownDifferences, spec, wanted };
-    return sameJson(requestOf(await this.#options.readCluster()), request);
+    const { approvedPlan, knownDifferences, restart, spec, wanted } = local;
+    const request = { approvedPlan, knownDifferences, restart, spec, wanted };
+    return sameJson(requestOf(await this.#options.readCluster(), local), request);
   }
 
   async #perform(step: SiteStep, facts: LocalSiteFacts): Promise<void> {
@@ -198,6 +237,7 @@ export class SiteReconciler {
       case "write-record":
         if (isRelease(facts, step.record)) await endClientSessions(session, this.#options);
         await writeSiteRecord(session, step.record, nextRecordGtid(id, executed));
+        if (!sameJson(step.record.sourceSeen, facts.record?.sourceSeen)) this.#history.forget();
         return local.invalidateData();
       case "record-events":
         return await writeDisabledEventsTag(session, step.disabled);
@@ -207,7 +247,11 @@ export class SiteReconciler {
         this.#retryAt = { receiver: -Infinity, applier: -Infinity };
         return await channel.createChannel(session, step.address);
       case "remove-channel":
-        return await channel.removeChannel(session);
+        return await this.#removeChannel();
+      case "replay-saved":
+        return await this.#replay(step.saved, spec?.delaySeconds ?? 0);
+      case "stop-receiver":
+        return await channel.stopReceiver(session);
       case "restart-applier":
         this.#retryAt.applier = clock.monotonic() + THREAD_RETRY_MS;
         return await channel.restartApplier(session, step.newDelaySeconds);
@@ -220,16 +264,36 @@ export class SiteReconciler {
         return assertNever(step);
     }
   }
+
+  async #removeChannel(): Promise<void> {
+    const { unsaved } = await channel.removeChannel(this.#session);
+    if (unsaved === undefined) return;
+    this.#options.log.warn("cannot save the relay log", { err: unsaved });
+  }
+
+  /** Damaged logs must not hold back a promotion. Their transactions then count as missing. */
+  async #replay(saved: SavedRelayLogs, delaySeconds: number): Promise<void> {
+    const { dataDirectory, log } = this.#options;
+    try {
+      await channel.replayRelayLogs(this.#session, saved, { dataDirectory, delaySeconds });
+    } catch (err) {
+      log.warn("cannot replay the saved relay logs", { err });
+      this.#unusable.add(saved.folder);
+      await this.#removeChannel();
+    }
+  }
 }
 
 function requestOf(
   cluster: ClusterFacts | undefined,
-): Pick<LocalSiteFacts, "approvedPlan" | "knownDifferences" | "spec" | "wanted"> {
+  group: Pick<LocalSiteFacts, "id" | "viewId">,
+): Pick<LocalSiteFacts, "approvedPlan" | "knownDifferences" | "restart" | "spec" | "wanted"> {
   const spec = cluster?.spec?.replica;
   const role = spec?.enabled ? "Standby" : "Active";
   return {
     approvedPlan: cluster?.approvedPlan,
     knownDifferences: cluster?.switchover?.knownDifferences,
+    restart: findForcedRestart(cluster?.restarts ?? [], group),
     spec,
     wanted: cluster?.paused === false ? role : undefined,
   };

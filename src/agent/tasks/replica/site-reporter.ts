@@ -23,8 +23,9 @@ import { classifyCutover, type CutoverObstacle } from "../../replica/cutover.ts"
 import { describeCutover, planPromotion } from "../../replica/describe-cutover.ts";
 import { deriveReplicaState } from "../../replica/describe-state.ts";
 import { describeDifferences } from "../../replica/differences.ts";
-import { foreignGtids, shouldFollow, type SiteFacts } from "../../replica/facts.ts";
+import { foreignGtids, peerOf, shouldFollow, type SiteFacts } from "../../replica/facts.ts";
 import { deriveLagSeconds, deriveUnappliedSamples, type SourceSample } from "../../replica/lag.ts";
+import { derivePeerFindings, replicatedGtids } from "../../replica/peer-health.ts";
 
 export type SiteReporterOptions = ContextFields<"clock" | "identity" | "log"> & {
   readonly metrics: Pick<AgentMetrics, "setReplica">;
@@ -54,6 +55,10 @@ export class SiteReporter {
   #reportedAt = -Infinity;
   #samples: readonly SourceSample[] = [];
   #sampledSince: number | undefined;
+  #peerFindings: readonly Finding[] = [];
+  /** The samples of this site's GTID set that the peer has not applied. */
+  #peerSamples: readonly SourceSample[] = [];
+  #peerDelaySeconds = 0;
   #lastLogged:
     | { readonly among: string; readonly found: AppliedTransaction | undefined }
     | undefined;
@@ -67,15 +72,16 @@ export class SiteReporter {
   }
 
   get findings(): readonly Finding[] {
-    if (this.#differences.length === 0) return [];
+    if (this.#differences.length === 0) return this.#peerFindings;
     const message = ["The standby differs from its source", ...this.#differences].join(". ");
-    return [{ reason: "SourceDiffers", message }];
+    return [{ reason: "SourceDiffers", message }, ...this.#peerFindings];
   }
 
   /** Withdraws the report, because it can no longer be verified. */
   clear(isStandby = false): void {
     this.#report = {};
     this.#differences = [];
+    this.#peerFindings = [];
     this.#options.metrics.setReplica({
       isStandby,
       isFollowing: false,
@@ -92,12 +98,13 @@ export class SiteReporter {
     if (!isStandby && spec === undefined) return this.clear();
     this.#differences = describeDifferences(facts.comparison?.differences ?? []);
     const lagSeconds = this.#measureLag(facts);
+    this.#watchPeer(facts, isStandby);
     const cutover = isStandby && wanted === "Active" ? classifyCutover(facts) : undefined;
     const replica: ReplicaReport = {
       role: isStandby ? "Standby" : "Active",
       enabled: spec?.enabled ?? false,
       source: spec === undefined ? "" : formatSourceAddress(spec.source),
-      ...deriveReplicaState(facts, lagSeconds ?? 0),
+      ...deriveReplicaState(facts, lagSeconds),
       ...lagSeconds !== undefined && { lagSeconds },
       ...cutover && { cutover: describeCutover(facts, cutover, identity) },
     };
@@ -128,6 +135,24 @@ export class SiteReporter {
     const last = await this.#findLastApplied(session, facts, obstacle);
     // The applier has moved on, and the plan must not list an applied transaction as missing.
     return planPromotion({ ...facts, executed: await readExecutedGtids(session) }, obstacle, last);
+  }
+
+  /** While the peer does not answer, the last finding stays, and its backlog keeps ageing. */
+  #watchPeer(facts: SiteFacts, isStandby: boolean): void {
+    const { history, source, spec } = facts;
+    if (isStandby || !spec?.peer) {
+      this.#peerSamples = [];
+      this.#peerFindings = [];
+    }
+    if (isStandby || !source.isReachable || peerOf(facts) === undefined) return;
+    const at = this.#options.clock.monotonic();
+    const latest = { at, executed: replicatedGtids(facts) };
+    this.#peerSamples = deriveUnappliedSamples(this.#peerSamples, latest, source.executed);
+    this.#peerDelaySeconds = history?.peer?.channel?.delaySeconds ?? this.#peerDelaySeconds;
+    this.#peerFindings = derivePeerFindings(facts, {
+      seconds: (at - (this.#peerSamples[0]?.at ?? at)) / 1000,
+      delaySeconds: this.#peerDelaySeconds,
+    });
   }
 
   #measureLag(facts: SiteFacts): number | undefined {

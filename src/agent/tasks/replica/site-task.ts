@@ -126,8 +126,9 @@ export class SiteTask implements Task {
   }
 
   async #removeLeftoverChannel(): Promise<number> {
-    const { local } = this.#options;
-    await local.withSession(removeChannel);
+    const { local, log } = this.#options;
+    const { unsaved } = await local.withSession(removeChannel);
+    if (unsaved !== undefined) log.warn("cannot save the relay log", { err: unsaved });
     local.invalidateData();
     return this.retryMs;
   }

@@ -80,6 +80,7 @@ export const source = part<ReachableSource>("source");
 export const spec = part<SiteFacts["spec"]>("spec");
 export const extra = part<SiteFacts["extra"]>("extra");
 
+export const fault = (cause: string, gtids = `${OTHER}:9`) => record({ fault: { cause, gtids } });
 export const noChannel = set({ channel: undefined });
 export const requested = all(set({ wanted: "Active" }), record({ requestedAt: "then" }));
 export const quiet = source({ isReadOnly: true, quietMs: 1_000 });

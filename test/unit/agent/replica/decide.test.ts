@@ -16,6 +16,7 @@ import {
   channel,
   extra,
   factsWith,
+  fault,
   holder,
   lock,
   noChannel,
@@ -60,7 +61,25 @@ t.test("each site state leads to the expected next step", async (t) => {
     ["no channel", [noChannel], "create-channel"],
     ["no channel, paused", [noChannel, paused], "none"],
     ["unchecked transactions", [noChannel, extra({ unchecked: `${SELF}:1` })], "none"],
-    ["errant transactions", [extra({ errant: `${SELF}:1` })], "remove-channel"],
+    ["new errant transactions", [extra({ errant: `${SELF}:1` })], "0 source closed"],
+    [
+      "recorded errant transactions",
+      [extra({ errant: `${SELF}:1` }), fault("Errant", `${SELF}:1`)],
+      "remove-channel",
+    ],
+    ["a lasting fault", [fault("Reused")], "stop-receiver"],
+    [
+      "a lasting fault, and a stopped receiver",
+      [fault("Reused"), channel({ receiver: FAILED })],
+      "none",
+    ],
+    ["a lasting fault, and no channel", [fault("Anonymous"), noChannel], "none"],
+    [
+      "a lasting fault, and equal GTID sets",
+      [fault("Reused"), noChannel, requested, quiet],
+      "none",
+    ],
+    ["a receiver that reconnects by itself", [channel({ reconnects: true })], "restart-receiver"],
     ["the peer's own GTIDs", [peer({ internal: `${OTHER}:10` }), noChannel], "skip-transactions"],
     [
       "the standby's own GTIDs",
@@ -79,6 +98,36 @@ t.test("each site state leads to the expected next step", async (t) => {
     ["the peer asks a third site", [peer({ ...asking, peer: "third" }), holder], "none"],
     ["an unused right is returned", [peer({ ...asking, term: 2 })], "3 peer closed"],
     ["the peer was promoted", [peer({ term: 2 }), active, paused], "2 peer closed"],
+  ];
+  for (const [name, changes, expected] of rows) t.equal(stepFor(...changes), expected, name);
+});
+
+t.test("saved relay logs are replayed only while the source cannot send them again", async (t) => {
+  const gtids = `${OTHER}:10-12`;
+  const saved = set({
+    saved: { site: SELF, losses: 0, gtids, position: 4, files: ["relay"], folder: "saved" },
+  });
+  const stopped = channel({ receiver: FAILED });
+  const replaying = channel({ receiver: FAILED, isReplay: true, received: gtids });
+  const purged = source({ executed: `${OTHER}:1-12`, purged: `${OTHER}:1-10` });
+  const rows: [string, Change[], string][] = [
+    ["the source has them", [saved, noChannel, behind], "create-channel"],
+    ["a short absence", [saved, noChannel, away(9_999)], "none"],
+    ["the source is lost", [saved, noChannel, away()], "replay-saved"],
+    ["the source has purged them", [saved, noChannel, purged], "replay-saved"],
+    ["the source has lost them", [saved, noChannel, fault("Reused")], "replay-saved"],
+    ["a diverged standby", [saved, noChannel, away(), fault("Errant")], "none"],
+    ["a channel that has fewer", [saved, stopped, away()], "remove-channel"],
+    ["a channel that has them", [saved, channel({ received: `${OTHER}:1-12` }), away()], "none"],
+    ["a running replay", [saved, replaying, away()], "none"],
+    ["a running replay of purged logs", [saved, replaying, purged], "none"],
+    ["the source is back", [saved, replaying, behind], "remove-channel"],
+    ["a finished replay", [replaying, away()], "remove-channel"],
+    [
+      "another delay, which would discard the relay log",
+      [channel({ receiver: FAILED, received: gtids, delaySeconds: 60 }), away()],
+      "remove-channel",
+    ],
   ];
   for (const [name, changes, expected] of rows) t.equal(stepFor(...changes), expected, name);
 });

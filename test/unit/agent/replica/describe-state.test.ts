@@ -20,6 +20,7 @@ import {
   channel,
   extra,
   factsWith,
+  fault,
   holder,
   noChannel,
   OTHER,
@@ -44,7 +45,14 @@ t.test("deriveReplicaState() classifies the state of replication", async (t) => 
     [[away()], "SourceUnreachable"],
     [[channel({ applier: FAILED })], "ReplicationStopped"],
     [[channel({ receiver: FAILED })], "ReplicationStopped"],
-    [[channel({ receiver: FAILED }), source({ purged: `${OTHER}:1-10` })], "SourceLogsPurged"],
+    [[fault("Purged")], "SourceLogsPurged"],
+    [[fault("Purged"), away()], "SourceLogsPurged"],
+    [[fault("Errant"), away()], "ReplicaDiverged"],
+    [[fault("Reused")], "ReplicaDiverged"],
+    [[fault("Anonymous"), away(0)], "ReplicaDiverged"],
+    [[fault("FromANewerAgent")], "ReplicaDiverged"],
+    [[peer(), fault("RolledBack")], "ReplicaDiverged"],
+    [[peer(), holder, fault("RolledBack")], "ReplicationStopped"],
     [[extra({ errant: `${SELF}:4` })], "ReplicaDiverged"],
     [[peer(), holder], "ReplicationStopped"],
     [[peer({ requestedAt: "then" }), holder], "Connecting"],
@@ -67,7 +75,33 @@ t.test("an active site names the plan that forced its promotion", async (t) => {
 
 t.test("the message for a diverged Cluster first explains how to keep its data", async (t) => {
   const { message } = deriveReplicaState(factsWith(extra({ errant: `${SELF}:4` })), 0);
-  t.match(message, /set spec.replica.enabled to false and approve.*Only if the source.*delete/);
+  t.match(message, /set spec.replica.enabled to false and approve.*Only if the source.*reclone/);
+  t.match(message, /commit an empty one for each GTID at the source/);
+  t.notMatch(deriveReplicaState(factsWith(fault("Reused")), 0).message, /empty one/);
+});
+
+t.test("a standby is Connecting until its lag is known", async (t) => {
+  t.equal(deriveReplicaState(factsWith(), undefined).state, "Connecting");
+});
+
+t.test("an applier's error names its cure, which is never to delete the Cluster", async (t) => {
+  const rows = [
+    [
+      "This function has none of DETERMINISTIC (you *might* want to use the less safe log_bin_trust_function_creators variable)",
+      /Set log_bin_trust_function_creators: "ON" in spec.mysqld, as at the source$/,
+      undefined,
+    ],
+    ["Lock wait timeout exceeded; try restarting transaction", /keeps retrying$/, undefined],
+    ["Duplicate entry '1' for key 't.PRIMARY'", /spec.mysqld.*reclone plan/, true],
+    ["Duplicate entry 'deadlock' for key 't.PRIMARY'", /reclone plan/, true],
+    ["The table does not comply with the requirements", /primary key.*reclone plan/, true],
+  ] as const;
+  for (const [error, message, needsCopy] of rows) {
+    const found = deriveReplicaState(factsWith(channel({ applier: { ...FAILED, error } })), 0);
+    t.match(found, { state: "ReplicationStopped", message });
+    t.equal(found.needsCopy, needsCopy, error);
+    t.notMatch(found.message, /delete/i);
+  }
 });
 
 t.test("the message for a returning site says that its peer is active", async (t) => {
@@ -75,7 +109,7 @@ t.test("the message for a returning site says that its peer is active", async (t
   const facts = factsWith(peer({ term: 2, openIn: "5", openedBy: "abc" }), errant);
   const { message } = deriveReplicaState(facts, 0);
   t.match(message, /peer is the active site.*enabled: true/);
-  t.notMatch(message, /approve/);
+  t.notMatch(message, /approve the promotion/);
   const cutoverOf = (facts: ReturnType<typeof factsWith>) =>
     describeCutover(facts, { type: "blocked", obstacle: "Diverged" }, {
       clusterName: "main",
@@ -141,14 +175,17 @@ t.test("the lag starts at the oldest sample that is not applied", async (t) => {
   t.strictSame(deriveUnappliedSamples(samples, sample(4), `${OTHER}:1-4`), [], "a restored source");
 });
 
-t.test("a stopped standby's lag is unknown if its backlog predates the samples", async (t) => {
+t.test("the lag is unknown while a backlog from before the samples may be older than it seems", async (t) => {
   const stopped = { ...CHANNEL, receiver: FAILED };
   const rows = [
     [undefined, stopped, 0],
     [1_000, stopped, undefined],
     [1_000, undefined, undefined],
     [2_000, stopped, 7],
-    [1_000, CHANNEL, 8],
+    [1_000, CHANNEL, undefined],
+    [1_000, { ...CHANNEL, secondsBehind: 2 }, undefined],
+    [1_000, { ...CHANNEL, delaySeconds: 60, isDelaying: true }, 8],
+    [2_000, CHANNEL, 7],
     [1_000, { ...CHANNEL, secondsBehind: 60 }, 60],
   ] as const;
   for (const [at, channel, expected] of rows) {

@@ -1,0 +1,124 @@
+// Reads what the source's GTID set does not show: whether it has logged a transaction without a
+// GTID, and whether it has lost transactions since the standby last saw it. The queries need only
+// the replication account's privileges.
+
+import { gtidOfEvent, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
+import { GtidSet } from "../replication/gtid-set.ts";
+import type { Session } from "../session.ts";
+import { type Channel, readChannel } from "./channel.ts";
+import { type ForcedRestart, readForcedRestarts } from "./restart-record.ts";
+import { groupStartOf, readSiteRecord, type SourceSeen } from "./site-record.ts";
+import type { SourceState } from "./source-state.ts";
+
+export type SourceHistory = {
+  /** The number of the active binary log, and the offset in it. */
+  readonly log: number;
+  readonly position: number;
+  /** The source's transactions, with those that it may have sent and has not committed yet. */
+  readonly committing: string;
+  /** See `groupStartOf`. Empty unless the source is an ONLINE member of a group. */
+  readonly start: string;
+  readonly restarts: readonly ForcedRestart[];
+  /** The GTID set with which the last seen log ended. Undefined while that log still grows. */
+  readonly keptInLogs: string | undefined;
+  readonly hasAnonymous: boolean;
+  /** A peer's channel from this site, and then what the peer has recorded about this site. */
+  readonly peer?: { readonly channel: Channel | undefined; readonly seen: SourceSeen | undefined };
+};
+
+export type HistoryQuery = {
+  readonly source: Pick<SourceState, "groupName" | "purged" | "uuid">;
+  readonly isPeer: boolean;
+  readonly seen: SourceSeen | undefined;
+  /** The standby's GTID set. */
+  readonly executed: string;
+};
+
+const START_SQL = `
+  SELECT VIEW_ID viewId FROM performance_schema.replication_group_member_stats
+    JOIN performance_schema.replication_group_members USING (MEMBER_ID)
+   WHERE MEMBER_ID = @@server_uuid AND MEMBER_STATE = 'ONLINE'`;
+
+const numberOf = (log: unknown): number => Number(String(log).split(".").at(-1));
+
+/** @throws SqlError */
+export async function readSourceHistory(
+  session: Session,
+  query: HistoryQuery,
+): Promise<SourceHistory> {
+  const { isPeer, seen, source } = query;
+  const [{ mode, version } = {}] = await session.query(
+    "SELECT @@global.gtid_mode mode, @@version version",
+  );
+  const owned = await readOwnedGtids(session);
+  const [status] = await session.query(
+    /^(5|8\.[01])\./.test(String(version)) ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS",
+  );
+  if (status === undefined) throw new Error("its binary log is turned off");
+  const at = { log: numberOf(status.File), position: Number(status.Position) };
+  const isMember = source.groupName !== "";
+  const [view] = isMember ? await session.query(START_SQL) : [];
+  const last = seen?.server === source.uuid ? seen : undefined;
+  const isRewound = last !== undefined && (at.log - last.log || at.position - last.position) < 0;
+  // Every change of gtid_mode starts a new log.
+  const isUnchanged = last?.log === at.log && !isRewound && mode === "ON";
+  const logs = isUnchanged
+    ? []
+    : (await session.query("SHOW BINARY LOGS")).map(({ Log_name: name }) => String(name));
+  const firstUnchecked = isRewound ? 0 : last?.log ?? 0;
+  const next = isRewound ? logs[0] : last && logs.find((name) => numberOf(name) > last.log);
+  return {
+    ...at,
+    committing: unionGtidSets(String(status.Executed_Gtid_Set), owned),
+    start: groupStartOf(String(view?.viewId ?? "")),
+    restarts: isMember ? await readForcedRestarts(session) : [],
+    keptInLogs: next && unionGtidSets((await readHead(session, next)).before, source.purged),
+    // A group cannot run without GTIDs.
+    hasAnonymous: !isPeer && await hasAnonymousTransaction(
+      session,
+      logs.filter((name) => numberOf(name) >= firstUnchecked),
+      new GtidSet(seen?.gtids ?? query.executed),
+    ),
+    ...isPeer && {
+      peer: {
+        channel: await readChannel(session),
+        seen: (await readSiteRecord(session))?.sourceSeen,
+      },
+    },
+  };
+}
+
+/** The GTIDs of the transactions that are committing. Read them before gtid_executed. */
+export async function readOwnedGtids(session: Session): Promise<string> {
+  const [row] = await session.query("SELECT @@global.gtid_owned owned");
+  return normaliseGtidSet(String(row?.owned ?? "")).replace(/#\d+/g, "");
+}
+
+/**
+ * Looks for a log that starts with an anonymous transaction, back to the log that starts with one
+ * of `known`. MySQL refuses to send such a transaction, but a replica that connects with every
+ * earlier GTID starts at a later log, and so gets no error.
+ */
+async function hasAnonymousTransaction(
+  session: Session,
+  logs: readonly string[],
+  known: GtidSet,
+): Promise<boolean> {
+  for (const name of logs.toReversed()) {
+    const { first } = await readHead(session, name);
+    if (first === "ANONYMOUS") return true;
+    if (first !== undefined && known.contains(new GtidSet(first))) return false;
+  }
+  return false;
+}
+
+/** The GTID set before a log, and the GTID of its first transaction. */
+async function readHead(
+  session: Session,
+  name: string,
+): Promise<{ before: string; first: string | undefined }> {
+  const events = await session.query("SHOW BINLOG EVENTS IN ? LIMIT 3", [name]);
+  const infoOf = (type: RegExp): string =>
+    String(events.find((event) => type.test(String(event.Event_type)))?.Info ?? "");
+  return { before: infoOf(/^Previous_gtids$/), first: gtidOfEvent(infoOf(/^(Anonymous_)?Gtid/)) };
+}
