@@ -73,20 +73,31 @@ export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void
  */
 const LOWERED_ELECTION_WEIGHT = 1;
 
-/** Makes the group prefer any other member in a primary election. @throws SqlError */
-export async function lowerElectionWeight(session: Session): Promise<void> {
+const ELECTION_WEIGHT_SQL = `SELECT @@global.group_replication_member_weight weight,
+  (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables
+    WHERE VARIABLE_NAME = 'group_replication_member_weight') persisted`;
+
+/**
+ * Makes the group prefer any other member in a primary election. Returns the weight that this
+ * replaced, or undefined if the weight was that low already.
+ * @throws SqlError
+ */
+export async function lowerElectionWeight(session: Session): Promise<number | undefined> {
+  const weight = Number((await session.query(ELECTION_WEIGHT_SQL))[0]?.weight);
+  if (weight <= LOWERED_ELECTION_WEIGHT) return undefined;
   await session.query(`SET GLOBAL group_replication_member_weight = ${LOWERED_ELECTION_WEIGHT}`);
+  return weight;
 }
 
-/** Undoes `lowerElectionWeight`: restores the persisted weight, or the default. @throws SqlError */
-export async function restoreElectionWeight(session: Session): Promise<void> {
-  const [row] = await session.query(
-    `SELECT @@global.group_replication_member_weight weight,
-      (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables
-        WHERE VARIABLE_NAME = 'group_replication_member_weight') persisted`,
-  );
+/**
+ * Undoes `lowerElectionWeight`. If the weight that it `replaced` is unknown, this restores the
+ * persisted weight, or the default.
+ * @throws SqlError
+ */
+export async function restoreElectionWeight(session: Session, replaced?: number): Promise<void> {
+  const [row] = await session.query(ELECTION_WEIGHT_SQL);
   if (Number(row?.weight) !== LOWERED_ELECTION_WEIGHT) return;
-  const weight = row?.persisted === null ? "DEFAULT" : Number(row?.persisted);
+  const weight = replaced ?? (row?.persisted === null ? "DEFAULT" : Number(row?.persisted));
   await session.query(`SET GLOBAL group_replication_member_weight = ${weight}`);
 }
 

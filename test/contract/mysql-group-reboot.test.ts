@@ -48,22 +48,23 @@ await t.test("transactions that a forced reboot discarded are found although the
   t.teardown(() => session.close());
   const [mine, theirs] = [await executed(left), await executed(seed)];
   t.equal(await subtractGtids(session, mine, theirs), "", "its row 2 has the GTID of their row 3");
+  const pod = "main-1";
   const givenUp = await subtractGtids(session, mine, restart.gtids);
   t.match(givenUp, /^[0-9a-f-]{36}:\d+$/);
-  t.equal(await findDiscardedGtids(session, { uuid, mine, theirs }, [restart]), givenUp);
-  t.equal(await findDiscardedGtids(session, { uuid, mine, theirs }, []), "");
+  t.equal(await findDiscardedGtids(session, { uuid, pod, mine, theirs }, [restart]), givenUp);
+  t.equal(await findDiscardedGtids(session, { uuid, pod, mine, theirs }, []), "");
   t.equal(
-    await findDiscardedGtids(session, { uuid, mine: theirs, theirs }, [restart]),
+    await findDiscardedGtids(session, { uuid, pod, mine: theirs, theirs }, [restart]),
     "",
     "none on a member that has seen the reboot",
   );
-  const early = { uuid, mine: restart.gtids, theirs };
+  const early = { uuid, pod, mine: restart.gtids, theirs };
   t.equal(
     await findDiscardedGtids(session, early, [restart]),
     "",
     "none on a member that was not ahead of the seed",
   );
-  const other = { uuid: restart.serverUuid, mine, theirs };
+  const other = { uuid: restart.serverUuid, pod, mine, theirs };
   t.equal(
     await findDiscardedGtids(session, other, [restart]),
     "",

@@ -15,7 +15,7 @@ import { Secret } from "../../src/base/secret.ts";
 import { readMemberFacts } from "../../src/mysql/queries.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { identity, up } from "../unit/agent/builders.ts";
+import { up } from "../unit/agent/builders.ts";
 import { pollTask } from "../unit/agent/poll-task.ts";
 import { openTestSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -91,6 +91,7 @@ function numberingCheck(t: Test, stage: Stage, port = 4102) {
     misnumbering: record,
     local: {
       invalidateData() {},
+      noteDrift() {},
       async withSession(work) {
         const session = await openTestSession(stage.server(port), clock);
         return await work(session).finally(() => session.close());
@@ -151,16 +152,15 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
     const task = new ErrantTransactionObserver({
       clock,
       log: silentLogger,
-      identity: identity(1),
       login: () => Promise.resolve(login),
       open: openSession,
-      local: { session },
+      local: { session, noteDrift() {} },
     });
     await waitFor("a finding", 60_000, async () => {
       pollTask(task, await view(), fastClock);
       return task.findings.length > 0 || `none; on joining it was ahead by "${beyond}"`;
     }, 20);
-    t.match(task.findings, [{ reason: "ErrantTransactions", message: /Pod main-1/ }]);
+    t.match(task.findings, [{ reason: "ErrantTransactions", message: /Approve its plan/ }]);
   });
 
   await t.test("does not get the healthy primary marked", async (t) => {

@@ -6,7 +6,7 @@ import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { Approvals, givesUp } from "./approvals.ts";
 import type { Incarnation } from "./instance.ts";
 import { PATHS } from "./objects.ts";
-import type { Mysqld } from "./server.ts";
+import type { Mysqld, Volume } from "./server.ts";
 import { subtractSets, TransactionLog } from "./transactions.ts";
 import type { World } from "./world.ts";
 
@@ -15,11 +15,17 @@ const STOLEN_MS = 12_000;
 /** How long it may take to see it, with a look at those that are silent. */
 const REPLACED_MS = 5_000;
 
-type Noted = { readonly plan?: string; readonly completedAt?: string };
+type Noted = { readonly plan?: string; readonly instance?: string; readonly completedAt?: string };
 
 export class Deeds {
   readonly #world: World;
   readonly #approvals = new Approvals();
+  /** The volumes whose rows differed at the last approval. */
+  #differing: Volume[] = [];
+  /** The volumes that the last approved plan has not begun to clone yet. */
+  #promised: Volume[] = [];
+  /** The last volume that a plan has begun to clone. */
+  #cloned: { readonly plan: string; readonly pod: string; readonly volume: Volume } | undefined;
   #replaced: { readonly home: Incarnation; readonly since: number }[] = [];
 
   constructor(world: World) {
@@ -32,14 +38,22 @@ export class Deeds {
     const cluster = api.get(PATHS.cluster);
     if (cluster === undefined) return;
     this.#approvals.add(plan);
+    const { instances } = this.#world;
+    this.#differing = instances.map(({ server }) => server.volume).filter(({ differs }) => differs);
+    // A plan for ONLINE members has no GTID sets, so it stays valid until it has run.
+    const named = ({ server }: Incarnation): boolean =>
+      plan.members.some(({ gtids, name }) => name === podOf(server) && gtids === undefined);
+    this.#promised = plan.action === "Reclone"
+      ? instances.filter(named).map(({ server }) => server.volume)
+      : [];
     const annotations = { ...cluster.metadata.annotations, [APPROVE_PLAN_ANNOTATION]: plan.hash };
     api.put(PATHS.cluster, { ...cluster, metadata: { ...cluster.metadata, annotations } });
   }
 
   /** Which Pods can see that another one has their name. */
   step(): void {
-    const { api, clock, network, strays } = this.#world;
-    const { completedAt, plan } = (api.get(PATHS.cluster)?.status?.recovery ?? {}) as Noted;
+    const { clock, network, strays } = this.#world;
+    const { completedAt, plan } = this.#noted;
     if (completedAt !== undefined && plan !== undefined) this.#approvals.spend(plan);
     const replaced = strays.filter(({ place, server }) => {
       const other = this.#world.at(server.address);
@@ -122,7 +136,35 @@ export class Deeds {
     const gone = subtractSets(lost, kept.join(","));
     if (gone !== "") this.#blame("cloned over data", `${target.address} loses ${gone}`);
     if (target.volume.loose) this.#blame("cloned over data", `${target.address} loses databases`);
-    if (lost === "") waste.clones(target);
+    const { completedAt, instance, plan = "" } = this.#noted;
+    const isPlanned = instance === podOf(target) && completedAt === undefined &&
+      this.#approvals.allowsReclone(plan, instance, "");
+    this.#promised = this.#promised.filter((volume) => volume !== target.volume);
+    if (!isPlanned) return lost === "" ? waste.clones(target) : undefined;
+    this.#cloned = { plan, pod: instance, volume: target.volume };
+    // Group Replication may choose any ONLINE member as the donor.
+    const unfit = servers.find(({ group, volume }) =>
+      group.state === "ONLINE" && group.view === donor.group.view && volume.differs &&
+      this.#differing.includes(volume)
+    );
+    if (unfit !== undefined) this.#blame("unfit donor", `${unfit.address} is ONLINE`);
+  }
+
+  /** Whether a plan for ONLINE members can run but has not, or has not recorded its completion. */
+  get isRepairPending(): boolean {
+    const { instances } = this.#world;
+    const isDue = instances.some(({ ordinal, server }) => {
+      const { action, findings = [], plan } = this.#world.reportOf(ordinal) ?? {};
+      const isApproved = action !== undefined || plan?.hash === this.#approved;
+      return this.#promised.includes(server.volume) && this.#approved !== undefined && isApproved &&
+        !findings.some(({ reason }) => reason === "ActionFailing");
+    });
+    const { completedAt, instance, plan } = this.#noted;
+    const cloned = this.#cloned;
+    const isUnrecorded = cloned !== undefined && cloned.plan === plan && cloned.pod === instance &&
+      completedAt === undefined && cloned.volume.clonedAt > 0 &&
+      instances.some(({ server }) => server.volume === cloned.volume);
+    return isDue || isUnrecorded;
   }
 
   /** RESET BINARY LOGS AND GTIDS by an agent. */
@@ -141,6 +183,10 @@ export class Deeds {
     const { groupName: before, metadata } = target.volume;
     if (before === "" || before === groupName || metadata === undefined) return;
     this.#blame("foreign data", `${target.address} is of ${before}, and is given ${groupName}`);
+  }
+
+  get #noted(): Noted {
+    return (this.#world.api.get(PATHS.cluster)?.status?.recovery ?? {}) as Noted;
   }
 
   get #approved(): string | undefined {

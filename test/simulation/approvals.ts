@@ -16,7 +16,8 @@ export class Approvals {
 
   /** It was carried out: nothing is allowed by it any more. */
   spend(hash: string): void {
-    this.#plans.delete(hash);
+    // A plan for differing members clones them one after the other.
+    if (this.#plans.get(hash)?.members[0]?.fate !== "Differs") this.#plans.delete(hash);
   }
 
   /** The plan of that hash by which this Pod may start the group again with those transactions. */
@@ -34,7 +35,7 @@ export class Approvals {
     const plan = this.#plans.get(hash ?? "");
     const own = plan?.members.find(({ name }) => name === pod);
     return plan?.action === "Reclone" && own !== undefined &&
-      subtractSets(lost, own.beyond ?? "") === "";
+      (own.fate === "Differs" || subtractSets(lost, own.beyond ?? "") === "");
   }
 }
 

@@ -19,6 +19,7 @@ export type GroupWorld = {
   /** The server to which an address leads now. */
   readonly at: (address: string) => Mysqld | undefined;
   readonly note: (what: string) => void;
+  readonly blame: (rule: string, what: string) => void;
   /** Of every group that is bootstrapped. */
   readonly multiPrimary: boolean;
   readonly rejoinTries: number;
@@ -224,5 +225,6 @@ function byUuid(a: ViewMember, b: ViewMember): number {
 }
 
 function elected(members: readonly ViewMember[]): string | undefined {
-  return members.filter(({ state }) => state === "ONLINE").toSorted(byUuid)[0]?.server.uuid;
+  return members.filter(({ state }) => state === "ONLINE")
+    .toSorted((a, b) => b.server.weight - a.server.weight || byUuid(a, b))[0]?.server.uuid;
 }

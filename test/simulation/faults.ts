@@ -3,6 +3,7 @@
 import { PATHS } from "./objects.ts";
 import type { World } from "./world.ts";
 import { API } from "./api-server.ts";
+import { compareMembers } from "./comparison.ts";
 import type { Incarnation } from "./instance.ts";
 import type { Fault, FaultKind } from "./schedule.ts";
 import { Volume } from "./server.ts";
@@ -123,6 +124,12 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
       number: executed.last(source) + 1,
       effect: { type: "account" },
     });
+  },
+  // A write with the binary log off, and a comparison that finds it.
+  changeRows: (world, { server }) => {
+    if (server.volume.metadata === undefined) return;
+    server.volume.differs = true;
+    compareMembers(world);
   },
   slowApplier: (_, { server }, { forMs }) => {
     server.applierLagMs = forMs;

@@ -315,4 +315,23 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // The new group reused the GTIDs of a member that the plan excluded before MySQL Shell compared
+    // them: exclude-members.ts marks the member. directed-exclusion.ts forces that timing.
+    name: "a member that a multi-primary recovery excludes stays out",
+    plan: {
+      seed: 360_512,
+      members: 3,
+      formed: true,
+      multiPrimary: true,
+      faults: [
+        fault("cut", { at: 11251, forMs: 21000, ordinal: 0, other: 1, dice: 0.08 }),
+        fault("cut", { at: 14187, forMs: 49960, ordinal: 0, other: 0, dice: 0.25 }),
+        fault("killServer", { at: 14962, forMs: 6183, ordinal: 2, other: 1, dice: 0.35 }),
+        fault("killServer", { at: 20804, forMs: 11300, ordinal: 1, other: 1, dice: 0.25 }),
+        fault("approve", { at: 30084, forMs: 2920, ordinal: 1, other: 2, dice: 0.29 }),
+        fault("compareSlowly", { at: 39646, forMs: 13600, ordinal: 1, other: 2, dice: 0.11 }),
+      ],
+    },
+  },
 ];

@@ -63,6 +63,11 @@ export class Groups extends Agreement {
     const member: ViewMember = { server, state: "RECOVERING" };
     const next = this.change(seed, [...view.members, member]);
     if (next === undefined) return "the group did not agree";
+    const reused = [...server.volume.executed]
+      .find((one) => one.source === groupName && theirs.get(one) !== one);
+    if (reused !== undefined) {
+      this.world.blame("divergence", `${server.address} joins with another ${reused.number}`);
+    }
     server.group = new Membership();
     server.group.state = "RECOVERING";
     server.group.recoveredAt = this.now + 1_000 + this.world.chance.below(2_000);

@@ -1,7 +1,10 @@
 // Checks against the volumes' contents whether an agent's request for manual intervention is
 // justified.
 
+import { differingServersOf } from "../../src/api/cluster/verification.ts";
+import { APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
 import type { Incarnation } from "./instance.ts";
+import { CLUSTER, PATHS } from "./objects.ts";
 import type { Mysqld } from "./server.ts";
 import type { World } from "./world.ts";
 
@@ -34,6 +37,8 @@ export class Person {
     switch (this.reasonOf(instance)) {
       case "Diverged":
         return this.#isDiverged(instance, writer) && this.#world.recovery.diverged !== "Reclone";
+      case "WaitingForPeers":
+        return this.#awaitsUnfitDonor(instance, writer);
       case "ForeignData":
         return volume.foreign;
       case "SplitBrain":
@@ -53,6 +58,22 @@ export class Person {
     if (writer === undefined && reason === "Diverged") return undefined;
     if (writer === undefined && reason === "SplitBrain" && this.#world.regrouped) return undefined;
     return `reports ${reason}`;
+  }
+
+  // Its clone waits for a member that needs another plan, or another comparison.
+  #awaitsUnfitDonor({ ordinal }: Incarnation, writer: Mysqld): boolean {
+    const { api, instances } = this.#world;
+    const { metadata, status } = api.get(PATHS.cluster) ?? {};
+    const message = this.#world.reportOf(ordinal)?.waiting?.message ?? "";
+    return instances.some((other) => {
+      const name = `${CLUSTER}-${other.ordinal}`;
+      const isUnfit = this.#isDiverged(other, writer) ||
+        differingServersOf(status).some((one) => one.name === name);
+      const { plan } = this.#world.reportOf(other.ordinal) ?? {};
+      const isApproved = plan && plan.hash === metadata?.annotations?.[APPROVE_PLAN_ANNOTATION];
+      return message.includes(name) && other.server.group.state === "ONLINE" && isUnfit &&
+        !isApproved;
+    });
   }
 
   get #nothingLeft(): boolean {

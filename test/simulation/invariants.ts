@@ -100,6 +100,7 @@ export class Judge {
     const whole = instances.every((instance) =>
       instance.agent?.process.runs === true && this.#isMember(instance, writer)
     );
+    if (this.#world.deeds.isRepairPending) return false;
     return whole && instances.length === members && this.#told(writer) && this.#writes();
   }
 

@@ -19,6 +19,7 @@ export type Day = {
   readonly members?: number;
   /** The group is there at the start; if not said, it is. */
   readonly formed?: boolean;
+  readonly multiPrimary?: boolean;
   readonly recovery?: Recovery;
   readonly faults: readonly (readonly [FaultKind, Step])[];
   /** How often it is tried, with other dice. */
@@ -38,7 +39,8 @@ export function triesOf(days: readonly Day[], most: number): readonly Directed[]
   );
 }
 
-function planOf({ faults, formed = true, members = 3, recovery }: Day, seed: number): Plan {
+function planOf(day: Day, seed: number): Plan {
+  const { faults, formed = true, members = 3, multiPrimary = false, recovery } = day;
   const chance = new Chance(seed);
   const pick = (range: Range): number =>
     typeof range === "number" ? range : range[0] + chance.below(range[1] - range[0]);
@@ -52,5 +54,5 @@ function planOf({ faults, formed = true, members = 3, recovery }: Day, seed: num
     ...(step.step && { step: step.step }),
   }));
   const inOrder = all.toSorted((a, b) => a.at - b.at);
-  return { seed, members, formed, ...(recovery && { recovery }), faults: inOrder };
+  return { seed, members, formed, multiPrimary, ...(recovery && { recovery }), faults: inOrder };
 }

@@ -36,7 +36,8 @@ const WEIGHTS = {
   applierFails: 3,
   compareSlowly: 3,
   slowServer: 3,
-  // In directed.ts only.
+  // In scenarios only.
+  changeRows: 0,
   switchByHand: 0,
   writableByHand: 0,
   stallDisk: 0,
@@ -71,7 +72,8 @@ export type Plan = {
 
 const LOSES: ReadonlySet<FaultKind> = new Set<FaultKind>(["loseVolume", "stray", "foreignVolume"]);
 const LAST_MS = 40_000;
-const MULTI_PRIMARY_EVERY = 8;
+/** Seeds with these remainders by 8 are multi-primary: a quarter, with and without auto-rejoin. */
+const MULTI_PRIMARY_REMAINDERS = [0, 5];
 
 export function planOf(seed: number): Plan {
   const chance = new Chance(seed);
@@ -103,8 +105,9 @@ export function planOf(seed: number): Plan {
     completeOutage: chance.is(0.1) ? "Manual" : "Automatic",
     diverged: chance.is(0.1) ? "Reclone" : "Report",
   };
+  if (formed) faults.push(...planScenario(chance, Number(members), lossesLeft.count));
   const inOrder = faults.toSorted((a, b) => a.at - b.at);
-  const multiPrimary = seed % MULTI_PRIMARY_EVERY === 0;
+  const multiPrimary = MULTI_PRIMARY_REMAINDERS.includes(seed % 8);
   // As Clusters of earlier versions have it, and as those of this one.
   const rejoinTries = seed % 2 === 0 ? 3 : 0;
   const group = { members: Number(members), formed, multiPrimary, rejoinTries };
@@ -190,6 +193,43 @@ function scenario(chance: Chance, members: number, formed: boolean): Fault[] {
   });
   return (steps[name] ?? []).map((step) => ({
     ...{ ordinal, other: 0, forMs: 4_000 + chance.below(3_000), dice: chance.next() },
+    ...step,
+  }));
+}
+
+/** Faults that lead to a recovery plan, and its approval. */
+function planScenario(chance: Chance, members: number, lossesLeft: number): Fault[] {
+  const at = 6_000 + chance.below(10_000);
+  const first = chance.below(members);
+  const [second, third] = [(first + 1) % members, (first + 2) % members];
+  const approve = (from: number): Step => ({ kind: "approve", at: from, forMs: 25_000 });
+  const interrupt = (from: number): Step => ({
+    kind: chance.pick({ killAgent: 2, killShell: 2, killServer: 1, apiFails: 1 }),
+    at: from + chance.below(10_000),
+  });
+  const steps: Record<string, Step[]> = {
+    none: [],
+    // A member with the last transactions is left out, and may return during the next outage.
+    excluded: [
+      { kind: "powerOff", at, ordinal: second, forMs: 8_000 },
+      { kind: "killAll", at: at + 1_000 + chance.below(4_000) },
+      { kind: "deletePod", at: at + 5_000, forMs: 40_000 + chance.below(30_000) },
+      { kind: lossesLeft > 0 ? "loseVolume" : "writeByHand", at: at + 5_000, ordinal: third },
+      approve(at + 16_000),
+      { kind: "killAll", at: at + 30_000 + chance.below(40_000) },
+      approve(at + 50_000 + chance.below(25_000)),
+    ],
+    errant: [{ kind: "writeByHand", at }, approve(at + 35_000), interrupt(at + 40_000)],
+    differs: [
+      { kind: "changeRows", at },
+      { kind: "changeRows", at, ordinal: chance.is(0.5) ? first : second },
+      approve(at + 25_000),
+      interrupt(at + 30_000),
+    ],
+  };
+  const name = chance.pick({ none: 17, excluded: 1.5, errant: 0.5, differs: 1 });
+  return (steps[name] ?? []).map((step) => ({
+    ...{ ordinal: first, other: 0, forMs: 4_000 + chance.below(3_000), dice: chance.next() },
     ...step,
   }));
 }

@@ -30,6 +30,10 @@ export class Volume {
   credential: number | undefined;
   /** Sets of transactions that were kept beside the data. */
   readonly saved: string[] = [];
+  /** When a clone last ended, in milliseconds since 1970. */
+  clonedAt = 0;
+  /** Its rows differ from the group's under the same GTIDs. A clone copies that. */
+  differs = false;
   /** Deleted, with everything on it. */
   lost = false;
 
@@ -77,6 +81,8 @@ export class Volume {
     this.rows = 0;
     this.loose = false;
     this.foreign = false;
+    this.differs = false;
+    this.clonedAt = 0;
   }
 
   /** True if the volume holds user data. */
@@ -91,6 +97,7 @@ export class Volume {
     this.metadata = donor.metadata;
     this.purged = this.executed.text;
     this.rows = donor.rows;
+    this.differs = donor.differs;
     this.passwords = donor.passwords;
   }
 
@@ -150,6 +157,10 @@ export class Mysqld {
   refusing = true;
   /** Its init_connect makes new clients wait for a switchover. */
   holding = false;
+  /** The last value of gtid_next. Only the exclusion mark sets it. */
+  gtidNext = "";
+  /** group_replication_member_weight */
+  weight = 50;
   /** The session that has the hold's lock. */
   holdLock: { readonly session: Listener; readonly isHeld: () => boolean } | undefined;
   group = new Membership();
@@ -215,6 +226,7 @@ export class Mysqld {
     this.offlineMode = STARTS_OFFLINE;
     this.refusing = STARTS_REFUSING;
     this.holding = false;
+    this.weight = 50;
     this.holdLock = undefined;
     this.lock = undefined;
     this.helper = undefined;

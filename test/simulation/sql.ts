@@ -45,6 +45,22 @@ type Statement = (context: {
 }, answer: Answer) => void;
 
 const STATEMENTS: readonly [RegExp, Statement][] = [
+  [/^SET SESSION gtid_next = \?/, ({ server, values }, answer) => {
+    server.gtidNext = String(values[0]);
+    answer([]);
+  }],
+  [/^FLUSH \/\* exclusion mark/, ({ server }, answer) => {
+    if (server.group.state !== "OFFLINE") return answer(new Refusal(3100, "Error on observer"));
+    const [source = "", number] = server.gtidNext.split(":");
+    server.volume.execute({ source, number: Number(number), effect: { type: "account" } });
+    answer([]);
+  }],
+  [/gtid_executed\) marked/, ({ server, values }, answer) => {
+    answer([{
+      marked: Number(subtractSets(String(values[0]), server.volume.executed.text) === ""),
+    }]);
+  }],
+  [/clone_status/, ({ server }, answer) => answer([{ seconds: server.volume.clonedAt / 1000 }])],
   [/^SET SESSION/, (_, answer) => answer([])],
   // No client blocks a switchover, and connections never run out.
   [/^SELECT THREAD_ID thread|^SELECT 1 FROM \(SELECT 1\) probe/, (_, answer) => answer([])],
@@ -171,7 +187,14 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     server.volume.metadata = undefined;
     answer([]);
   }],
-  [/^SELECT @@global.group_replication_member_weight/, (_, answer) => answer([{ weight: 50 }])],
+  [
+    /^SELECT @@global.group_replication_member_weight/,
+    ({ server }, answer) => answer([{ weight: server.weight, persisted: null }]),
+  ],
+  [/^SET GLOBAL group_replication_member_weight/, ({ server, sql }, answer) => {
+    server.weight = Number(/\d+$/.exec(sql)?.[0] ?? 50);
+    answer([]);
+  }],
   [
     /^SELECT @@global.group_replication_member_expel_timeout/,
     (_, answer) => answer([GROUP_SETTINGS]),

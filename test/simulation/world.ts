@@ -126,6 +126,7 @@ export class World {
       servers: () => this.servers,
       at: (address) => this.at(address),
       note: (what) => this.note(what),
+      blame: (rule, what) => this.blame(rule, what),
       wallAt: (place) => this.clock.now() + this.machineOf(place).wallOffsetMs,
     });
     this.createCluster();
@@ -260,16 +261,19 @@ export class World {
     return report;
   }
 
-  /** What the operator says of the members that have certainly ended. */
+  /** What the operator says: which members have certainly ended, and which plans are offered. */
   noteStopped(): void {
     const cluster = this.api.get(PATHS.cluster);
     if (cluster === undefined) return;
     const stopped = this.instances.filter(({ gone, server }) => gone && server.status === "down")
       .map(({ ordinal }) => `${CLUSTER}-${ordinal}`);
-    if (stopped.join() === this.#stopped) return;
-    this.#stopped = stopped.join();
+    const plans = this.instances.flatMap(({ ordinal }) => this.reportOf(ordinal)?.plan ?? [])
+      .filter(({ action }) => action === "Reclone");
+    const text = [...stopped, ...plans.map(({ hash }) => hash)].join();
+    if (text === this.#stopped) return;
+    this.#stopped = text;
     const instances = stopped.map((name) => ({ name, stopped: "ended" }));
-    this.api.put(PATHS.cluster, { ...cluster, status: { ...cluster.status, instances } });
+    this.api.put(PATHS.cluster, { ...cluster, status: { ...cluster.status, instances, plans } });
   }
 
   get recorded(): boolean {
@@ -288,6 +292,7 @@ export class World {
     this.later(target, 1_500 + this.chance.below(3_000), () => {
       if (!donor.active || !this.network.connects(donor.place, target.place)) return;
       target.volume.copyFrom(donor.volume);
+      target.volume.clonedAt = this.clock.now() + this.machineOf(target.place).wallOffsetMs;
       this.instances.find(({ server }) => server === target)?.restartServer();
     });
   }

@@ -17,7 +17,11 @@ import { addressOf, isOnline, isPrimary, ownMemberRow, primariesOf } from "../de
 import type { IdleConnectionCloser } from "./switchover/idle-closer.ts";
 import { switchPrimary, type SwitchPrimaryOptions } from "./switchover/switch-primary.ts";
 import type { SwitchoverBlockerKiller } from "./switchover/blockers.ts";
-import { chooseSwitchoverTarget, switchoverCandidates } from "./switchover/target.ts";
+import {
+  chooseSwitchoverTarget,
+  describeMissingTarget,
+  switchoverCandidates,
+} from "./switchover/target.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
 import { RefusedPreStopRequestTracker } from "./drain-refusals.ts";
 
@@ -200,8 +204,15 @@ export class SwitchoverAndShutdownHandler {
         const own = local.server === "up" && isPrimary(local.member) && ownMemberRow(local.member);
         if (!own) return "not the primary";
         const candidates = switchoverCandidates(local);
-        const target = await chooseSwitchoverTarget(this.#options, candidates, signal);
-        if (target === undefined) return "every other member is stopping too";
+        const { target, unfit } = await chooseSwitchoverTarget(this.#options, candidates, signal);
+        if (target === undefined) {
+          if (unfit.length === 0) return "every other member is stopping too";
+          if (clock.monotonic() >= deadline || unfit.every(({ cause }) => cause !== "unchecked")) {
+            return `no member is fit for a switchover: ${unfit[0]?.message}`;
+          }
+          await clock.sleep(POLL_INTERVAL_MS, signal);
+          continue;
+        }
         blockers ??= blockersOf(own);
         const state = await this.#prepare(blockers, target);
         if (state !== "ready" && clock.monotonic() < deadline) {
@@ -237,8 +248,8 @@ export class SwitchoverAndShutdownHandler {
 
   /**
    * Makes the member at the address `to` the primary. The caller must hold the Lease.
-   * @throws SwitchoverPostponed if a switchover would block writes now, or another error if it
-   * fails
+   * @throws SwitchoverPostponed if that member is unfit or a switchover would block writes now, or
+   * another error if it fails
    */
   async switchOverTo({ force, to }: SwitchoverRequest, signal: AbortSignal): Promise<void> {
     const local = await this.#options.observe(signal);
@@ -253,6 +264,10 @@ export class SwitchoverAndShutdownHandler {
         await this.#killBlockers(blockers, signal);
         await blockers.catchUpOrUnblock(target);
       } else {
+        const choice = await chooseSwitchoverTarget(this.#options, [target], signal);
+        if (choice.target === undefined) {
+          throw new SwitchoverPostponed(describeMissingTarget(choice));
+        }
         const hold = await blockers.findBlockingReason(target);
         if (hold !== undefined) throw new SwitchoverPostponed(hold);
       }

@@ -3,7 +3,9 @@
 // in status.recovery when it starts and when it completes.
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
+import { sameJson } from "../../base/json.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
+import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import type { Session } from "../../mysql/session.ts";
 import { formatEndpoint } from "../../mysql/shell/request.ts";
 import { discardRelayLog, enableSuperReadOnly } from "../../mysql/statements.ts";
@@ -19,6 +21,7 @@ import {
   callMysqlShell,
   requireServerUp,
 } from "./call.ts";
+import { withMembersExcluded } from "./exclude-members.ts";
 import type { DataToDiscard } from "./save-errant.ts";
 
 /** The maximum length of status.recovery.restarts. */
@@ -34,11 +37,9 @@ export async function rebootCluster(
   const seed = ownEndpoint(context.options.identity);
   const beyond = plan?.members.find(({ fate }) => fate === "Seed")?.beyond;
   if (beyond !== undefined) await discardReceived(beyond, context);
-  await callMysqlShell(
-    { type: "reboot-cluster", name, seed, force },
-    formatEndpoint(seed),
-    context,
-  );
+  const reboot = () =>
+    callMysqlShell({ type: "reboot-cluster", name, seed, force }, formatEndpoint(seed), context);
+  await (plan === undefined ? reboot() : withMembersExcluded({ ...context, facts, plan }, reboot));
 }
 
 // Discards the transactions that the seed (the member that reboots the group) has received but
@@ -74,13 +75,28 @@ async function recordReboot(
   const { data, member: { uuid: serverUuid } } = requireServerUp(facts);
   const leftOut = plan.members.filter(({ fate }) => fate === "Absent" || fate === "Diverges")
     .map(({ name }) => name);
-  const without = (data?.metadata?.instances ?? [])
-    .filter(({ address }) => leftOut.includes(podNameOf(facts, address)))
-    .map(({ uuid }) => uuid);
+  const isLeftOut = (address: string): boolean => leftOut.includes(podNameOf(facts, address));
+  // The seed's metadata may lack a server that joined late. So also take the UUIDs of the servers
+  // that answer, and the Pod names of those that do not.
+  const servers = [...data?.metadata?.instances ?? [], ...facts.outage?.holdings ?? []];
+  const answers = (pod: string): boolean =>
+    facts.peers.some(({ address, reachable }) => reachable && podNameOf(facts, address) === pod);
+  const without = [
+    ...new Set(servers.filter(({ address }) => isLeftOut(address)).map(({ uuid }) => uuid)),
+    ...leftOut.filter((pod) => !answers(pod)),
+  ];
   const gtids = plan.members.find(({ fate }) => fate === "Seed")?.gtids ?? "";
-  await context.options.cluster.writeStatus("recovery", ({ restarts }, at) => ({
-    restarts: [...restarts, { at, serverUuid, gtids, without }].slice(-MAX_RECORDED_REBOOTS),
-  }), context.permit.signal);
+  await context.options.cluster.writeStatus("recovery", ({ restarts }, at) => {
+    const record = { at, serverUuid, gtids, without };
+    // The retries of one reboot must not push older records out of the list.
+    const last = restarts.at(-1);
+    if (
+      last?.serverUuid === serverUuid && last.gtids === gtids && sameJson(last.without, without)
+    ) {
+      return undefined;
+    }
+    return { restarts: [...restarts, record].slice(-MAX_RECORDED_REBOOTS) };
+  }, context.permit.signal);
 }
 
 export async function recloneInstance(
@@ -88,9 +104,10 @@ export async function recloneInstance(
   context: ActionContext,
 ): Promise<void> {
   const { identity, local } = context.options;
-  await local.withSession(async (session) => {
+  const before = await local.withSession(async (session) => {
     await enableSuperReadOnly(session);
-    await saveDiscarded(session, { conflict, errant }, context.options);
+    if (conflict || errant) await saveDiscarded(session, { conflict, errant }, context.options);
+    return await readLastCloneTime(session);
   });
   const target = ownEndpoint(identity);
   const method = "clone";
@@ -98,6 +115,10 @@ export async function recloneInstance(
     ? { type: "rejoin-instance", target, method } as const
     : { type: "add-instance", target, method, label: identity.podName } as const;
   await callMysqlShell(request, via, context);
+  // MySQL Shell also succeeds if the server has rejoined by itself.
+  if ([0, before].includes(await local.withSession(readLastCloneTime))) {
+    throw new ActionError("other", "MySQL Shell succeeded, but the server has not been cloned");
+  }
 }
 
 async function saveDiscarded(
@@ -113,19 +134,27 @@ async function saveDiscarded(
 // completed plan never runs again.
 export async function runAndRecordRecoveryPlan(
   plan: RecoveryPlan | undefined,
-  { options, permit }: ActionContext,
+  context: ActionContext,
   act: () => Promise<void>,
 ): Promise<void> {
-  const record = async (completed: boolean): Promise<void> => {
-    if (plan === undefined) return;
-    const { cluster, identity } = options;
-    await cluster.writeStatus("recovery", (_, now) => ({
-      plan: plan.hash,
-      instance: identity.podName,
-      ...(completed ? { completedAt: now } : { at: now, completedAt: null }),
-    }), permit.signal);
-  };
-  await record(false);
+  if (plan === undefined) return await act();
+  const { cluster, identity } = context.options;
+  await cluster.writeStatus(
+    "recovery",
+    (_, at) => ({ plan: plan.hash, instance: identity.podName, at, completedAt: null }),
+    context.permit.signal,
+  );
   await act();
-  await record(true);
+  await recordCompletion(plan.hash, context);
+}
+
+/** Sets status.recovery.completedAt, unless another plan or member has started meanwhile. */
+export async function recordCompletion(
+  hash: string | undefined,
+  { options: { cluster, identity }, permit }: ActionContext,
+): Promise<void> {
+  await cluster.writeStatus("recovery", ({ lastPlan }, completedAt) => {
+    const isOwn = lastPlan?.hash === hash && lastPlan?.instance === identity.podName;
+    return isOwn ? { completedAt } : undefined;
+  }, permit.signal);
 }

@@ -6,6 +6,7 @@
 import { assertNever, describeError } from "../../base/errors.ts";
 import { parseShellClusterStatus } from "../../mysql/shell/group-view.ts";
 import { readApplierError } from "../../mysql/replication/applier.ts";
+import { writeExclusionMark } from "../../mysql/replication/exclusion-mark.ts";
 import { readGtidsAndMetadata } from "../../mysql/queries.ts";
 import { type Endpoint, formatEndpoint } from "../../mysql/shell/request.ts";
 import { sqlErrno } from "../../mysql/session.ts";
@@ -34,7 +35,12 @@ import {
   callMysqlShell,
   requireServerUp,
 } from "./call.ts";
-import { rebootCluster, recloneInstance, runAndRecordRecoveryPlan } from "./forced-recovery.ts";
+import {
+  rebootCluster,
+  recloneInstance,
+  recordCompletion,
+  runAndRecordRecoveryPlan,
+} from "./forced-recovery.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import { prepareForGroupAction, writeFirstSiteRecord } from "./site-preparation.ts";
 import { ownEndpoint } from "../settings.ts";
@@ -100,6 +106,10 @@ export async function perform(
     }
     case "keep-account":
       return await options.local.withSession(disablePasswordExpiry);
+    case "mark-excluded":
+      return await options.local.withSession(writeExclusionMark);
+    case "record-recovery":
+      return await recordCompletion(facts.cluster?.lastPlan?.hash, context);
     case "apply-received":
       return await options.local.withSession((session) =>
         applyReceivedTransactions(session, permit)

@@ -10,7 +10,14 @@ export type AgentAction =
    * Nothing to do: the member is ONLINE, has quorum and is registered in the metadata. `postponed`
    * is true while a failed maintenance action, such as a switchover, waits to be retried.
    */
-  | { readonly type: "steady"; readonly postponed?: boolean }
+  | {
+    readonly type: "steady";
+    readonly postponed?: boolean;
+    /** The plan that would repair this member's data (see recovery/repair.ts). */
+    readonly plan?: RecoveryPlan;
+    /** Why that plan does not start although it is approved. */
+    readonly delay?: string;
+  }
   /** The Cluster is paused or being deleted. The agent only observes and answers probes. */
   | { readonly type: "idle" }
   | {
@@ -31,6 +38,7 @@ export type AgentAction =
    * 1. The primary's disk has failed, so the group must elect a new primary (`diskFailover`).
    * 2. The member is in ERROR, and the group is about to be rebooted from complete outage.
    * 3. The member assigns different GTIDs than its group does, and needs a clone.
+   * 4. The user has approved a plan that clones this ONLINE member.
    */
   | { readonly type: "leave-group"; readonly diskFailover?: true }
   | {
@@ -45,13 +53,17 @@ export type AgentAction =
    * has every transaction, or if the user has approved a recovery plan.
    */
   | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
+  /** Write the exclusion mark, which keeps the local server out of the group until a clone. */
+  | { readonly type: "mark-excluded" }
+  /** Record the completion of a plan whose agent was interrupted after the clone had begun. */
+  | { readonly type: "record-recovery" }
   /** Save the errant transactions, then replace the local data with a clone from the group. */
   | {
     readonly type: "reclone-instance";
     readonly via: string;
     readonly errant: string;
     /**
-     * The replication error, such as a duplicate key, if the local rows differ from the group's.
+     * The evidence, such as a duplicate key error, if the local rows differ from the group's.
      * Otherwise "".
      */
     readonly conflict: string;
@@ -97,13 +109,14 @@ const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
   "set-primary",
   "set-label",
   "keep-account",
+  "record-recovery",
 ]);
 
 /**
  * Whether the action is a maintenance action: a scale-down, a switchover, changing the member's
- * label in the metadata, or disabling password expiry. Only healthy members take these actions, and
- * the member is still reported as healthy if one of them waits or fails. act/guard.ts keeps
- * enforcing super_read_only while they run.
+ * label in the metadata, disabling password expiry, or recording a finished plan. Only healthy
+ * members take these actions, and the member is still reported as healthy if one of them waits or
+ * fails. act/guard.ts keeps enforcing super_read_only while they run.
  */
 export function isMaintenanceAction(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);

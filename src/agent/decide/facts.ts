@@ -3,6 +3,7 @@
 // milliseconds. `undefined` means "unknown", never "none".
 
 import type { ClusterSpec, GroupRebootRecord } from "../../api/cluster/cluster.ts";
+import type { DifferingServer } from "../../api/cluster/verification.ts";
 import type { SwitchoverInputs } from "../../api/agent/switchover.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { AdminApiMetadata, DataFacts, MemberFacts, ViewMember } from "../../mysql/queries.ts";
@@ -27,6 +28,10 @@ export type LocalServerState =
      * Decisions for an ONLINE member that is registered in the metadata do not need them.
      */
     readonly data?: DataFacts | undefined;
+    /** When a clone last replaced the server's data, in milliseconds since 1970, or 0. */
+    readonly clonedAt?: number;
+    /** What the checks in tasks/drift/ currently know about the member. */
+    readonly drift?: { readonly errant?: string; readonly isNumberingUnchecked?: boolean };
   };
 
 /** An observation of the local server in which the server answered. */
@@ -71,6 +76,14 @@ export type ClusterFacts = {
   readonly approvedPlan?: string | undefined;
   /** Hash of the last recovery plan that was completed. */
   readonly completedPlan?: string | undefined;
+  /** The recovery plan that was started last, and the Pod that runs it. */
+  readonly lastPlan?:
+    | { readonly hash: string; readonly instance: string; at: string; isCompleted: boolean }
+    | undefined;
+  /** The servers that `verify` found different. */
+  readonly differing?: readonly DifferingServer[];
+  /** Pods that have errant transactions, according to status.plans. */
+  readonly errantMembers?: readonly string[];
   /** Earlier reboots of the group that the user approved. They may have discarded transactions. */
   readonly restarts: readonly GroupRebootRecord[];
   /** Pods whose mysqld the operator has confirmed as stopped. */
@@ -115,6 +128,8 @@ export type GtidDifference = {
    * reused their GTIDs for new transactions.
    */
   readonly errant: string;
+  /** True if a reboot discarded the errant transactions. */
+  readonly isDiscarded?: boolean;
   /** Transactions that the group has and the local server lacks. */
   readonly missing: string;
   /**
@@ -141,6 +156,8 @@ export type OutageFacts = {
     readonly address: string;
     readonly uuid: string;
     readonly gtids: string;
+    /** True if the server has transactions that an earlier reboot discarded. */
+    readonly isDiscarded?: boolean;
   }[];
   /**
    * The GTID differences between each pair of servers in `holdings`. `beyond[i][j]` is the set of

@@ -8,6 +8,7 @@ import { type AgentAction, wait } from "./actions.ts";
 import {
   decideWhenDiverged,
   listsAddress,
+  resumeReclone,
   type ServerWithData,
   waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
@@ -75,6 +76,8 @@ function checkPreconditions(
   if (!names.includes(self.clusterName)) {
     return wait("ForeignData", `the running group is another InnoDB Cluster: ${names.join(", ")}`);
   }
+  const resumed = resumeReclone(facts, local, group);
+  if (resumed !== undefined) return resumed;
   if (hasDataWithoutGtids(local.data)) {
     return wait(
       "ForeignData",

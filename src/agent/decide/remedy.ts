@@ -20,6 +20,8 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "start-group-replication": JOIN_REMEDY,
   "rejoin-instance": JOIN_REMEDY,
   "add-instance": JOIN_REMEDY,
+  "reclone-instance": JOIN_REMEDY,
+  "mark-excluded": JOIN_REMEDY,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
   "set-primary": "To cancel a switchover that you requested, remove the set-primary annotation",
   "remove-member": "To cancel the scale-down, set spec.members back to its previous value",

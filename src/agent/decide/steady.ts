@@ -5,6 +5,7 @@
 // To add an action: write a check here, add its type to MAINTENANCE_ACTIONS in actions.ts, and
 // implement it in act/perform.ts.
 
+import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "./actions.ts";
 import {
   addressOf,
@@ -17,6 +18,12 @@ import {
   type RunningServer,
 } from "./facts.ts";
 import { podNameOf } from "./recovery/outage.ts";
+import {
+  classifyUnfinishedPlan,
+  isKnownUnfit,
+  planRepair,
+  startRepair,
+} from "./recovery/repair.ts";
 
 /** The next action for a healthy member. */
 export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
@@ -24,12 +31,34 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
   // and be cloned. See tasks/drift/gtid-numbering.ts.
   const hasOtherPrimary = primariesOf(local.member).some(({ uuid }) => uuid !== local.member.uuid);
   if (local.data?.isMisnumbered && hasOtherPrimary) return { type: "leave-group" };
+  const repair = decideRepair(facts, local);
   return waitForBacklog(local) ??
+    recordFinishedClone(facts, local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
+    unlessBlocked(repair.action, facts) ??
     relabelMember(facts, local) ??
     disablePasswordExpiry(local) ??
-    { type: "steady" };
+    { type: "steady", ...repair.offer };
+}
+
+// Offers the plan that repairs this member's data, and starts it once it is approved.
+function decideRepair(
+  facts: Facts,
+  local: RunningServer,
+): { action?: AgentAction; offer?: { plan: RecoveryPlan; delay?: string } } {
+  const { isApproved, plan } = planRepair(facts, local, local.drift?.errant ?? "") ?? {};
+  if (plan === undefined) return {};
+  if (!isApproved) return { offer: { plan } };
+  const next = startRepair(facts, local);
+  if (typeof next !== "string") return { action: next, offer: { plan } };
+  return { offer: { plan, delay: `the approved clone of this member waits until ${next}` } };
+}
+
+function recordFinishedClone(facts: Facts, local: RunningServer): AgentAction | undefined {
+  return classifyUnfinishedPlan(facts, local) === "cloned"
+    ? { type: "record-recovery" }
+    : undefined;
 }
 
 /**
@@ -37,7 +66,11 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
  * blocked. Undefined if no switchover is pending.
  */
 export function switchoverTarget(facts: Facts, local: RunningServer): string | undefined {
-  const wanted = [scaleDown(facts, local), requestedSwitchover(facts, local)]
+  const wanted = [
+    scaleDown(facts, local),
+    requestedSwitchover(facts, local),
+    decideRepair(facts, local).action,
+  ]
     .flatMap((action) => action?.type === "set-primary" ? action.to : []);
   return wanted.find((to) => isSwitchoverForced(facts, to)) ?? wanted[0];
 }
@@ -74,7 +107,8 @@ function waitForBacklog({ member }: RunningServer): AgentAction | undefined {
 //
 // In single-primary mode, the primary switches over if it must be removed itself. In multi-primary
 // mode, only the primary whose host name sorts first removes members.
-function scaleDown({ cluster, self }: Facts, local: RunningServer): AgentAction | undefined {
+function scaleDown(facts: Facts, local: RunningServer): AgentAction | undefined {
+  const { cluster, self } = facts;
   const { data, member } = local;
   if (cluster?.bootstrap.at === undefined || cluster.members === 0) return undefined;
   if (!isCoordinatingPrimary(member)) return undefined;
@@ -86,7 +120,8 @@ function scaleDown({ cluster, self }: Facts, local: RunningServer): AgentAction 
   const remaining = self.addresses.slice(0, cluster.members);
   const online = isOnlineAt(local, address);
   if (online && !remaining.every((candidate) => isOnlineAt(local, candidate))) return undefined;
-  const [to = ""] = remaining.filter((candidate) => isOnlineAt(local, candidate));
+  const [to = ""] = remaining.filter((candidate) => isOnlineAt(local, candidate))
+    .toSorted((a, b) => Number(isKnownUnfit(facts, a)) - Number(isKnownUnfit(facts, b)));
   const isSelf = address === self.address;
   if (isSelf && !self.multiPrimary) return { type: "set-primary", to };
   return { type: "remove-member", address, via: isSelf ? to : self.address, online };

@@ -20,6 +20,7 @@ import {
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
 import { readSwitchoverInputs } from "../../api/agent/switchover.ts";
+import { differingServersOf } from "../../api/cluster/verification.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
 import type { ClusterFacts, PeerVolume } from "../decide/facts.ts";
@@ -181,6 +182,7 @@ function isSameVersion(
 export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts {
   const parsed = parseClusterSpec(cluster.spec);
   const { metadata, status } = cluster;
+  const { at: startedAt = "", completedAt, instance = "", plan: hash } = status?.recovery ?? {};
   return {
     at,
     uid: metadata.uid ?? "",
@@ -196,7 +198,13 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     upgradeCandidate: metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION],
     applicationsRevision: metadata.annotations?.[APPLICATIONS_REVISION_ANNOTATION],
     switchover: readSwitchoverInputs(cluster),
-    completedPlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
+    completedPlan: completedAt === undefined ? undefined : hash,
+    lastPlan: hash === undefined
+      ? undefined
+      : { hash, instance, at: startedAt, isCompleted: completedAt !== undefined },
+    differing: differingServersOf(status),
+    errantMembers: (status?.plans ?? []).flatMap(({ members }) => members)
+      .filter(({ fate }) => fate === "Reclone").map(({ name }) => name),
     restarts: status?.recovery?.restarts ?? [],
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)
       .map(({ name }) => name),

@@ -10,6 +10,7 @@ import {
   readGtidsAndMetadata,
   readMemberFacts,
 } from "../../mysql/queries.ts";
+import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { type LocalServerState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
@@ -53,6 +54,9 @@ export class LocalServerObserver {
   #session: Session | undefined;
   #data: { key: string; at: number; facts: DataFacts } | undefined;
   #ping: { at: number; result: PingResult } | undefined;
+  /** The time of the last clone, and the session on which it was read. */
+  #clone: { session: Session; at: number } | undefined;
+  #drift: NonNullable<RunningServer["drift"]> = {};
   #everUp = false;
   #connectMs = CONNECT_TIMEOUT_MS;
   /**
@@ -81,6 +85,11 @@ export class LocalServerObserver {
   /** Drops the cached GTID sets and metadata, so that the next observation reads them again. */
   invalidateData(): void {
     this.#data = undefined;
+  }
+
+  /** Records a result of the checks in tasks/drift/. Later observations include it. */
+  noteDrift(drift: RunningServer["drift"]): void {
+    this.#drift = { ...this.#drift, ...drift };
   }
 
   /**
@@ -147,9 +156,13 @@ export class LocalServerObserver {
       const { at, member: seen } = shared ??
         { at: now, member: await readMemberFacts(this.#session) };
       const member = this.#options.checkExpulsion(seen);
-      const data = await this.#dataOf(this.#session, member);
+      const session = this.#session;
+      const data = await this.#dataOf(session, member);
+      if (this.#clone?.session !== session) {
+        this.#clone = { session, at: await readLastCloneTime(session) };
+      }
       this.#everUp = true;
-      return { server: "up", at, member, data };
+      return { server: "up", at, member, data, clonedAt: this.#clone.at, drift: this.#drift };
     } catch (error) {
       this.#session?.close();
       this.#session = undefined;

@@ -6,11 +6,8 @@
 
 import { existsSync } from "node:fs";
 import { readFile, rm, stat, writeFile } from "node:fs/promises";
+import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import type { Session } from "../../mysql/session.ts";
-
-const LAST_CLONE_SQL = `
-  SELECT MAX(UNIX_TIMESTAMP(END_TIME)) seconds FROM performance_schema.clone_status
-   WHERE STATE = 'Completed'`;
 
 export class GtidMisnumberingMarkerFile {
   readonly #file: string;
@@ -30,9 +27,9 @@ export class GtidMisnumberingMarkerFile {
    */
   async read(session: Session): Promise<string> {
     if (!existsSync(this.#file)) return "";
-    const [clone] = await session.query(LAST_CLONE_SQL);
+    const clonedAt = await readLastCloneTime(session);
     const { mtimeMs } = await stat(this.#file);
-    if (Number(clone?.seconds) * 1000 <= mtimeMs) return await readFile(this.#file, "utf8");
+    if (clonedAt <= mtimeMs) return await readFile(this.#file, "utf8");
     await rm(this.#file);
     return "";
   }

@@ -26,7 +26,8 @@ import {
   type PeerState,
 } from "../decide/facts.ts";
 import { findRunningGroup, type RunningGroup } from "../decide/group.ts";
-import { findDiscardedGtids } from "./restarts.ts";
+import { podNameOf } from "../decide/recovery/outage.ts";
+import { findDiscardedGtids, findDiscardedGtidsInOutage } from "./restarts.ts";
 import type { ContextFields } from "../context.ts";
 import type { ClusterResourceClient } from "./cluster.ts";
 import type { DiskObserver } from "./disk.ts";
@@ -110,7 +111,7 @@ export class ObservationCollector {
     const addresses = this.#peerAddresses(local, cluster);
     const [own, ...peers] = await observer.observe([self.address, ...addresses], request.fresh);
     const uuidAtOwnAddress = this.#resolveOwnAddress(local, own);
-    const relation = await this.#compareWithGroup(local, peers, cluster?.restarts ?? []);
+    const relation = await this.#compareWithGroup(local, peers, cluster);
     const outage = cluster?.bootstrap.at === undefined
       ? undefined
       : await this.#compareMembers(local, peers, cluster.restarts);
@@ -151,8 +152,10 @@ export class ObservationCollector {
   async #compareWithGroup(
     local: LocalServerState,
     peers: readonly PeerState[],
-    restarts: readonly GroupRebootRecord[],
+    cluster: ClusterFacts | undefined,
   ): Promise<GtidDifference | undefined> {
+    const self = this.#self;
+    const { errantMembers = [], restarts = [] } = cluster ?? {};
     const session = this.#options.local.session;
     const group = findRunningGroup({ peers });
     if (local.server !== "up" || local.data === undefined || session === undefined) {
@@ -162,16 +165,20 @@ export class ObservationCollector {
     const { uuid } = local.member;
     const { executed, received } = local.data;
     const mine = unionGtidSets(executed, received);
-    const theirs = unionGtidSets(
-      ...group.online.flatMap(({ data }) => [data.executed, data.received]),
+    // A secondary can pass its errant transactions on as a donor. That does not make them the group's.
+    const intact = group.online.filter(({ address }) =>
+      address === group.primary || !errantMembers.includes(podNameOf({ self }, address))
     );
+    const theirs = unionGtidSets(...intact.flatMap(({ data }) => [data.executed, data.received]));
     try {
       const gaps = await Promise.all(
         group.online.map(({ data }) => subtractGtids(session, data.purged, executed)),
       );
+      const sets = { uuid, pod: self.pod, mine, theirs };
+      const discarded = await findDiscardedGtids(session, sets, restarts);
       return {
-        errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
-          await subtractGtids(session, mine, theirs),
+        errant: discarded || await subtractGtids(session, mine, theirs),
+        isDiscarded: discarded !== "",
         missing: await subtractGtids(session, theirs, mine),
         // `gaps` has one entry per ONLINE member: the transactions that the local server needs but
         // that member has purged. If any entry is empty, report nothing as purged. One complete
@@ -215,16 +222,15 @@ export class ObservationCollector {
     ].toSorted((a, b) => a.address < b.address ? -1 : 1); // by ordinal, which is always one digit
     try {
       const sets = holdings.map(({ all }) => all);
-      const theirs = unionGtidSets(...sets);
-      const discarded = await Promise.all(
-        holdings.map(({ all: mine, uuid }) =>
-          findDiscardedGtids(session, { uuid, mine, theirs }, restarts)
-        ),
-      );
+      const servers = holdings.map(({ address, all: mine, uuid }) => (
+        { uuid, pod: podNameOf({ self: this.#self }, address), mine }
+      ));
+      const discarded = await findDiscardedGtidsInOutage(session, servers, restarts);
       const held = holdings.map(({ gtids }) => gtids);
       const beyond = (await subtractGtidSetsPairwise(session, sets, held))
         .map((row, i) => row.map((own, j) => i === j ? own : discarded[i] || own));
-      return { holdings, beyond, ...await compareExecuted(session, local.data, peers) };
+      const judged = holdings.map((one, i) => ({ ...one, isDiscarded: discarded[i] !== "" }));
+      return { holdings: judged, beyond, ...await compareExecuted(session, local.data, peers) };
     } catch (error) {
       log.debug("cannot compare the members' GTID sets", { err: describeError(error) });
       return undefined;

@@ -17,9 +17,10 @@ import {
 import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
-/** One server's GTID set (`mine`) and server_uuid (`uuid`), and the group's GTID set (`theirs`). */
+/** One server's server_uuid, Pod and GTID set (`mine`), and the group's GTID set (`theirs`). */
 export type GtidSetsToCompare = {
   readonly uuid: string;
+  readonly pod: string;
   readonly mine: string;
   readonly theirs: string;
 };
@@ -31,7 +32,7 @@ export type GtidSetsToCompare = {
  */
 export async function findDiscardedGtids(
   session: Session,
-  { mine, theirs, uuid }: GtidSetsToCompare,
+  { mine, pod, theirs, uuid }: GtidSetsToCompare,
   restarts: readonly GroupRebootRecord[],
 ): Promise<string> {
   const parts: string[] = [];
@@ -40,7 +41,7 @@ export async function findDiscardedGtids(
     // server as outdated if it lacks the transactions written at the reboot (`markers`). That could
     // be a false alarm for other servers, because a joining server can receive the group's newer
     // transactions before the markers.
-    if (!without.includes(uuid)) continue;
+    if (!without.includes(uuid) && !without.includes(pod)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);
     const predatesReboot = markers !== "" &&
@@ -48,4 +49,28 @@ export async function findDiscardedGtids(
     if (predatesReboot) parts.push(await subtractGtids(session, mine, gtids));
   }
   return unionGtidSets(...parts);
+}
+
+/**
+ * Returns each server's discarded GTIDs in a complete outage, when the group's GTID set is unknown.
+ * The newest reboot is checked first, and a server that it left out is no evidence for older ones.
+ * Otherwise, after a reboot from a server that was itself left out, each side would exclude the
+ * other.
+ * @throws SqlError
+ */
+export async function findDiscardedGtidsInOutage(
+  session: Session,
+  servers: readonly Omit<GtidSetsToCompare, "theirs">[],
+  restarts: readonly GroupRebootRecord[],
+): Promise<string[]> {
+  const discarded = servers.map(() => "");
+  for (const restart of restarts.toReversed()) {
+    const kept = servers.filter((_, index) => discarded[index] === "");
+    const theirs = unionGtidSets(...kept.map(({ mine }) => mine));
+    for (const [index, server] of servers.entries()) {
+      const found = await findDiscardedGtids(session, { ...server, theirs }, [restart]);
+      discarded[index] = unionGtidSets(discarded[index] ?? "", found);
+    }
+  }
+  return discarded;
 }

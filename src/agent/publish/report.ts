@@ -42,6 +42,7 @@ export type InstanceReportTaskFields = {
   /** The plan that would force a cut-over. */
   readonly promotion?: InstanceReport["plan"];
   readonly switchover?: InstanceReport["switchover"];
+  readonly gtidNumbering?: InstanceReport["gtidNumbering"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
   readonly archive?: string;
   /** True if point-in-time recovery is impossible because there is no usable base backup. */
@@ -93,7 +94,8 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
     ...(input.schemasEqual && { schemasEqual: true }),
     ...(input.switchover && { switchover: input.switchover }),
-    ...(input.findings?.length ? { findings: [...input.findings] } : {}),
+    ...(input.gtidNumbering && { gtidNumbering: input.gtidNumbering }),
+    ...findingsField(input),
     ...(input.archive ? { archive: input.archive } : {}),
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
     ...(input.archived && { archived: input.archived }),
@@ -231,10 +233,20 @@ function describeWait(input: InstanceReportInput): Omit<WaitingStatus, "since"> 
   return undefined;
 }
 
+function findingsField(
+  { decision, findings = [] }: InstanceReportInput,
+): Pick<InstanceReport, "findings"> {
+  const message = decision.type === "steady" ? decision.delay : undefined;
+  const all = [...findings, ...message === undefined ? [] : [{ reason: "ActionFailing", message }]];
+  return all.length === 0 ? {} : { findings: all };
+}
+
 function recoveryPlanField(
-  { decision, running }: InstanceReportInput,
+  { decision, promotion, running }: InstanceReportInput,
 ): Pick<InstanceReport, "plan"> {
-  if (running !== undefined || decision.type !== "wait" || decision.plan === undefined) return {};
+  // A report has one plan, and a promotion is more urgent than the repair of an ONLINE member.
+  const offers = decision.type === "wait" || decision.type === "steady" && promotion === undefined;
+  if (running !== undefined || !offers || decision.plan === undefined) return {};
   return { plan: decision.plan };
 }
 

@@ -1,11 +1,12 @@
-// Postpones a non-urgent switchover that would block client writes, and reports the reason. For
-// example, a switchover blocks writes while it waits for a long transaction to finish. The check
-// runs only while a switchover is pending. At other times it sends no queries and gives no
-// warnings.
+// Postpones a non-urgent switchover that would block client writes or promote an unfit member, and
+// reports the reason. For example, a switchover blocks writes while it waits for a long transaction
+// to finish. The check runs only while a switchover is pending. At other times it sends no queries
+// and gives no warnings.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
+import type { ContextFields } from "../context.ts";
 import {
   addressOf,
   type Facts,
@@ -23,16 +24,25 @@ import {
   type SwitchoverBlockerKillerOptions,
 } from "../act/switchover/blockers.ts";
 import type { SwitchoverAndShutdownHandler } from "../act/drain.ts";
-import { switchoverCandidates } from "../act/switchover/target.ts";
+import {
+  chooseSwitchoverTarget,
+  describeMissingTarget,
+  switchoverCandidates,
+} from "../act/switchover/target.ts";
 import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
-export type SwitchoverBlockerCheckOptions = SwitchoverBlockerKillerOptions & {
-  readonly observer: Pick<ObservationCollector, "localFacts">;
-  readonly actor: Pick<ActionRunner, "history" | "running" | "setSwitchoverBlocked">;
-  readonly drainer: Pick<SwitchoverAndShutdownHandler, "draining">;
-};
+export type SwitchoverBlockerCheckOptions =
+  & SwitchoverBlockerKillerOptions
+  & ContextFields<"client">
+  & {
+    readonly observer: Pick<ObservationCollector, "localFacts">;
+    readonly actor: Pick<ActionRunner, "history" | "running" | "setSwitchoverBlocked">;
+    readonly drainer: Pick<SwitchoverAndShutdownHandler, "draining">;
+  };
 
 const CHECK_INTERVAL_MS = 500;
+/** While a switchover stays blocked, each check costs requests to the API server. */
+const BLOCKED_CHECK_INTERVAL_MS = 1_500;
 const SCHEMAS_DIFFER_MESSAGE =
   "the switchover waits because the members' schemas differ, so the new primary might lack " +
   "tables. Repair the schemas, or force a switchover to a member that has all the data. To force " +
@@ -89,22 +99,20 @@ export class SwitchoverBlockerCheck implements Task {
       findings.some(({ reason }) => reason === "SchemasDiffer");
     this.#isRestartNext = switchover?.restartNext === facts.self.pod;
     const [primary] = local.server === "up" ? primariesOf(local.member) : [];
-    const target = local.server === "up" && !paused ? this.#targetOf(facts, local) : undefined;
-    if (primary === undefined || target === undefined) this.#reset(undefined);
+    const targets = local.server === "up" && !paused ? this.#targetsOf(facts, local) : [];
+    if (primary === undefined || targets.length === 0) this.#reset(undefined);
     else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER_MESSAGE);
-    else this.#check(primary, target, scheduler);
+    else this.#check(primary, targets, scheduler);
     actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
   }
 
-  #targetOf(facts: Facts, local: RunningServer): ViewMember | undefined {
+  #targetsOf(facts: Facts, local: RunningServer): readonly ViewMember[] {
     const to = switchoverTarget(facts, local);
     if (to === undefined) {
-      return this.#isRestartNext && isPrimary(local.member)
-        ? switchoverCandidates(local)[0]
-        : undefined;
+      return this.#isRestartNext && isPrimary(local.member) ? switchoverCandidates(local) : [];
     }
-    if (isSwitchoverForced(facts, to)) return undefined;
-    return local.member.members.find((row) => addressOf(row) === to);
+    if (isSwitchoverForced(facts, to)) return [];
+    return local.member.members.filter((row) => addressOf(row) === to);
   }
 
   #reset(hold: string | undefined): void {
@@ -115,7 +123,7 @@ export class SwitchoverBlockerCheck implements Task {
     this.#failure.succeeded();
   }
 
-  #check(primary: ViewMember, target: ViewMember, scheduler: TaskScheduler): void {
+  #check(primary: ViewMember, targets: readonly ViewMember[], scheduler: TaskScheduler): void {
     if (this.#wanted?.key !== primary.uuid) {
       this.#reset(undefined);
       this.#wanted = {
@@ -125,14 +133,27 @@ export class SwitchoverBlockerCheck implements Task {
     }
     const wanted = this.#wanted;
     scheduler.startIfDue(async () => {
-      const result = await wanted.blockers.findBlockingReason(target)
+      const result = await this.#findBlockingReason(wanted.blockers, targets)
         .then((hold) => ({ hold }), (error: unknown) => ({ error }));
       if (wanted !== this.#wanted) return 0;
       this.#blockingReason = "hold" in result ? result.hold : undefined;
       this.#isClear = "hold" in result && result.hold === undefined;
       if ("hold" in result) this.#failure.succeeded();
       else this.#failure.failed(result.error);
-      return CHECK_INTERVAL_MS;
+      return this.#isClear ? CHECK_INTERVAL_MS : BLOCKED_CHECK_INTERVAL_MS;
     });
+  }
+
+  async #findBlockingReason(
+    blockers: SwitchoverBlockerKiller,
+    targets: readonly ViewMember[],
+  ): Promise<string | undefined> {
+    const choice = await chooseSwitchoverTarget(
+      this.#options,
+      targets,
+      new AbortController().signal,
+    );
+    if (choice.target === undefined) return describeMissingTarget(choice);
+    return await blockers.findBlockingReason(choice.target);
   }
 }

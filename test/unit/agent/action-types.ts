@@ -15,6 +15,8 @@ export const ACTION_TYPES = [
   "remove-instance",
   "apply-received",
   "reboot-cluster",
+  "mark-excluded",
+  "record-recovery",
   "reclone-instance",
   "remove-member",
   "set-primary",

@@ -1,9 +1,11 @@
-// Chooses the member that becomes the primary when the user has not named one.
+// Checks whether a member may become the primary, and chooses one when the user has not named one.
 
+import { findUnfitness, type Unfitness } from "../../../api/agent/fitness.ts";
 import { parseInstanceReport } from "../../../api/agent/instance-report.ts";
 import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
+import { clusters } from "../../../api/group.ts";
 import { pods } from "../../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION } from "../../../api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
 import type { ViewMember } from "../../../mysql/queries.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, ownMemberRow } from "../../decide/facts.ts";
@@ -18,24 +20,46 @@ export function switchoverCandidates(local: LocalServerState): readonly ViewMemb
     .toSorted((a, b) => a.queued - b.queued);
 }
 
+type Reader = ContextFields<"client" | "identity">;
+
+/** The chosen member. If there is none, `unfit` explains the candidates that were refused. */
+export type SwitchoverChoice = {
+  readonly target?: ViewMember | undefined;
+  readonly unfit: readonly Unfitness[];
+};
+
 /**
- * Returns the first candidate whose Pod exists and is not being deleted. A member that is still
- * reloading its buffer pool, or has an unready sidecar, is chosen only if there is no other.
+ * Chooses the first candidate that is fit, and whose Pod exists and is not being deleted. A member
+ * that is still reloading its buffer pool, or has an unready sidecar, is chosen only if there is no
+ * other.
+ * @throws if the API server is unavailable
  */
 export async function chooseSwitchoverTarget(
-  { client, identity }: ContextFields<"client" | "identity">,
+  { client, identity }: Reader,
   candidates: readonly ViewMember[],
   signal: AbortSignal,
-): Promise<ViewMember | undefined> {
+): Promise<SwitchoverChoice> {
+  const { clusterName, namespace } = identity;
+  const cluster = await client.of(clusters).get({ namespace, name: clusterName }, signal);
+  const unfit: Unfitness[] = [];
   let fallback: ViewMember | undefined;
-  for (const candidate of candidates) {
-    const name = podNameOfMember(identity, candidate);
-    if (name === undefined) return candidate;
-    const pod = await client.of(pods).get({ namespace: identity.namespace, name }, signal);
-    if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
-    const report = parseInstanceReport(pod.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
-    if (report?.warmingUp !== true && unreadySidecars(pod).length === 0) return candidate;
-    fallback ??= candidate;
+  for (const target of candidates) {
+    const name = podNameOfMember(identity, target);
+    if (name === undefined) return { target, unfit };
+    const pod = await client.of(pods).get({ namespace, name }, signal);
+    const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    const unfitness = findUnfitness(name, report, cluster?.status);
+    if (unfitness !== undefined) unfit.push(unfitness);
+    if (unfitness || pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
+    if (report?.warmingUp !== true && unreadySidecars(pod).length === 0) return { target, unfit };
+    fallback ??= target;
   }
-  return fallback;
+  return { target: fallback, unfit };
+}
+
+/** Explains why a switchover has no target, with the remedies. */
+export function describeMissingTarget({ unfit }: SwitchoverChoice): string {
+  if (unfit.length === 0) return "the switchover waits, because the new primary's Pod is stopping";
+  return `the switchover waits, because ${unfit.map(({ message }) => message).join("; and ")}. ` +
+    `The annotation ${FORCE_SWITCHOVER_ANNOTATION} overrides this for a requested switchover`;
 }

@@ -2,14 +2,21 @@
 // or if its rows differ from the group's under the same GTIDs. It stays outside the group and
 // read-only until the user allows its data to be replaced.
 
+import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
+import { hasExclusionMark } from "../../../mysql/replication/exclusion-mark.ts";
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { AdminApiMetadata, DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import { addressOf, type Facts, isInMetadata, type RunningServer } from "../facts.ts";
+import { addressOf, type Facts, isInMetadata, type RunningServer, stateOf } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
 import { approvalCommand, isPlanApproved, planReclone } from "./recovery-plan.ts";
+import { classifyUnfinishedPlan, findCloneBlockers, planRepair } from "./repair.ts";
 
 export type ServerWithData = RunningServer & { readonly data: DataFacts };
+
+type Reclone = { readonly errant: string; readonly conflict: string; readonly plan?: RecoveryPlan };
+
+const VERIFY_EVIDENCE = "kubectl mysql verify found that this member's data differs";
 
 /** The action for a diverged server, or undefined if no divergence is known. */
 export function decideWhenDiverged(
@@ -17,21 +24,23 @@ export function decideWhenDiverged(
   local: ServerWithData,
   group: RunningGroup,
 ): AgentAction | undefined {
-  const { cluster, relation, self } = facts;
+  const { cluster, relation } = facts;
   const { conflict } = local.data;
   const errant = relation?.errant ?? "";
+  const repair = planRepair(facts, local, errant);
+  if (repair?.isApproved) {
+    const evidence = conflict || (repair.differs ? VERIFY_EVIDENCE : "");
+    return reclone(facts, local, group, { errant, conflict: evidence, plan: repair.plan });
+  }
   if (errant === "" && conflict === "") return undefined;
-  const registered = isInMetadata(group.metadata, local.member.uuid);
+  // The mark keeps the server out even if status.recovery is lost, as when the Cluster is recreated.
+  const canBeMarked = stateOf(local.member) === "OFFLINE" && local.data.executed !== "";
+  if (relation?.isDiscarded && canBeMarked && !hasExclusionMark(errant)) {
+    return { type: "mark-excluded" };
+  }
   // Wait for the primary before treating transactions as errant. Only the primary is certain to
   // have all of the group's transactions.
-  const primary = group.online.find(({ address }) => address === group.primary);
-  if (primary === undefined) {
-    return wait(
-      "WaitingForPrimary",
-      "this member may have diverged from the reachable members; the agent is waiting for the " +
-        "primary to become reachable, so that it can compare their transactions",
-    );
-  }
+  if (reachablePrimary(group) === undefined) return waitForPrimary();
   const message = describeDivergence(errant, local.data);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
@@ -45,14 +54,61 @@ export function decideWhenDiverged(
       `from the group: ${approvalCommand(plan, facts)}`;
     return { ...wait("Diverged", offer), plan };
   }
-  const listed = waitIfStillInGroupView(local, group, self.address);
+  return reclone(facts, local, group, { errant, conflict, ...needsApproval && { plan } });
+}
+
+/**
+ * Continues an approved clone that was interrupted after MySQL Shell had reset the server's GTID
+ * set. The server's transactions were saved before that.
+ */
+export function resumeReclone(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+): AgentAction | undefined {
+  const { approvedPlan, lastPlan } = facts.cluster ?? {};
+  const isInterrupted = classifyUnfinishedPlan(facts, local) === "started" &&
+    approvedPlan === lastPlan?.hash && local.data.executed === "" &&
+    isInMetadata(group.metadata, local.member.uuid);
+  return isInterrupted ? reclone(facts, local, group, { errant: "", conflict: "" }) : undefined;
+}
+
+/** The next step of a clone that is permitted. */
+function reclone(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+  details: Reclone,
+): AgentAction {
+  const { address } = facts.self;
+  const via = reachablePrimary(group);
+  if (via === undefined) return waitForPrimary();
+  const listed = waitIfStillInGroupView(local, group, address);
   if (listed !== undefined) return listed;
-  const via = primary.address;
-  if (!registered && listsAddress(group.metadata, self.address)) {
-    return { type: "remove-instance", via };
+  const blockers = findCloneBlockers(facts, group, details.plan).join(", ");
+  if (blockers !== "") {
+    return wait(
+      "WaitingForPeers",
+      `the clone of this member waits for ${blockers}, whose data is wrong too and could be ` +
+        "copied. If status.plans has another plan for that member, approve it first. If that " +
+        "member has been repaired, run kubectl mysql verify again",
+    );
   }
-  const approved = needsApproval ? { plan } : {};
-  return { type: "reclone-instance", via, errant, conflict, registered, ...approved };
+  const registered = isInMetadata(group.metadata, local.member.uuid);
+  if (!registered && listsAddress(group.metadata, address)) return { type: "remove-instance", via };
+  return { type: "reclone-instance", via, registered, ...details };
+}
+
+function reachablePrimary({ online, primary }: RunningGroup): string | undefined {
+  return online.find(({ address }) => address === primary)?.address;
+}
+
+function waitForPrimary(): AgentAction {
+  return wait(
+    "WaitingForPrimary",
+    "this member may have diverged from the reachable members; the agent is waiting for the " +
+      "primary to become reachable, so that it can compare their transactions",
+  );
 }
 
 function describeDivergence(errant: string, { conflict, isMisnumbered }: DataFacts): string {

@@ -8,6 +8,10 @@
 
 import { podName } from "../../../api/names.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
+import {
+  hasExclusionMark,
+  withoutExclusionMarks,
+} from "../../../mysql/replication/exclusion-mark.ts";
 import { countTransactions } from "../../../mysql/replication/gtid.ts";
 import type { AdminApiMetadata, DataFacts, MemberFacts } from "../../../mysql/queries.ts";
 import {
@@ -55,20 +59,22 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
   const { outage } = facts;
   if (outage === undefined) return undefined;
   const servers = serversOf(facts);
+  const differs = ({ address }: Server): number =>
+    Number(cluster.differing?.some(({ name }) => name === podNameOf(facts, address)) === true);
   const candidates = outage.holdings.flatMap((holding, index) => {
     const server = servers.find(({ address }) => address === holding.address);
     return server !== undefined && belongsToGroup(server, facts, cluster)
       ? [{ index, server }]
       : [];
-  });
+  }).toSorted((a, b) => differs(a.server) - differs(b.server));
   const completeSeed = candidates.find(({ index }) =>
     outage.beyond.every((row) => row[index] === "")
   );
   const hasConflict = ({ server }: (typeof candidates)[0]) => Number(server.data.conflict !== "");
   const best = completeSeed ??
     candidates.toSorted((a, b) =>
-      countLost(outage, a.index) - countLost(outage, b.index) || hasConflict(a) - hasConflict(b) ||
-      a.index - b.index
+      rankExclusion(outage, a.index) - rankExclusion(outage, b.index) ||
+      countLost(outage, a.index) - countLost(outage, b.index) || hasConflict(a) - hasConflict(b)
     )[0];
   const copies = completeSeed === undefined ? candidates : [completeSeed];
   return {
@@ -91,7 +97,7 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
 }
 
 /** The Pod name for an address, or the address itself if it is not one of this Cluster's. */
-export function podNameOf({ self }: Facts, address: string): string {
+export function podNameOf({ self }: Pick<Facts, "self">, address: string): string {
   const ordinal = self.addresses.indexOf(address);
   return ordinal < 0 ? address : podName(self.clusterName, ordinal);
 }
@@ -109,7 +115,15 @@ export function planReboot(
     const extra = surplus === "" ? {} : { beyond: surplus };
     if (index === seed) return { name, fate: "Seed" as const, gtids, ...extra };
     if (surplus === "") return { name, fate: "Rejoin" as const, gtids };
-    return { name, fate: "Diverges" as const, gtids, ...extra };
+    // The plan itself marks this member. That must not change the hash, or an interrupted reboot
+    // would need another approval.
+    const unmarked = withoutExclusionMarks(surplus) || surplus;
+    return {
+      name,
+      fate: "Diverges" as const,
+      gtids: withoutExclusionMarks(gtids),
+      beyond: unmarked,
+    };
   });
   const absentEntries = absent.map(({ address, why }) => {
     const name = podNameOf(facts, address);
@@ -145,6 +159,14 @@ function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: Clus
     clusters.some(({ name, groupName }) =>
       name === self.clusterName && (recorded === undefined || recorded === groupName)
     );
+}
+
+/**
+ * Above zero for a server that an earlier plan excluded. Such a server is the last choice as the
+ * seed. It hides the loss of the group's later transactions, because it has the same GTIDs.
+ */
+function rankExclusion({ beyond, holdings }: OutageFacts, index: number): number {
+  return holdings[index]?.isDiscarded ? 2 : Number(beyond[index]?.some(hasExclusionMark));
 }
 
 /**

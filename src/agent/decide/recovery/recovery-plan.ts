@@ -9,10 +9,14 @@ import type { ClusterFacts, Facts } from "../facts.ts";
 /**
  * Adds the hash by which the user approves the plan. The hash covers the entire plan, so an
  * approval never matches a different plan. The plan's keys, their order and their values must stay
- * the same across versions, or an upgrade would invalidate an approval.
+ * the same across versions, or an upgrade would invalidate an approval. `occasion` tells apart
+ * plans that look the same.
  */
-export function withPlanHash(plan: Omit<RecoveryPlan, "hash">): RecoveryPlan {
-  return { hash: shortHash(JSON.stringify(plan)), ...plan };
+export function withPlanHash(
+  plan: Omit<RecoveryPlan, "hash">,
+  occasion: readonly (string | number)[] = [],
+): RecoveryPlan {
+  return { hash: shortHash(JSON.stringify(plan) + occasion.join()), ...plan };
 }
 
 /** The recovery plan that replaces a diverged member's data with a clone. */

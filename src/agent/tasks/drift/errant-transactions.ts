@@ -1,14 +1,24 @@
 // Reports errant transactions on an ONLINE member. Without this check, the member would look
 // healthy until its next restart, because Group Replication compares GTID sets only at a join.
+//
+// A member is compared with the primary. If it is promoted while it is under suspicion, it is
+// compared with its peers instead, so that the promotion does not hide its errant transactions.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { hasStalledCommit, readGtidsUnknownToServer } from "../../../mysql/replication/applier.ts";
 import { readMemberFacts, subtractGtids } from "../../../mysql/queries.ts";
+import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
+import {
+  addressOf,
+  isCoordinatingPrimary,
+  isOnline,
+  primariesOf,
+  stateOf,
+} from "../../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
@@ -16,9 +26,9 @@ import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type ErrantTransactionObserverOptions =
   & PeerConnectionOptions
-  & ContextFields<"identity" | "log">
+  & ContextFields<"log">
   & {
-    readonly local: Pick<LocalServerObserver, "session">;
+    readonly local: Pick<LocalServerObserver, "session" | "noteDrift">;
   };
 
 const CHECK_INTERVAL_MS = 30_000;
@@ -41,8 +51,9 @@ export class ErrantTransactionObserver implements Task {
     "comparing the GTID set with the primary's",
     "Errant transactions are not detected until the comparison succeeds",
   );
-  #isConfirmed = false;
-  /** The local transactions that the primary lacked at the previous check. */
+  /** The local transactions that were unknown to the other server at two consecutive checks. */
+  #errant = "";
+  /** The local transactions that were unknown to the other server at the previous check. */
   #suspects = "";
 
   constructor(options: ErrantTransactionObserverOptions) {
@@ -50,67 +61,86 @@ export class ErrantTransactionObserver implements Task {
   }
 
   get findings(): readonly Finding[] {
-    const errant = this.#isConfirmed
-      ? [errantTransactionsFinding(this.#options.identity.podName)]
-      : [];
-    return [...errant, ...this.#failure.findings];
+    return [...this.#errant === "" ? [] : [ERRANT_FINDING], ...this.#failure.findings];
   }
 
   poll({ local }: TaskInput, scheduler: TaskScheduler): void {
-    // Check only ONLINE secondaries. A member outside the group needs no check here, because the
-    // agent's main loop already reports its errant transactions as "Diverged".
-    const member = local.server === "up" && isOnline(local.member) ? local.member : undefined;
-    const [primary] = member === undefined || isCoordinatingPrimary(member)
-      ? []
-      : primariesOf(member);
-    const { session } = this.#options.local;
-    if (primary === undefined) {
+    // A member outside the group needs no check here, because the agent's main loop already reports
+    // its errant transactions as "Diverged". A server that does not answer may still be a member.
+    if (local.server !== "up" || stateOf(local.member) !== "ONLINE") {
       this.#failure.succeeded();
-      this.#isConfirmed = false;
-      this.#suspects = "";
+      if (local.server !== "unusable") this.#remember("", "");
+      return;
+    }
+    const { member } = local;
+    const { session } = this.#options.local;
+    const isPromoted = isCoordinatingPrimary(member);
+    const others = isPromoted
+      ? member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid)
+      : primariesOf(member).slice(0, 1);
+    if (!isOnline(member) || others.length === 0 || isPromoted && this.#suspects === "") {
+      this.#failure.succeeded();
     } else if (session !== undefined) {
-      scheduler.startIfDue(() => this.#compare(session, addressOf(primary)));
+      scheduler.startIfDue(() => this.#compare(session, others.map(addressOf), isPromoted));
     }
   }
 
-  async #compare(session: Session, address: string): Promise<number> {
+  async #compare(session: Session, others: string[], isPromoted: boolean): Promise<number> {
     const { log } = this.#options;
-    let primary: Session | undefined;
     try {
-      const executed = await readExecutedGtids(session);
-      primary = await openPeerSession(address, this.#options);
-      // A commit that is stalled on the primary would look errant on this secondary. Check for a
-      // stall before comparing GTIDs. In the other order, a stall that ended between the two
-      // queries would go unnoticed.
-      if (await hasStalledCommit(primary, STALLED_COMMIT_SECONDS)) return RECHECK_DELAY_MS;
-      const unknown = await readGtidsUnknownToServer(primary, executed);
-      if (!isCoordinatingPrimary(await readMemberFacts(primary))) return RECHECK_DELAY_MS;
+      const gtids = isPromoted ? this.#suspects : await readExecutedGtids(session);
+      const sets = await Promise.all(
+        others.map((one) => this.#readUnknown(one, gtids, isPromoted)),
+      );
+      if (!sets.every((set) => set !== undefined)) return RECHECK_DELAY_MS;
+      const unknown = unionGtidSets(...sets);
       const arrived = await subtractGtids(session, this.#suspects, unknown);
-      const isConfirmed = arrived !== this.#suspects;
-      if (isConfirmed && !this.#isConfirmed) {
-        log.warn("the member has errant transactions", { gtids: unknown });
+      const errant = await subtractGtids(session, this.#suspects, arrived);
+      if (errant !== "" && errant !== this.#errant) {
+        log.warn("the member has errant transactions", { gtids: errant });
       }
       this.#failure.succeeded();
-      this.#isConfirmed = isConfirmed;
-      this.#suspects = unknown;
+      this.#remember(errant, unknown);
       return unknown === "" ? CHECK_INTERVAL_MS : RECHECK_DELAY_MS;
     } catch (error) {
       // A lost connection does not count as a failed comparison.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       log.debug("cannot compare the GTID set with the primary's", { err: describeError(error) });
       return CHECK_INTERVAL_MS;
-    } finally {
-      primary?.close();
     }
+  }
+
+  /** The part of `gtids` that the server at `address` lacks, or undefined if it cannot tell now. */
+  async #readUnknown(
+    address: string,
+    gtids: string,
+    isPromoted: boolean,
+  ): Promise<string | undefined> {
+    const other = await openPeerSession(address, this.#options);
+    try {
+      // A commit that is stalled on the primary would look errant on this secondary. Check for a
+      // stall before comparing GTIDs. In the other order, a stall that ended between the two
+      // queries would go unnoticed.
+      if (await hasStalledCommit(other, STALLED_COMMIT_SECONDS)) return undefined;
+      const unknown = await readGtidsUnknownToServer(other, gtids);
+      return isPromoted || isCoordinatingPrimary(await readMemberFacts(other))
+        ? unknown
+        : undefined;
+    } finally {
+      other.close();
+    }
+  }
+
+  #remember(errant: string, suspects: string): void {
+    this.#errant = errant;
+    this.#suspects = suspects;
+    this.#options.local.noteDrift({ errant });
   }
 }
 
-function errantTransactionsFinding(pod: string): Finding {
-  return {
-    reason: "ErrantTransactions",
-    message: "This member is ONLINE but has transactions that the primary lacks. The agent's log " +
-      "lists their GTIDs. Do not switch over to this member, because its rows may differ. " +
-      `Delete the Pod ${pod}. After the restart, the member reports Diverged and proposes a ` +
-      "recovery plan. That plan saves the extra transactions and then clones the primary",
-  };
-}
+const ERRANT_FINDING: Finding = {
+  reason: "ErrantTransactions",
+  message: "This member is ONLINE but has transactions that other members lack, so its rows may " +
+    "differ. It is no target for a switchover. Approve its plan in status.plans, which lists the " +
+    "GTIDs. The member then leaves the group, saves those transactions and is cloned",
+};

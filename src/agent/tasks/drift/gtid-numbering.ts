@@ -9,6 +9,10 @@
 // probe's GTID in this member's binary log and in a peer's. If the local GTID is higher, the agent
 // writes a marker file, which makes the member leave the group. If the member is the only primary,
 // leaving is postponed until that is no longer the case.
+//
+// A member is unfit (see api/agent/fitness.ts) from its join until its first passed check. If it is
+// elected anyway, it compares itself with every peer. One peer is not enough, because a peer that
+// has recovered from this member shares its numbering.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -19,15 +23,25 @@ import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import { addressOf, isCoordinatingPrimary, isPrimary, primariesOf } from "../../decide/facts.ts";
+import {
+  addressOf,
+  isCoordinatingPrimary,
+  isOnline,
+  isPrimary,
+  ownMemberRow,
+  primariesOf,
+  type RunningServer,
+  stateOf,
+} from "../../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { GtidMisnumberingMarkerFile } from "../../observe/misnumbering.ts";
 import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
+import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<"log"> & {
-  readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
+  readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData" | "noteDrift">;
   readonly misnumbering: Pick<GtidMisnumberingMarkerFile, "write">;
 };
 
@@ -35,6 +49,8 @@ export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<
 type ProbeGtids = { readonly onPrimary: Gtid; readonly onReplica: Gtid };
 
 const CHECK_INTERVAL_MS = 30_000;
+/** The interval until the member has passed its first check. */
+const FIRST_CHECK_INTERVAL_MS = 2_000;
 const APPLY_TIMEOUT_SECONDS = 2;
 /**
  * How many times the agent searches the replica's binary log for the test transaction. One search
@@ -52,74 +68,124 @@ export class GtidMismatchDetector implements Task {
     "checking that this member and its peers assign the same GTIDs",
     "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
   );
-  /**
-   * `seen` is the current Group Replication view. `checked` is the last view in which the GTID
-   * check passed.
-   */
-  #views = { seen: "", checked: "" };
+  /** The current Group Replication view, and the peers with which a probe has agreed in it. */
+  #view = { id: "", checked: new Set<string>() };
+  /** Replaced at every join, so that a check that is still running cannot pass the new one. */
+  #join = { hasPassed: false };
+  #isMisnumbered = false;
   #findings: readonly Finding[] = [];
 
   constructor(options: GtidMismatchDetectorOptions) {
     this.#options = options;
+    options.local.noteDrift({ isNumberingUnchecked: true });
   }
 
   get findings(): readonly Finding[] {
     return [...this.#findings, ...this.#failure.findings];
   }
 
+  get report(): InstanceReportTaskFields {
+    if (this.#isMisnumbered) return { gtidNumbering: "failed" };
+    return { gtidNumbering: this.#join.hasPassed ? "passed" : "unchecked" };
+  }
+
   poll({ isSteady, local }: TaskInput, scheduler: TaskScheduler): void {
-    if (local.server !== "up") return;
-    const { data, member } = local;
+    // A server that is only slow to answer is still the same member.
+    if (local.server === "unusable") return;
+    if (local.server !== "up" || stateOf(local.member) !== "ONLINE") {
+      this.#join = { hasPassed: false };
+    }
+    if (local.server === "up") this.#pollServer(local, isSteady, scheduler);
+    this.#options.local.noteDrift({ isNumberingUnchecked: !this.#join.hasPassed });
+  }
+
+  #pollServer({ data, member }: RunningServer, isSteady: boolean, scheduler: TaskScheduler): void {
+    this.#isMisnumbered = data?.isMisnumbered === true;
     // A misnumbered secondary leaves the group, and is then reported as "Diverged" instead.
     const isReported = data?.isMisnumbered === true && isPrimary(member);
     this.#findings = isReported ? [misnumberedPrimaryFinding(data.conflict)] : [];
-    const peer = isSteady && !data?.isMisnumbered ? choosePeer(member) : undefined;
-    if (peer === undefined) return this.#failure.succeeded();
+    if (this.#isMisnumbered || !isOnline(member)) return this.#failure.succeeded();
+    const isLocalPrimary = isCoordinatingPrimary(member);
+    const peers = choosePeers(member);
+    // The numbering of the only ONLINE member is the group's numbering.
+    if (isLocalPrimary && peers.length === 0) this.#join.hasPassed = true;
     // GTID numbering can go wrong only during a join, and every join starts a new Group Replication
-    // view. So one successful check per view is enough.
-    const view = `${member.viewId} ${peer.uuid}`;
-    if (view === this.#views.checked) return;
-    if (view !== this.#views.seen) scheduler.hurry();
-    this.#views.seen = view;
+    // view. So one successful check per view and peer is enough.
+    const id = `${member.viewId} ${peers.map(({ uuid }) => uuid)}`;
+    if (id !== this.#view.id) {
+      this.#view = { id, checked: new Set() };
+      scheduler.hurry();
+    }
+    const [{ checked }, join] = [this.#view, this.#join];
+    const due = peers.filter(({ uuid }) => !checked.has(uuid));
+    if (due.length === 0) return this.#failure.succeeded();
     scheduler.startIfDue(async () => {
-      const isChecked = await this.#check(addressOf(peer), isCoordinatingPrimary(member));
-      if (isChecked) this.#views.checked = view;
-      return CHECK_INTERVAL_MS;
+      const results = [];
+      for (const peer of due) {
+        const result = await this.#check(addressOf(peer), { isLocalPrimary, mayWrite: isSteady });
+        if (result === "agreed") checked.add(peer.uuid);
+        results.push(result);
+      }
+      if (results.includes("higher")) join.hasPassed = false;
+      else if (results.some((result) => result !== undefined)) join.hasPassed = true;
+      return join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
     });
   }
 
-  /** Compares this member with the peer at `address`. Returns false if that was inconclusive. */
-  async #check(address: string, isLocalPrimary: boolean): Promise<boolean> {
+  /**
+   * Compares this member with the peer at `address`. Returns "idle" if the two are equal without a
+   * probe, and undefined if the check was inconclusive.
+   */
+  async #check(
+    address: string,
+    { isLocalPrimary, mayWrite }: { isLocalPrimary: boolean; mayWrite: boolean },
+  ): Promise<"agreed" | "higher" | "idle" | undefined> {
     const { local, log } = this.#options;
     let opened: Session | undefined;
     try {
       const peer = opened = await openPeerSession(address, this.#options);
-      const gtids = await local.withSession((own) =>
-        isLocalPrimary ? this.#probe(own, peer) : this.#probe(peer, own)
-      );
+      const gtids = await local.withSession(async (own) => {
+        const [primary, replica] = isLocalPrimary ? [own, peer] : [peer, own];
+        if (await this.#areIdleAndEqual(primary, replica)) return "idle";
+        return mayWrite ? await this.#probe(primary, replica) : undefined;
+      });
       this.#failure.succeeded();
-      if (gtids === undefined) return false;
-      if (isLocalPrimary) await this.#markIfHigher(gtids.onPrimary, gtids.onReplica);
-      else await this.#markIfHigher(gtids.onReplica, gtids.onPrimary);
-      return true;
+      if (gtids === undefined || gtids === "idle") return gtids;
+      const { onPrimary, onReplica } = gtids;
+      const [own, other] = isLocalPrimary ? [onPrimary, onReplica] : [onReplica, onPrimary];
+      // A member that applied an earlier transaction twice counts one too high, so the member with
+      // the higher GTID is faulty. If that is the peer, its own agent marks it.
+      if (own.number <= other.number) return "agreed";
+      await this.#mark(own, other);
+      return "higher";
     } catch (error) {
       // A lost connection does not count as a failed comparison.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       log.debug("cannot compare this member's GTIDs with a peer's", { err: describeError(error) });
-      return false;
+      return undefined;
     } finally {
       opened?.close();
     }
   }
 
+  // A member that applied a transaction twice has one GTID more than its peer once it has caught
+  // up. If it is one transaction behind, the GTID sets are equal. So they prove something only if
+  // they stay the same for a while, and nothing waits to be applied.
+  async #areIdleAndEqual(primary: Session, replica: Session): Promise<boolean> {
+    const gtids = await readExecutedGtids(replica);
+    if (await readExecutedGtids(primary) !== gtids) return false;
+    await this.#options.clock.sleep(SEARCH_INTERVAL_MS, new AbortController().signal);
+    for (const session of [primary, replica]) {
+      if (ownMemberRow(await readMemberFacts(session))?.queued !== 0) return false;
+      if (await readExecutedGtids(session) !== gtids) return false;
+    }
+    return true;
+  }
+
   // Writes a test transaction on the primary, and returns the GTID that each of the two servers
-  // gave it. Returns undefined if the test is skipped or inconclusive.
-  //
-  // Equal GTID sets on both servers give no reason for suspicion, so the test is then skipped. A
-  // member that applied a transaction twice has one GTID more than its peer once it has caught up.
+  // gave it. Returns undefined if the test is inconclusive.
   async #probe(primary: Session, replica: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
-    if (await readExecutedGtids(replica) === await readExecutedGtids(primary)) return undefined;
     const replicaStart = await readBinlogPosition(replica);
     const primaryStart = await readBinlogPosition(primary);
     const member = await readMemberFacts(primary);
@@ -137,11 +203,7 @@ export class GtidMismatchDetector implements Task {
     return undefined;
   }
 
-  // Compares the GTIDs that this member and a peer gave to the same transaction. A member that
-  // applied an earlier transaction twice counts one too high, so the member with the higher GTID is
-  // marked as faulty. If that is the peer, its own agent marks it.
-  async #markIfHigher(own: Gtid, peer: Gtid): Promise<void> {
-    if (own.number <= peer.number) return;
+  async #mark(own: Gtid, peer: Gtid): Promise<void> {
     const { local, log, misnumbering } = this.#options;
     const gtids = { own: formatGtid(own), peer: formatGtid(peer) };
     log.warn("this member gave a transaction a higher GTID than its peer did", gtids);
@@ -155,10 +217,10 @@ export class GtidMismatchDetector implements Task {
   }
 }
 
-/** The member to compare with: the primary or, on the primary itself, another ONLINE member. */
-function choosePeer(member: MemberFacts): ViewMember | undefined {
-  if (!isCoordinatingPrimary(member)) return primariesOf(member)[0];
-  return member.members.find(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid);
+/** The members to compare with: the primary or, on the primary itself, every other ONLINE member. */
+function choosePeers(member: MemberFacts): readonly ViewMember[] {
+  if (!isCoordinatingPrimary(member)) return primariesOf(member).slice(0, 1);
+  return member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid);
 }
 
 function misnumberedPrimaryFinding(evidence: string): Finding {

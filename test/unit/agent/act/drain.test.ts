@@ -3,6 +3,8 @@ import {
   SwitchoverAndShutdownHandler,
   type SwitchoverAndShutdownOptions,
 } from "../../../../src/agent/act/drain.ts";
+import { renderInstanceReport } from "../../../../src/api/agent/instance-report.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../../../src/api/labels.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import * as a from "../builders.ts";
 import type { ViewMember } from "../../../../src/mysql/queries.ts";
@@ -41,6 +43,13 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     keepKilling: () => server.isWatched = true,
     close: () => server.isWatched = false,
   };
+  /** What the secondaries' agents report, by Pod. */
+  const reports: Record<string, object> = {};
+  const annotationsOf = (pod: string) => {
+    const basics = { observedAt: "", quorum: true, members: [], hasData: true, mysqldRestarts: 0 };
+    const report = renderInstanceReport({ ...basics, state: "Online", ...reports[pod] });
+    return { [AGENT_REPORT_ANNOTATION]: report };
+  };
   const drainer = new SwitchoverAndShutdownHandler({
     blockersOf: () => blockers,
     redirectOf: () => {
@@ -70,13 +79,17 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     client: {
       of: () => ({
         get: ({ name }: { name: string }) =>
-          Promise.resolve({ metadata: name === "main-0" ? { uid: "uid-0", ...own } : {} }),
+          Promise.resolve({
+            metadata: name === "main-0"
+              ? { uid: "uid-0", ...own }
+              : { annotations: annotationsOf(name) },
+          }),
       }),
     },
     clock,
     log: silentLogger,
   } as unknown as SwitchoverAndShutdownOptions);
-  return { calls, clock, done, drainer, server, view, end: () => end() };
+  return { calls, clock, done, drainer, reports, server, view, end: () => end() };
 }
 
 t.test("an open transaction blocks other clients for at most 2 s during a switchover", async (t) => {
@@ -283,4 +296,36 @@ t.test("a refused drain request is reported unless the Pod then stops", async (t
   t.strictSame(reasons(), ["DrainRefused"]);
   await w.clock.advance(600_000);
   t.strictSame(reasons(), []);
+});
+
+const ERRANT = { findings: [{ reason: "ErrantTransactions", message: "" }] };
+
+t.test("a drain passes over an unfit member, and waits for a pending GTID check", async (t) => {
+  const w = world();
+  Object.assign(w.reports, { "main-1": ERRANT, "main-2": { gtidNumbering: "unchecked" } });
+  void w.drainer.drain(NEVER);
+  await w.clock.advance(5_000);
+  t.strictSame(w.calls, []);
+  w.reports["main-2"] = { gtidNumbering: "passed" };
+  await w.clock.advance(500);
+  t.match(w.calls, [{ target: { host: a.hostOf(2) } }]);
+});
+
+t.test("a drain promotes no member if none is fit", async (t) => {
+  const w = world();
+  Object.assign(w.reports, { "main-1": ERRANT, "main-2": { gtidNumbering: "unchecked" } });
+  const drained = w.drainer.drain(NEVER);
+  await w.clock.advance(26_000);
+  t.match(await drained, /^no member is fit for a switchover: main-1 has errant transactions/);
+  t.strictSame(w.calls, []);
+});
+
+t.test("a switchover checks its target again under the Lease", async (t) => {
+  const w = world();
+  w.reports["main-1"] = { gtidNumbering: "failed" };
+  await t.rejects(w.drainer.switchOverTo({ to: a.addressOfOrdinal(1) }, NEVER), {
+    name: "SwitchoverPostponed",
+    message: /main-1 has errant transactions\. Approve the plan/,
+  });
+  t.strictSame(w.calls, []);
 });

@@ -91,7 +91,7 @@ export function outage(ordinal: number, held: Held, changes: Partial<Facts> = {}
 
 export const approved = (facts: Facts, changes: Partial<ClusterFacts> = {}): Facts => {
   const action = decide(facts);
-  const approvedPlan = action.type === "wait" ? action.plan?.hash : undefined;
+  const approvedPlan = "plan" in action ? action.plan?.hash : undefined;
   if (facts.cluster === undefined || approvedPlan === undefined) {
     throw new Error("no plan to approve");
   }
@@ -113,6 +113,7 @@ export type Expected = {
   conflict?: string;
   registered?: boolean;
   postponed?: boolean;
+  delay?: string;
   force?: boolean;
   plan?: { action?: string; seed?: string; members?: readonly object[] };
 };

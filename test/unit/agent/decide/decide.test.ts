@@ -14,10 +14,27 @@ import { LEAVE } from "./scale-down-cases.ts";
 import { MEMBER } from "./member-cases.ts";
 import { OUTAGE, withoutMain2 } from "./outage-cases.ts";
 import { RETURN } from "./rejoin-cases.ts";
+import { INTACT, REPAIR } from "./repair-cases.ts";
 import { SEED } from "./seed-cases.ts";
 
-const TABLE = [...MEMBER, ...LEAVE, ...RETURN, ...JOIN, ...OUTAGE, ...SEED, ...APART, ...DISK];
+const TABLE = [
+  ...MEMBER,
+  ...LEAVE,
+  ...RETURN,
+  ...JOIN,
+  ...OUTAGE,
+  ...SEED,
+  ...APART,
+  ...DISK,
+  ...REPAIR,
+];
 testDecisions(TABLE);
+
+for (const [name, facts] of Object.entries(INTACT)) {
+  t.test(`no repair is offered if ${name}`, async (t) => {
+    t.strictSame(decide(facts), { type: "steady" });
+  });
+}
 
 /** What the table decides, as the README spells it: actions, and reasons of waits. */
 const decided = new Set(TABLE.map(({ facts }) => {

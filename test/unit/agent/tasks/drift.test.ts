@@ -52,6 +52,7 @@ const TWO = [row(0), row(1)];
 function world(...servers: Server[]) {
   const clock = new FakeClock();
   const statements: string[] = [];
+  const noted = {};
   const answer = (ordinal: number, sql: string, [set, within]: string[] = []): Row[] => {
     const { columns = 1, ddl = 0, instances = [], members = TWO, ...server } = servers[ordinal] ??
       {};
@@ -93,6 +94,7 @@ function world(...servers: Server[]) {
       session: sessionOf(0),
       withSession: <T>(work: (session: Session) => Promise<T>) => work(sessionOf(0)),
       invalidateData() {},
+      noteDrift: (drift: object) => Object.assign(noted, drift),
     },
   };
   /** The reasons of the task's findings after this many seconds. */
@@ -108,7 +110,7 @@ function world(...servers: Server[]) {
     }
     return (task.findings ?? []).map(({ reason }) => reason);
   };
-  return { after, parts, statements };
+  return { after, noted, parts, statements };
 }
 
 t.test("schemas are compared again after DDL, and a finding lasts until they match", async (t) => {
@@ -149,6 +151,16 @@ t.test("only transactions that the primary keeps lacking are errant", async (t) 
   primary.lacks = () => `${GROUP}:${number}`;
   t.strictSame(await after(30, task, secondary), ["ErrantTransactions"]);
   t.strictSame(await after(1, task, up(outside(1))), [], "outside the group it is Diverged");
+});
+
+t.test("a promotion does not hide errant transactions", async (t) => {
+  const own = `${uuidOf(1)}:1`;
+  const { after, noted, parts } = world({ lacks: () => own }, {});
+  const task = new ErrantTransactionObserver(parts);
+  t.strictSame(await after(20, task, up(member(1, { members: TWO }))), ["ErrantTransactions"]);
+  const members = [row(0, { role: "SECONDARY" }), row(1, { role: "PRIMARY" })];
+  t.strictSame(await after(120, task, up(member(1, { members }))), ["ErrantTransactions"]);
+  t.strictSame(noted, { errant: own }, "the plan lists them");
 });
 
 t.test("transactions whose commit hangs on the primary are not errant", async (t) => {

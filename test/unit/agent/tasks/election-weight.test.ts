@@ -5,8 +5,10 @@ import { ElectionWeightAdjuster } from "../../../../src/agent/tasks/election-wei
 import type { DiskProblem } from "../../../../src/agent/decide/facts.ts";
 import type { Session } from "../../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
+import * as a from "../builders.ts";
 import { pollTask } from "../poll-task.ts";
 
+const ONLINE = a.up(a.member(1));
 const FULL: DiskProblem = { type: "full", since: 0, detail: "" };
 
 /** A server with this weight, and an agent that has just started beside it. */
@@ -22,11 +24,15 @@ function start(weight: number) {
   };
   const withSession = <T>(use: (session: Session) => Promise<T>) =>
     use({ query } as unknown as Session);
-  const keeper = new ElectionWeightAdjuster({ local: { withSession }, clock });
+  const keeper = new ElectionWeightAdjuster({
+    local: { withSession },
+    clock,
+    identity: a.identity(1),
+  });
   /** The agent's loop for some seconds. */
-  const pass = async (seconds: number, disk?: DiskProblem) => {
+  const pass = async (seconds: number, disk?: DiskProblem, view: object = {}) => {
     for (let second = 0; second < seconds; second++) {
-      pollTask(keeper, { local: { server: "up" }, disk }, clock);
+      pollTask(keeper, { local: ONLINE, disk, ...view }, clock);
       await settle();
       await clock.advance(1_000);
     }
@@ -59,4 +65,30 @@ t.test("a failed weight change is retried", async (t) => {
   await pass(6, FULL);
   server.answers = true;
   t.ok(await pass(6, FULL) < 50);
+});
+
+const LISTED = { cluster: a.cluster({ differing: [{ name: "main-1", since: "" }] }) };
+const UNCHECKED = { local: { ...ONLINE, drift: { isNumberingUnchecked: true } } };
+const UNFIT = {
+  "differing data": LISTED,
+  "errant transactions": { local: { ...ONLINE, drift: { errant: `${a.uuidOf(1)}:1` } } },
+  "shifted GTIDs": { local: a.up(a.member(1), a.data({ isMisnumbered: true })) },
+  "unchecked GTIDs": UNCHECKED,
+};
+
+for (const [name, view] of Object.entries(UNFIT)) {
+  t.test(`a member with ${name} is the last choice, and gets its own weight back`, async (t) => {
+    const { pass } = start(70);
+    t.equal(await pass(4, undefined, view), 1);
+    t.equal(await pass(1, undefined, { cluster: a.cluster() }), 70);
+  });
+}
+
+t.test("the weight of an unfit member changes only where that helps", async (t) => {
+  t.equal(await start(50).pass(2, undefined, UNCHECKED), 50, "not for a prompt check");
+  t.equal(await start(0).pass(4, undefined, LISTED), 0, "a lower weight is not raised");
+  const { pass } = start(50);
+  await pass(1, undefined, LISTED);
+  t.equal(await pass(10), 1, "it stays low without the API server");
+  t.equal(await pass(1, undefined, { local: a.up(a.outside(1)) }), 50, "a rejoin could persist it");
 });

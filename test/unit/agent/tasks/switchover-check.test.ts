@@ -75,7 +75,13 @@ t.test("the reserve stays within MySQL's range and the user's limit per account"
 /** The check of a member whose primary runs a long UPDATE until `server.isBusy` is false. */
 function world(ordinal = 0) {
   const clock = new FakeClock();
-  const server = { isBusy: true, lags: false, hosts: new Set<string>(), isHeld: false };
+  const server = {
+    isBusy: true,
+    lags: false,
+    hosts: new Set<string>(),
+    isHeld: false,
+    differing: [] as string[],
+  };
   const answer = (sql: string): object[] => {
     if (/WAIT_FOR/.test(sql)) return [{ applied: server.lags ? 0 : 1 }];
     if (!server.isBusy || /INNODB_TRX|metadata_locks/.test(sql)) return [];
@@ -92,10 +98,18 @@ function world(ordinal = 0) {
     observer: { localFacts: () => a.facts(ordinal, { cluster }) },
     actor: { setSwitchoverBlocked: (isHeld: boolean) => server.isHeld = isHeld },
     drainer: { draining: false },
+    client: {
+      of: () => ({
+        get: async () => {
+          const differing = server.differing.map((name) => ({ name, since: "" }));
+          return { metadata: {}, status: { verification: { state: "Different", differing } } };
+        },
+      }),
+    },
   } as unknown as SwitchoverBlockerCheckOptions);
   const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
     cluster = a.cluster(changes);
-    for (let n = 0; n < 2; n++) {
+    for (let n = 0; n < 3; n++) {
       pollTask(check, { local: a.facts(ordinal).local, findings }, clock);
       await settle();
       await clock.advance(1_000);
@@ -152,4 +166,21 @@ t.test("differing schemas hold a request, unless it is forced", async (t) => {
     await w.look({ wantedPrimary: "main-1", switchover: { forcedTo: "main-1" } }, findings),
     "",
   );
+});
+
+t.test("an unfit member is no target for a request, an agent upgrade or a restart", async (t) => {
+  const refusal = /^SwitchoverBlocked: .* data of main-1 differs\. Approve the plan/;
+  const [primary, candidate] = [world(), world(1)];
+  for (const { server } of [primary, candidate]) {
+    Object.assign(server, { isBusy: false, differing: ["main-1"] });
+  }
+  t.match(await candidate.look({ upgradeCandidate: "main-1" }), refusal);
+  t.match(await primary.look({ wantedPrimary: "main-1" }), refusal);
+  t.ok(primary.server.isHeld);
+  const restart = { switchover: { restartNext: "main-0" } };
+  t.equal(await primary.look(restart), "", "main-2 is fit");
+  t.equal(primary.check.switchover, "clear");
+  primary.server.differing.push("main-2");
+  t.match(await primary.look(restart), refusal);
+  t.equal(primary.check.switchover, "unchecked");
 });

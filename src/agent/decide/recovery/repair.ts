@@ -1,0 +1,128 @@
+// Pure: repairs a member that is in the group although its data is wrong. Either it has errant
+// transactions, or `verify` found that its data differs. One approval makes it leave the group and
+// take a clone, so the plan's hash must be the same inside and outside the group.
+//
+// Group Replication picks a clone's donor at random among the ONLINE members. So all differing
+// members share one plan: they all leave, and are then cloned in the order of their ordinals.
+
+import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
+import type { DifferingServer } from "../../../api/cluster/verification.ts";
+import { parseTime } from "../../../base/clock.ts";
+import type { AgentAction } from "../actions.ts";
+import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
+import type { RunningGroup } from "../group.ts";
+import { podNameOf } from "./outage.ts";
+import { isPlanApproved, withPlanHash } from "./recovery-plan.ts";
+
+export type Repair = {
+  readonly plan: RecoveryPlan;
+  readonly isApproved: boolean;
+  /** True if the member's data differs, and false if it only has errant transactions. */
+  readonly differs: boolean;
+};
+
+/** The repair that the local server needs, if any. `errant` is its errant GTID set. */
+export function planRepair(facts: Facts, local: RunningServer, errant: string): Repair | undefined {
+  const { cluster, self } = facts;
+  if (cluster?.bootstrap.at === undefined) return undefined;
+  const { clonedAt = 0, member } = local;
+  const listed = membersAwaitingClone(facts).find(({ name }) => name === self.pod);
+  // If every member differs, none can be the donor.
+  const hasDonor = differingMembers(facts).length < cluster.members;
+  if (listed !== undefined && hasDonor && clonedAt <= (parseTime(listed.since) ?? Infinity)) {
+    const plan = planForDifferingMembers(facts);
+    return { plan, isApproved: cluster.approvedPlan === plan.hash, differs: true };
+  }
+  if (errant === "" || local.data?.conflict) return undefined;
+  // After a clone, a server can give the same GTIDs to new errant transactions.
+  const plan = withPlanHash({
+    action: "Reclone",
+    seed: "",
+    members: [{ name: self.pod, fate: "Reclone", beyond: errant }],
+  }, [member.uuid, clonedAt]);
+  return { plan, isApproved: isPlanApproved(plan, cluster), differs: false };
+}
+
+function differingMembers(facts: Facts): DifferingServer[] {
+  const { cluster, self } = facts;
+  return self.addresses.slice(0, cluster?.members ?? 0).flatMap((address) =>
+    cluster?.differing?.find(({ name }) => name === podNameOf(facts, address)) ?? []
+  );
+}
+
+function planForDifferingMembers(facts: Facts): RecoveryPlan {
+  const listed = differingMembers(facts);
+  const members = listed.map(({ name }) => ({ name, fate: "Differs" as const }));
+  return withPlanHash({ action: "Reclone", seed: "", members }, listed.map(({ since }) => since));
+}
+
+// The differing members that their plan has not cloned yet. status.recovery names the member whose
+// turn it is, so this does not depend on the nodes' clocks.
+function membersAwaitingClone(facts: Facts): DifferingServer[] {
+  const listed = differingMembers(facts);
+  const { lastPlan } = facts.cluster ?? {};
+  if (listed.length === 0 || lastPlan?.hash !== planForDifferingMembers(facts).hash) return listed;
+  const turn = listed.findIndex(({ name }) => name === lastPlan.instance);
+  return listed.slice(Math.max(0, turn + Number(lastPlan.isCompleted)));
+}
+
+/** Whether the Cluster's status shows that the member at this address needs a clone. */
+export function isKnownUnfit(facts: Facts, address: string): boolean {
+  const pod = podNameOf(facts, address);
+  const { differing = [], errantMembers = [] } = facts.cluster ?? {};
+  return errantMembers.includes(pod) || differing.some(({ name }) => name === pod);
+}
+
+/**
+ * The first step of an approved repair on an ONLINE member: a switchover if it is the primary, and
+ * otherwise leaving the group. Returns the reason instead if the member must wait.
+ */
+export function startRepair(facts: Facts, { member }: RunningServer): AgentAction | string {
+  const others = member.members.filter(({ uuid }) => uuid !== member.uuid);
+  // A member that leaves next to an unreachable one could take the quorum with it.
+  const unsteady = others.find(({ state }) => state !== "ONLINE");
+  if (unsteady !== undefined) return `${podNameOf(facts, addressOf(unsteady))} is ONLINE`;
+  const [donor] = others.map(addressOf).filter((address) => !isKnownUnfit(facts, address));
+  if (donor === undefined) return "a member with intact data is ONLINE";
+  if (facts.self.multiPrimary) return { type: "leave-group" };
+  if (isPrimary(member)) return { type: "set-primary", to: donor };
+  const [primary] = primariesOf(member);
+  return primary === undefined || isKnownUnfit(facts, addressOf(primary))
+    ? "a member with intact data is the primary. Switch over to such a member"
+    : { type: "leave-group" };
+}
+
+/**
+ * The Pods for which a clone of the local server must wait: those in the group that would be unfit
+ * donors, and those whose turn in the same plan comes first. A clone that needs no approval does
+ * not wait for members with errant transactions, whose repair always needs one.
+ */
+export function findCloneBlockers(
+  facts: Facts,
+  { view }: RunningGroup,
+  plan: RecoveryPlan | undefined,
+): string[] {
+  const { cluster, peers, self } = facts;
+  const awaiting = membersAwaitingClone(facts).map(({ name }) => name);
+  const unfit = [...awaiting, ...plan === undefined ? [] : cluster?.errantMembers ?? []];
+  const donors = view.map((row) => podNameOf(facts, addressOf(row)))
+    .filter((pod) => pod !== self.pod && unfit.includes(pod));
+  const earlier = peers.filter(({ reachable }) => reachable)
+    .map(({ address }) => podNameOf(facts, address))
+    .filter((pod) => pod < self.pod && awaiting.includes(pod))
+    .filter((pod) => plan?.members.some(({ name }) => name === pod));
+  return [...new Set([...donors, ...earlier])];
+}
+
+/**
+ * How far this member's unfinished plan has come: "cloned" if only the record of its completion is
+ * missing, and otherwise "started". Undefined if this member has no unfinished plan.
+ */
+export function classifyUnfinishedPlan(
+  { cluster, self }: Facts,
+  { clonedAt = 0 }: RunningServer,
+): "started" | "cloned" | undefined {
+  const { at, instance, isCompleted } = cluster?.lastPlan ?? {};
+  if (instance !== self.pod || isCompleted) return undefined;
+  return clonedAt > (parseTime(at) ?? Infinity) ? "cloned" : "started";
+}

@@ -1,0 +1,18 @@
+// Reads when a clone last replaced a server's data.
+
+import type { Session } from "../session.ts";
+
+const LAST_CLONE_SQL = `
+  SELECT MAX(UNIX_TIMESTAMP(END_TIME)) seconds FROM performance_schema.clone_status
+   WHERE STATE = 'Completed'`;
+
+/**
+ * When the server's latest clone ended, in milliseconds since 1970. Zero if it was never cloned, or
+ * if that clone failed. A clone ends with a restart of mysqld, so one session always gets the same
+ * completed clone.
+ * @throws SqlError
+ */
+export async function readLastCloneTime(session: Session): Promise<number> {
+  const [row] = await session.query(LAST_CLONE_SQL);
+  return Math.round(Number(row?.seconds ?? 0) * 1000);
+}

@@ -1,0 +1,59 @@
+// What a reboot and a clone record in status.recovery.
+
+import t from "tap";
+import type { ActionContext } from "../../../../src/agent/act/call.ts";
+import { perform } from "../../../../src/agent/act/perform.ts";
+import { decide } from "../../../../src/agent/decide/decide.ts";
+import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
+import { silentLogger as log } from "../../../../src/base/log.ts";
+import { systemClock as clock } from "../../../../src/base/clock.ts";
+import * as a from "../builders.ts";
+import { approved, out, outage } from "../decide/case-builders.ts";
+
+/** An agent whose MySQL Shell succeeds, and clones the server if `clones` is set. */
+function agent(ordinal: number, clones = false) {
+  const recovery: Record<string, unknown> = {};
+  let seconds = 5;
+  const session = { query: async () => [{ seconds }] };
+  const options = {
+    identity: a.identity(ordinal),
+    log,
+    local: { withSession: (use: (one: object) => unknown) => use(session) },
+    heartbeat: { clock, login: () => Promise.reject(new Error("no peer answers")) },
+    shell: { run: async () => (seconds += Number(clones), { ok: true }) },
+    saveErrant: async () => "errant/1",
+    cluster: {
+      async writeStatus(_: string, change: (cluster: object, now: string) => object) {
+        const stored = { metadata: {}, spec: {}, status: { recovery } };
+        Object.assign(recovery, change(extractClusterFacts(stored as never, 0), "now"));
+        if (recovery.completedAt === null) delete recovery.completedAt;
+      },
+    },
+  };
+  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
+  return { context: { options, permit } as unknown as ActionContext, recovery };
+}
+
+t.test("a reboot records a silent member by name too, and only once for all retries", async (t) => {
+  const facts = approved(
+    outage(1, { 0: 10, 1: 12 }, { cluster: a.cluster({ stopped: ["main-2"] }) }),
+  );
+  const { context, recovery } = agent(1);
+  await perform(decide(facts), facts, context);
+  await perform(decide(facts), facts, context);
+  t.strictSame(recovery.restarts, [{
+    at: "now",
+    serverUuid: a.uuidOf(1),
+    gtids: `${a.GROUP}:1-12`,
+    without: [a.uuidOf(2), "main-2"],
+  }]);
+});
+
+t.test("a plan is completed only if the server reports a new clone", async (t) => {
+  const facts = approved(out({ relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` } }));
+  const [cloned, rejoined] = [agent(2, true), agent(2)];
+  await perform(decide(facts), facts, cloned.context);
+  t.match(cloned.recovery, { instance: "main-2", completedAt: "now" });
+  await t.rejects(perform(decide(facts), facts, rejoined.context), /has not been cloned/);
+  t.equal(rejoined.recovery.completedAt, undefined);
+});
