@@ -3,7 +3,7 @@
 
 import type { ViewMember } from "../../../mysql/queries.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
-import { removeChannel, tryLockChannel } from "../../../mysql/source/channel.ts";
+import { drainChannel, tryLockChannel } from "../../../mysql/source/channel.ts";
 import type { ContextFields } from "../../context.ts";
 import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../../decide/blockers.ts";
 import { addressOf, type LocalServerState } from "../../decide/facts.ts";
@@ -49,7 +49,7 @@ export async function switchPrimary(
     if (!await tryLockChannel(session, CHANNEL_LOCK_WAIT_SECONDS)) {
       throw new Error("the primary's agent is still changing the channel from the source");
     }
-    await removeChannel(session);
+    await drainChannel(session);
     return await moveClientsAndSwitch(options, switchover, signal);
   } finally {
     sessions.close();
