@@ -10,6 +10,8 @@
 #   switchover [--rows 1000000] [--only REGEXP]
 #       The write outage when a switchover or a drain meets a long statement, a large rollback or
 #       servers at max_connections. Three members without Pods; about 5 minutes.
+#   cutover [--tables 10,5000] [--runs 5]
+#       The write pause of a migration's cut-over. One member without a Pod; about 8 minutes.
 #   backup [--mb 200] [--times 10] [--minutes 60]
 #       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
 #       and the time to replay that many minutes of archived binary logs.
@@ -143,7 +145,7 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | operator | switchover | watch) ;;
+  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | operator | switchover | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
