@@ -2,6 +2,7 @@
 // Cluster, and the primary's agent performs it. The operator then removes the annotation, because a
 // leftover request would move the primary back after a later failover.
 
+import { findUnfitness } from "../../../api/agent/fitness.ts";
 import { clusters } from "../../../api/group.ts";
 import {
   FORCE_SWITCHOVER_ANNOTATION,
@@ -19,19 +20,24 @@ type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 /**
  * Removes a switchover request annotation once the requested member is the primary. A request that
  * the operator made for an agent upgrade (upgrade-agents.ts) is also removed if the requested
- * member is not ONLINE.
+ * member is not ONLINE, or is unfit while another secondary is fit.
  */
 export function planSwitchoverRequestRemoval(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
 ): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
+  const fit = instances.filter(({ name, report, state }) =>
+    state === "Online" && report?.role !== "primary" && !findUnfitness(name, report, cluster.status)
+  );
   const ended: string[] = [SET_PRIMARY_ANNOTATION, UPGRADE_SWITCHOVER_ANNOTATION].filter(
     (annotation) => {
       if (annotations[annotation] === undefined) return false;
       const wanted = instances.find(({ name }) => name === annotations[annotation]);
       if (wanted?.state !== "Online") return annotation === UPGRADE_SWITCHOVER_ANNOTATION;
-      return wanted.report?.role === "primary";
+      const hasBetterTarget = fit.length > 0 && !fit.includes(wanted);
+      return wanted.report?.role === "primary" ||
+        annotation === UPGRADE_SWITCHOVER_ANNOTATION && hasBetterTarget;
     },
   );
   if (ended.length === 0) return [];

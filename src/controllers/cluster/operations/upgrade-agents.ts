@@ -5,6 +5,7 @@
 // restarts, so the primary switches over first. A single member cannot switch over, and keeps its
 // agent until its Pod is recreated.
 
+import { findUnfitness } from "../../../api/agent/fitness.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import { clusters } from "../../../api/group.ts";
 import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds.ts";
@@ -68,7 +69,11 @@ export function planAgentUpgrade(
   const [next] = old.filter((one) => isMulti || !primaries.includes(one))
     .toSorted((a, b) => restartSortKey(a) - restartSortKey(b));
   if (next !== undefined) return [upgradeAgent(next.pod, target)];
-  const candidate = members.find((one) => !primaries.includes(one));
+  // If no secondary is fit, the requested member's agent refuses the switchover and reports why.
+  const secondaries = members.filter((one) => !primaries.includes(one));
+  const candidate =
+    secondaries.find(({ name, report }) => !findUnfitness(name, report, snapshot.cluster.status)) ??
+      secondaries[0];
   return candidate === undefined ? [] : requestSwitchover(candidate.name, snapshot);
 }
 
