@@ -1643,7 +1643,7 @@ spec:
                             description: GTID set of the member that the group was rebooted from.
                           without:
                             type: array
-                            description: server_uuids of the members left out of the reboot. Transactions that only they had are lost to the group.
+                            description: server_uuids of the members left out of the reboot, and Pod names of those that did not answer. Transactions that only they had are lost to the group.
                             maxItems: 32
                             items:
                               type: string

@@ -57,8 +57,8 @@ const groupRebootSchema = z.object({
   gtids: z.string().describe("GTID set of the member that the group was rebooted from."),
   without: z.array(z.string()).max(32).meta({
     description:
-      "server_uuids of the members left out of the reboot. Transactions that only they had " +
-      "are lost to the group.",
+      "server_uuids of the members left out of the reboot, and Pod names of those that did not " +
+      "answer. Transactions that only they had are lost to the group.",
     "x-kubernetes-list-type": "atomic",
   }),
 }).describe("One reboot of the group under an approved recovery plan.");

@@ -49,7 +49,9 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const replica = deriveReplicaSummary(snapshot, primaries);
   // A Promote plan counts only if it comes from the current primary.
   const plans = instances.flatMap(({ report }) => report?.plan ?? [])
-    .filter((one) => one.action !== "Promote" || one === replica?.plan);
+    .filter((one) => one.action !== "Promote" || one === replica?.plan)
+    // Differing members all report the same plan.
+    .filter((one, index, all) => all.findIndex(({ hash }) => hash === one.hash) === index);
   if (plan.reclone?.plan !== undefined) plans.push(plan.reclone.plan);
   const isStopped = plan.effective?.stopping !== undefined && pods.length === 0;
   const before = cluster.status?.stopped;
