@@ -51,7 +51,8 @@ await runSql(
   "CREATE PROCEDURE by_root () DELETE FROM sales",
   "CREATE PROCEDURE by_caller () SQL SECURITY INVOKER DELETE FROM sales",
   `CREATE TABLE sales (id INT PRIMARY KEY, ts TIMESTAMP NULL, kind ENUM('', 'a'), f FLOAT,
-    note VARCHAR(5) CHARSET latin1, day DATE AS (DATE(ts)) STORED, hour INT AS (HOUR(ts)), KEY (hour))`,
+    note VARCHAR(5) CHARSET latin1, due DATE,
+    day DATE AS (DATE(ts)) STORED, hour INT AS (HOUR(ts)), KEY (hour))`,
   "CREATE TABLE by_drivers (id INT PRIMARY KEY, ts TIMESTAMP, day DATE AS (DATE(ts)) STORED)",
   "CREATE TABLE orders (id INT PRIMARY KEY, placed TIMESTAMP)",
   "CREATE TABLE utc (ts TIMESTAMP PRIMARY KEY)",
@@ -63,6 +64,9 @@ await runSql(
   "INSERT INTO utc VALUES (0), ('2026-02-28 23:30:00'), ('2026-10-25 00:30:00'), ('2026-10-25 01:30:00')",
   "SET time_zone = 'SYSTEM', @id = 0",
   "INSERT INTO sales (id, ts, kind, f, note) SELECT @id := @id + 1, ts, 'invalid', 1.2345678, 'é' FROM utc",
+  "SET sql_mode = 'ALLOW_INVALID_DATES'",
+  "UPDATE sales SET due = '2026-02-31'",
+  "SET sql_mode = ''",
   "INSERT INTO mysql.time_zone VALUES (9000, 'N')",
   "INSERT INTO mysql.time_zone_name VALUES ('Only/There', 9000)",
   "INSERT INTO mysql.time_zone_transition_type VALUES (9000, 0, 18000, 0, 'OT')",
@@ -137,6 +141,7 @@ t.test("after the printed remedies, a dump stays equal to its source", LIMIT, as
   await runSql(source, statementOf(privilege));
   t.match(await obstaclesOf(pod, request), only(/prepared XA transactions 0x78\./));
   await runSql(source, "XA COMMIT 'x'");
+  await runSql(pod.access, "SET GLOBAL automatic_sp_privileges = ON"); // as in the Job's next Pod
 
   // The IPv6 form of 127.0.0.1.
   await pod.copy(requestFor({ ...source.server, host: "::ffff:127.0.0.1" }));
@@ -169,7 +174,7 @@ t.test("after the printed remedies, a dump stays equal to its source", LIMIT, as
   await copy.query("SET time_zone = '+00:00'");
   for (
     const sql of [
-      "SELECT id, ts, kind + 0, f * 1e0, note, day FROM shop.sales",
+      "SELECT id, ts, kind + 0, f * 1e0, note, due, day FROM shop.sales",
       "SELECT id FROM shop.sales FORCE INDEX (hour) WHERE hour = 2",
       "SELECT * FROM shop.by_drivers",
       "SELECT * FROM shop.orders",
@@ -185,6 +190,7 @@ t.test("after the printed remedies, a dump stays equal to its source", LIMIT, as
     [{ day: "2026-03-01" }, { day: "2026-02-28" }],
   );
 
+  await copy.query("SET GLOBAL init_connect = ''"); // no agent is there to admit clients
   for (const [user, warning] of [["named", warnings[2]], ["iam", warnings[6]]] as const) {
     const access = { ...pod.access, login: { ...login, user } };
     await t.rejects(runSql(access), /Access denied/);
@@ -244,11 +250,14 @@ t.test("a dump fails if no time zone gives a table's generated values", LIMIT, a
         dnsNames: [name],
         now: clock.now(),
       });
-      await writeFile(`${plain.root}/source.pem`, `${certificate}\n${key.reveal()}`);
+      await writeFile(
+        `${plain.root}/source.pem`,
+        `${certificate}\n${authority.certificate}\n${key.reveal()}`,
+      );
       const file = quoteSql(`${plain.root}/source.pem`);
       await runSql(
         source,
-        `SET GLOBAL ssl_ca = NULL, ssl_cert = ${file}, ssl_key = ${file}`,
+        `SET GLOBAL ssl_ca = ${file}, ssl_cert = ${file}, ssl_key = ${file}`,
         "ALTER INSTANCE RELOAD TLS",
       );
     };

@@ -128,9 +128,11 @@ async function prepareInserts(
   await writer.query(`CREATE TEMPORARY TABLE ${STAGING_TABLE} (${declarations})`);
   return async (rows) => {
     await writer.query(`INSERT INTO ${STAGING_TABLE} VALUES ${rows}`);
-    await writer.query("SET SESSION time_zone = ?", [timeZone]);
+    // With ALLOW_INVALID_DATES, MySQL would convert each TIMESTAMP to a local time and back.
+    const mode = "@mode = @@sql_mode, sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
+    await writer.query(`SET ${mode}, time_zone = ?`, [timeZone]);
     await writer.query(`INSERT INTO ${id} (${names}) SELECT * FROM ${STAGING_TABLE}`);
-    await writer.query("SET SESSION time_zone = '+00:00'");
+    await writer.query("SET sql_mode = @mode, time_zone = '+00:00'");
     await writer.query(`TRUNCATE TABLE ${STAGING_TABLE}`);
   };
 }
