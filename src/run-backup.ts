@@ -236,7 +236,7 @@ export async function temporaryServerOf(options: JobOptions & Deps): Promise<Tem
 
 const caFile = ({ tlsDirectory }: JobOptions): string => `${tlsDirectory}/ca.crt`;
 
-async function rootLogin(options: JobOptions): Promise<Login> {
+export async function rootLogin(options: JobOptions): Promise<Login> {
   const ca = await readFile(caFile(options), "utf8").catch(() => undefined);
   return {
     user: "root",
