@@ -133,6 +133,9 @@ export class Deeds {
     const elsewhere = servers.filter((one) => one !== target && one.group.state === "ONLINE")
       .map(({ volume }) => volume.all.text);
     const kept = [...elsewhere, ...(allowed ? target.volume.saved : [])];
+    if (this.#approvals.savesOnlyLogs(this.#approved, podOf(target))) {
+      kept.push(target.volume.purged);
+    }
     const gone = subtractSets(lost, kept.join(","));
     if (gone !== "") this.#blame("cloned over data", `${target.address} loses ${gone}`);
     if (target.volume.loose) this.#blame("cloned over data", `${target.address} loses databases`);

@@ -17,7 +17,8 @@ export class Approvals {
   /** It was carried out: nothing is allowed by it any more. */
   spend(hash: string): void {
     // A plan for differing members clones them one after the other.
-    if (this.#plans.get(hash)?.members[0]?.fate !== "Differs") this.#plans.delete(hash);
+    const { action, members = [] } = this.#plans.get(hash) ?? {};
+    if (action !== "Reclone" || members.length === 1) this.#plans.delete(hash);
   }
 
   /** The plan of that hash by which this Pod may start the group again with those transactions. */
@@ -28,6 +29,12 @@ export class Approvals {
       subtractSets(own?.gtids ?? "", held) === "" &&
       plan.members.every(({ fate, stopped }) => fate !== "Absent" || stopped === true);
     return fits ? plan : undefined;
+  }
+
+  /** Whether the plan has said that only this Pod's logs are saved, whatever they lack. */
+  savesOnlyLogs(hash: string | undefined, pod: string): boolean {
+    const plan = this.#plans.get(hash ?? "");
+    return plan?.members.some(({ fate, name }) => name === pod && fate === "Differs") === true;
   }
 
   /** Whether this Pod may be given the group's data although that loses these transactions. */

@@ -203,8 +203,10 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
       ? undefined
       : { hash, instance, at: startedAt, isCompleted: completedAt !== undefined },
     differing: differingServersOf(status),
-    errantMembers: (status?.plans ?? []).flatMap(({ members }) => members)
-      .filter(({ fate }) => fate === "Reclone").map(({ name }) => name),
+    errantMembers: (status?.plans ?? []).filter(({ action }) => action === "Reclone")
+      .flatMap(({ members }) => members).filter(({ beyond }) => beyond !== undefined).map((
+        { name },
+      ) => name),
     restarts: status?.recovery?.restarts ?? [],
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)
       .map(({ name }) => name),

@@ -16,8 +16,6 @@ export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 type Reclone = { readonly errant: string; readonly conflict: string; readonly plan?: RecoveryPlan };
 
-const VERIFY_EVIDENCE = "kubectl mysql verify found that this member's data differs";
-
 /** The action for a diverged server, or undefined if no divergence is known. */
 export function decideWhenDiverged(
   facts: Facts,
@@ -29,8 +27,8 @@ export function decideWhenDiverged(
   const errant = relation?.errant ?? "";
   const repair = planRepair(facts, local, errant);
   if (repair?.isApproved) {
-    const evidence = conflict || (repair.differs ? VERIFY_EVIDENCE : "");
-    return reclone(facts, local, group, { errant, conflict: evidence, plan: repair.plan });
+    const { isApproved: _, ...details } = repair;
+    return reclone(facts, local, group, details);
   }
   if (errant === "" && conflict === "") return undefined;
   // The mark keeps the server out even if status.recovery is lost, as when the Cluster is recreated.

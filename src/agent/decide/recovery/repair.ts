@@ -8,6 +8,7 @@
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { DifferingServer } from "../../../api/cluster/verification.ts";
 import { parseTime } from "../../../base/clock.ts";
+import { subtractGtidSets } from "../../replica/facts.ts";
 import type { AgentAction } from "../actions.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
@@ -17,30 +18,38 @@ import { isPlanApproved, withPlanHash } from "./recovery-plan.ts";
 export type Repair = {
   readonly plan: RecoveryPlan;
   readonly isApproved: boolean;
-  /** True if the member's data differs, and false if it only has errant transactions. */
-  readonly differs: boolean;
+  /** The errant transactions that can be saved, because the member's logs still have them. */
+  readonly errant: string;
+  /** Why the member's rows differ beyond those transactions, or "". All its logs are then saved. */
+  readonly conflict: string;
 };
+
+const VERIFY_EVIDENCE = "kubectl mysql verify found that this member's data differs";
 
 /** The repair that the local server needs, if any. `errant` is its errant GTID set. */
 export function planRepair(facts: Facts, local: RunningServer, errant: string): Repair | undefined {
   const { cluster, self } = facts;
   if (cluster?.bootstrap.at === undefined) return undefined;
-  const { clonedAt = 0, member } = local;
+  const { clonedAt = 0, data, member } = local;
+  const logged = errant && subtractGtidSets(errant, data?.purged ?? "");
   const listed = membersAwaitingClone(facts).find(({ name }) => name === self.pod);
   // If every member differs, none can be the donor.
   const hasDonor = differingMembers(facts).length < cluster.members;
   if (listed !== undefined && hasDonor && clonedAt <= (parseTime(listed.since) ?? Infinity)) {
     const plan = planForDifferingMembers(facts);
-    return { plan, isApproved: cluster.approvedPlan === plan.hash, differs: true };
+    const isApproved = cluster.approvedPlan === plan.hash;
+    return { plan, isApproved, errant: logged, conflict: data?.conflict || VERIFY_EVIDENCE };
   }
-  if (errant === "" || local.data?.conflict) return undefined;
+  if (errant === "" || data?.conflict) return undefined;
+  const unlogged = subtractGtidSets(errant, logged);
+  const conflict = unlogged && `the errant transactions ${unlogged} are not in its binary logs`;
   // After a clone, a server can give the same GTIDs to new errant transactions.
   const plan = withPlanHash({
     action: "Reclone",
     seed: "",
-    members: [{ name: self.pod, fate: "Reclone", beyond: errant }],
+    members: [{ name: self.pod, fate: conflict === "" ? "Reclone" : "Differs", beyond: errant }],
   }, [member.uuid, clonedAt]);
-  return { plan, isApproved: isPlanApproved(plan, cluster), differs: false };
+  return { plan, isApproved: isPlanApproved(plan, cluster), errant: logged, conflict };
 }
 
 function differingMembers(facts: Facts): DifferingServer[] {

@@ -82,6 +82,18 @@ export const REPAIR: readonly Row[] = [
     expect: { ...CLONE, errant: OWN, conflict: "", plan: { action: "Reclone" } },
   },
   {
+    name: "errant transactions that are in no log do not stop the clone that was approved for them",
+    facts: left(errant(2, { data: a.data({ purged: OWN }) }), {
+      ...AHEAD,
+      local: offline(a.data({ purged: OWN })),
+    }),
+    expect: {
+      ...CLONE,
+      conflict: `${OWN} are not in its binary logs`,
+      plan: { members: [{ fate: "Differs", beyond: OWN }] },
+    },
+  },
+  {
     name: "the member has more errant transactions than were approved",
     facts: left(errant(2), { relation: { ...a.SAME, errant: `${OWN}-2` } }),
     expect: wait("Diverged"),

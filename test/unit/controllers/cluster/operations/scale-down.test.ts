@@ -170,6 +170,8 @@ t.test("a switchover request is cleared once it is fulfilled", async (t) => {
   t.match(ours("main-0"), ended);
   t.match(ours("main-2", group([0, 1], 2, out(2))), ended);
   t.same(ours("main-1"), []);
+  const unchecked = anOnlinePod(1, 3, { gtidNumbering: "unchecked" });
+  t.match(ours("main-1", group([0, 1, 2], 3).with(1, unchecked)), ended, "main-2 is fit");
   t.match(look("main-0").writes, [{ type: "patch", body }]);
   t.same(look("main-1").writes, [], "the agent performs the switchover");
   t.match(look("main-7").message, /switchover to main-7, which is not a member/);

@@ -147,6 +147,15 @@ const rows: Row[] = [
     next: /^the primary's agent is upgraded next: switching over to main-1$/,
   },
   {
+    name: "the switchover passes over an unfit member",
+    pods: [
+      online(0, OLD),
+      withAgent(anOnlinePod(1, 3, { gtidNumbering: "unchecked" }), NEW),
+      online(2, NEW),
+    ],
+    next: /switching over to main-2$/,
+  },
+  {
     name: "waits while the user's switchover request is pending",
     pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
     wish: "main-2",
