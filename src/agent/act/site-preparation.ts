@@ -14,6 +14,11 @@ import { ActionError } from "./call.ts";
 
 type LocalServer = Pick<LocalServerObserver, "withSession">;
 
+/** A recloned standby stays one even if `spec.replica` is removed before its group exists. */
+function isSite(cluster: Facts["cluster"]): boolean {
+  return cluster?.spec?.replica !== undefined || cluster?.bootstrap.restore?.isStandby === true;
+}
+
 /**
  * Removes what would make MySQL Shell fail on a server outside the group: the source channel, and
  * the disabled member action. Both survive a crash, a clone and a restore.
@@ -28,7 +33,7 @@ export async function prepareForGroupAction(
   const { data, member } = facts.local;
   if (data?.hasSourceChannel && !isOnline(member)) await local.withSession(removeChannel);
   // A new group is writable for a moment, and a copied event must not run then.
-  if (action.type === "create-cluster" && facts.cluster?.spec?.replica !== undefined) {
+  if (action.type === "create-cluster" && isSite(facts.cluster)) {
     await local.withSession(suspendEventScheduler);
   }
   const mayBeLocked = action.type === "create-cluster"
@@ -53,7 +58,7 @@ function assertAdmitsAdministrators({ peers }: Facts, via: string): void {
  * For the same reason, all of the group's transactions so far are internal.
  */
 export async function writeFirstSiteRecord({ cluster }: Facts, local: LocalServer): Promise<void> {
-  if (cluster?.spec?.replica === undefined) return;
+  if (cluster?.spec === undefined || !isSite(cluster)) return;
   const { bootstrap, spec } = cluster;
   await local.withSession(async (session) => {
     const member = await readMemberFacts(session);

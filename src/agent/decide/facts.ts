@@ -105,6 +105,7 @@ export type ClusterFacts = {
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
+    readonly restore?: { readonly isStandby?: boolean | undefined } | undefined;
     readonly instance?: string | undefined;
     readonly serverUuid?: string | undefined;
     readonly groupName?: string | undefined;
