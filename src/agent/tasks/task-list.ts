@@ -44,6 +44,7 @@ import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
 import { PrimaryServiceReadinessTask } from "./primary-endpoint.ts";
 import { MissingDefinerObserver } from "./replica/missing-definers.ts";
 import { PeerAccountSync } from "./replica/peer-account.ts";
+import { ProgramPublisher } from "./replica/program-publisher.ts";
 import { SiteTask } from "./replica/site-task.ts";
 import { SourceCredentials } from "./replica/source-credentials.ts";
 import { ScheduledEventEnabler } from "./scheduled-events.ts";
@@ -158,6 +159,7 @@ export function createBackgroundTasks(
       rootRotation,
       new ScheduledEventEnabler({ ...context, root: rootRotation, site }),
       new PeerAccountSync({ ...context, credentials, local, root: rootRotation }),
+      new ProgramPublisher({ local, root: rootRotation }),
       new MissingDefinerObserver(rootRotation),
       new ApplicationSync({ ...context, root: rootRotation, openAs, references, site }),
       new RevokedConnectionCloser({ ...context, local }),
