@@ -8,7 +8,6 @@ import {
   type ScheduledEventChange,
   type ScheduledEventName,
 } from "./binlog/logged-statements.ts";
-import { readMetadataTag, writeMetadataTag } from "./metadata-tags.ts";
 import { quoteIdentifier } from "./quote.ts";
 import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";
@@ -18,6 +17,8 @@ const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
+const DISABLED_EVENTS_SQL =
+  `SELECT attributes->>'$.tags.${DISABLED_EVENTS_TAG}' record FROM mysql_innodb_cluster_metadata.clusters`;
 
 /**
  * Enables the scheduled events that were enabled on the previous primary, and returns their names.
@@ -178,8 +179,8 @@ export async function readDisabledEvents(session: Session): Promise<string[] | u
 
 /** @throws SqlError */
 export async function readDisabledEventsTag(session: Session): Promise<string[] | undefined> {
-  const text = await readMetadataTag(session, DISABLED_EVENTS_TAG);
-  return text === undefined ? undefined : JSON.parse(text) as string[];
+  const text = (await session.query(DISABLED_EVENTS_SQL))[0]?.record;
+  return typeof text === "string" ? JSON.parse(text) as string[] : undefined;
 }
 
 /** @throws SqlError */
@@ -187,7 +188,11 @@ export async function writeDisabledEventsTag(
   session: Session,
   disabled: readonly string[],
 ): Promise<void> {
-  await writeMetadataTag(session, DISABLED_EVENTS_TAG, disabled);
+  const tags = JSON.stringify({ tags: { [DISABLED_EVENTS_TAG]: disabled } });
+  await session.query(
+    "UPDATE mysql_innodb_cluster_metadata.clusters SET attributes = JSON_MERGE_PATCH(attributes, ?)",
+    [tags],
+  );
 }
 
 function quoteDefiner(definer: string): string {

@@ -1,10 +1,7 @@
 // Reads what applications depend on besides rows and schema objects, on a source or on a member.
 
-import { sha256 } from "../../base/hash.ts";
 import type { AccountName } from "../accounts/accounts.ts";
 import { ACCOUNT_ATTRIBUTE, readPrivileges } from "../applications/read-accounts.ts";
-import { readMetadataTag, writeMetadataTag } from "../metadata-tags.ts";
-import { parseSchemaObjectKey, type SchemaObjectChecksums } from "../schemas.ts";
 import type { Session } from "../session.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
@@ -64,26 +61,4 @@ export async function readInventory(session: Session, agentUser: string): Promis
     runsEvents: Number(scheduler?.runs) === 1,
     enabledEvents: (await session.query(ENABLED_EVENTS_SQL)).map(({ id }) => String(id)),
   };
-}
-
-// The peer's account cannot see triggers and events, because the privileges for that would also let
-// it write. So each site publishes one digest of them in its metadata.
-const HIDDEN_OBJECTS_TAG = "operator_triggers_and_events";
-
-export const isHiddenFromPeer = (key: string): boolean =>
-  ["trigger", "event"].includes(parseSchemaObjectKey(key).kind);
-
-export function digestHiddenObjects(checksums: SchemaObjectChecksums): string {
-  return sha256(JSON.stringify([...checksums].filter(([key]) => isHiddenFromPeer(key)).sort()));
-}
-
-/** Undefined if the site's agent is too old to publish it. @throws SqlError */
-export function readHiddenObjectsDigest(session: Session): Promise<string | undefined> {
-  return readMetadataTag(session, HIDDEN_OBJECTS_TAG);
-}
-
-/** @throws SqlError */
-export async function publishHiddenObjectsDigest(session: Session, digest: string): Promise<void> {
-  if (await readHiddenObjectsDigest(session) === digest) return;
-  await writeMetadataTag(session, HIDDEN_OBJECTS_TAG, digest);
 }

@@ -1,0 +1,136 @@
+// Compares a standby's schema objects with its source's. Reading thousands of tables takes seconds,
+// so each server's checksums are kept while it runs no DDL. The last comparison before a cut-over,
+// for which applications wait, then reads only two counters.
+
+import { AGENT_USER } from "../../../api/names.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import {
+  parseSchemaObjectKey,
+  readDdlStatementCount,
+  readSchemaObjectChecksums,
+  type SchemaObject,
+  type SchemaObjectChecksums,
+} from "../../../mysql/schemas.ts";
+import type { Session } from "../../../mysql/session.ts";
+import { isProgramKind, requestProgramChecksums } from "../../../mysql/source/program-checksums.ts";
+import type { SourceState } from "../../../mysql/source/source-state.ts";
+import {
+  describeObjectDifferences,
+  type Difference,
+  findDifferingKeys,
+} from "../../replica/differences.ts";
+
+export type Sessions = { readonly source: Session; readonly local: Session };
+type Read = (only?: readonly SchemaObject[]) => Promise<SchemaObjectChecksums>;
+
+const CACHE_LIFETIME_MS = 600_000;
+const CATCH_UP_SECONDS = 2;
+const PEER_ANSWER_TIMEOUT_MS = 10_000;
+const MAX_OBJECTS_TO_READ_SINGLY = 100;
+
+class ChecksumCache {
+  checksums: SchemaObjectChecksums = new Map();
+  #stamp = "";
+
+  /** Returns true if it had to read. `stamp` must have been read before. */
+  async refresh(stamp: string, read: Read): Promise<boolean> {
+    if (stamp === this.#stamp) return false;
+    this.checksums = await read();
+    this.#stamp = stamp;
+    return true;
+  }
+
+  /** The DDL counter rises when a statement starts, so a slow one can leave an outdated checksum. */
+  async reread(keys: readonly string[], read: Read): Promise<void> {
+    const isFew = keys.length <= MAX_OBJECTS_TO_READ_SINGLY;
+    const current = await read(isFew ? keys.map(parseSchemaObjectKey) : undefined);
+    for (const key of keys) {
+      const checksum = current.get(key);
+      if (checksum === undefined) this.checksums.delete(key);
+      else this.checksums.set(key, checksum);
+    }
+  }
+}
+
+export class SchemaComparer {
+  readonly #options: { readonly clock: Clock; readonly signal: AbortSignal };
+  readonly #source = new ChecksumCache();
+  readonly #local = new ChecksumCache();
+  /** Changes now and then while the source is unlocked, because a restart resets its counter. */
+  #epoch = 0;
+  /** True if the peer's agent, which may be of an older release, has not shown its triggers and events. */
+  #hidesPrograms = false;
+  /** How long the last comparison spent reading all checksums. */
+  readMs = 0;
+
+  constructor(options: { readonly clock: Clock; readonly signal: AbortSignal }) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns undefined if the standby is behind, or if the source is changing a differing object.
+   * @throws SqlError
+   */
+  async compare(
+    sessions: Sessions,
+    { isReadOnly, uuid }: SourceState,
+    isPeer: boolean,
+  ): Promise<Difference[] | undefined> {
+    const { clock } = this.#options;
+    const [source, local] = [this.#source, this.#local];
+    const readLocal: Read = (only) => readSchemaObjectChecksums(sessions.local, "complete", only);
+    const readSource: Read = (only) => this.#readSource(sessions.source, isPeer, only);
+    this.readMs = 0;
+    if (!await catchUp(sessions)) return undefined;
+    const startedAt = clock.monotonic();
+    if (!isReadOnly && startedAt - this.#epoch > CACHE_LIFETIME_MS) this.#epoch = startedAt;
+    const stampOf = async (session: Session): Promise<string> =>
+      `${uuid} ${this.#epoch} ${await readDdlStatementCount(session)}`;
+    const stamps = [await stampOf(sessions.source), await stampOf(sessions.local)] as const;
+    const wasRead = await Promise.all([
+      source.refresh(stamps[0], readSource),
+      local.refresh(stamps[1], readLocal),
+    ]);
+    if (wasRead.includes(true)) this.readMs = clock.monotonic() - startedAt;
+    const suspects = this.#differingKeys();
+    if (suspects.length === 0) return [];
+    // A difference is real if the source's object stays the same while the standby catches up.
+    await source.reread(suspects, readSource);
+    const before = suspects.map((key) => source.checksums.get(key));
+    if (!await catchUp(sessions)) return undefined;
+    await local.reread(suspects, readLocal);
+    await source.reread(suspects, readSource);
+    if (suspects.some((key, index) => source.checksums.get(key) !== before[index])) {
+      return undefined;
+    }
+    return describeObjectDifferences(this.#differingKeys(), source.checksums, local.checksums);
+  }
+
+  #differingKeys(): string[] {
+    return findDifferingKeys(this.#source.checksums, this.#local.checksums)
+      .filter((key) => !this.#hidesPrograms || !isProgramKind(parseSchemaObjectKey(key).kind));
+  }
+
+  async #readSource(
+    session: Session,
+    isPeer: boolean,
+    only: readonly SchemaObject[] | undefined,
+  ): Promise<SchemaObjectChecksums> {
+    const checksums = await readSchemaObjectChecksums(session, "complete", only);
+    if (only?.every(({ kind }) => !isProgramKind(kind))) return checksums;
+    const request = { ...this.#options, agentUser: AGENT_USER, timeoutMs: PEER_ANSWER_TIMEOUT_MS };
+    const programs = isPeer ? await requestProgramChecksums(session, request) : [];
+    this.#hidesPrograms = programs === undefined;
+    return new Map([...checksums, ...programs ?? []]);
+  }
+}
+
+async function catchUp({ local, source }: Sessions): Promise<boolean> {
+  const [row] = await local.query(
+    `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_SECONDS}) late`,
+    [await readExecutedGtids(source)],
+    2_000 * CATCH_UP_SECONDS,
+  );
+  return Number(row?.late) === 0;
+}
