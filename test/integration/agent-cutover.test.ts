@@ -80,9 +80,9 @@ t.test("differences hold a cut-over until they are cured or approved", async (t)
   const { plan } = await site.until(/Standby .*has all of the source's(?!.*(purge_all|joiner))/);
   t.not(plan?.hash, outdated, "a cured difference leaves the plan");
   t.match(plan?.promotion?.cost, "table app.doomed exists only here");
-  await t.rejects(
-    writeAsApp(member, -1),
-    { errno: 1290 },
+  t.equal(
+    await writeAsApp(member, -1).catch(({ errno }) => errno),
+    1290,
     safety("the Cluster is still read-only"),
   );
 
