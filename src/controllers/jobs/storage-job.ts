@@ -184,10 +184,22 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
     : problem ?? (last && describeBlockingSidecar(last, container));
-  const remedy = /ErrImage|ImagePullBackOff|InvalidImageName/.test(obstacle ?? "")
+  const remedy = last !== undefined && isWaitingForImage(last)
     ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
     : "";
   return { state: "running", failure, obstacle: obstacle && obstacle + remedy };
+}
+
+const IMAGE_WAITING_REASONS = [
+  "ErrImagePull",
+  "ErrImageNeverPull",
+  "ImagePullBackOff",
+  "InvalidImageName",
+];
+
+function isWaitingForImage({ status }: Pod): boolean {
+  return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
+    .some(({ state }) => IMAGE_WAITING_REASONS.includes(state?.waiting?.reason ?? ""));
 }
 
 /**
