@@ -14,6 +14,7 @@ import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { MULTIPART_PART_BYTES, StoreError } from "../objectstore/object-store.ts";
 import { type DonorOptions, findCaughtUpDonor } from "./create/catch-up.ts";
+import { podOf } from "./create/donor.ts";
 import { assertDumpComplete, DUMP_COMPLETED_LINE } from "./dump-text.ts";
 import { withMemberSession } from "./group.ts";
 import { describeUploadSizeProblem } from "./create/read-back.ts";
@@ -122,7 +123,8 @@ export async function dumpDatabases(
   }
   return {
     location: path,
-    instance: member.host.split(".")[0] ?? "",
+    instance: podOf(member),
+    donorChecked: true,
     version: member.version,
     bytes,
     storedBytes,

@@ -24,13 +24,13 @@ const GROUP_MEMBERS_SQL = `
 /**
  * Asks each server in turn for the list of group members, and passes the list to `choose`. `choose`
  * returns a member, or a string that says why none is suitable. The search stops as soon as
- * `choose` returns a member.
+ * `choose` returns a member. Of several primaries, `primary` is the one that the agents compare with.
  * @throws if no member is chosen; the error lists the reason for each server
  */
 export async function findMember(
   group: GroupConnectionOptions,
   choose: (rows: readonly GroupMemberRow[]) => GroupMemberRow | string,
-): Promise<{ member: GroupMemberRow; primary: GroupMemberRow }> {
+): Promise<{ member: GroupMemberRow; primary: GroupMemberRow; online: GroupMemberRow[] }> {
   const reasons: string[] = [];
   for (const server of group.members) {
     try {
@@ -45,7 +45,10 @@ export async function findMember(
         }));
       const member = choose(rows);
       if (typeof member !== "string") {
-        return { member, primary: rows.find(({ role }) => role === "PRIMARY") ?? member };
+        const online = rows.filter(({ state }) => state === "ONLINE");
+        const [primary = member] = online.filter(({ role }) => role === "PRIMARY")
+          .toSorted((a, b) => Number(a.host > b.host) - Number(a.host < b.host));
+        return { member, primary, online };
       }
       reasons.push(`${server.host}: ${member}`);
     } catch (error) {
@@ -70,12 +73,20 @@ export async function assertWritable(
   );
 }
 
+/** @throws SqlError */
+export function openMemberSession(
+  { clock, login }: GroupConnectionOptions,
+  server: Endpoint,
+): Promise<Session> {
+  return openSession({ server, login, ...SESSION_TIMEOUTS, clock });
+}
+
 /** Opens an SQL session to a member, runs the callback and closes the session. @throws SqlError */
 export async function withMemberSession<T>(
-  { clock, login }: GroupConnectionOptions,
+  group: GroupConnectionOptions,
   server: Endpoint,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const session = await openSession({ server, login, ...SESSION_TIMEOUTS, clock });
+  const session = await openMemberSession(group, server);
   return await work(session).finally(() => session.close());
 }

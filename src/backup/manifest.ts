@@ -32,6 +32,8 @@ const manifestSchema = z.object({
   backup: z.string(),
   /** The Pod that was cloned. */
   instance: z.string(),
+  /** True if that member's GTID numbering was compared with a peer's. Older manifests lack it. */
+  donorChecked: z.boolean().optional(),
   serverVersion: z.string(),
   /**
    * lower_case_table_names and innodb_page_size are fixed when a data directory is initialised. A

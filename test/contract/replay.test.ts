@@ -139,6 +139,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
       );
       const { point, record } = await replay(until);
       t.strictSame(await contentOf(server), expected);
+      t.equal(point.warning === undefined, recovery === current, "only an old backup is doubted");
       const set = await executed(server);
       t.equal(record.gtidExecuted, set, "the agent gets the server's set");
       t.equal(point.gtidExecuted, set, "and so does the status");

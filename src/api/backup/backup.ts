@@ -124,10 +124,18 @@ export const backupStatusSchema = z.object({
     .optional(),
 }).describe("Observed state. Read-only.");
 
+/**
+ * The variable that lists the Pods that a Job must not copy, separated by commas. It is not an
+ * argument, because an older image would reject an unknown flag.
+ */
+export const UNFIT_MEMBERS_VARIABLE = "MYSQL_UNFIT_MEMBERS";
+
 /** The result of a backup Job, passed to the operator as the container's termination message. */
 const resultSchema = z.object({
   location: z.string(),
   instance: z.string(),
+  /** Absent if the Job ran an older image, which copies any ONLINE member. */
+  donorChecked: z.boolean().optional(),
   version: z.string(),
   gtidExecuted: z.string().optional(),
   bytes: z.number(),

@@ -13,6 +13,7 @@ export const recoveryPointSchema = z.object({
   gtidExecuted: z.string().describe(
     "gtid_executed of the restored server; absent if it is longer than 1900 characters.",
   ).optional(),
+  warning: z.string().describe("What the restore could not verify.").optional(),
 }).describe("The point reached, as read from the restored server.");
 
 export type RecoveryPoint = z.infer<typeof recoveryPointSchema>;
@@ -25,6 +26,12 @@ export const recoveryWindowSchema = z.object({
   earliest: timestampSchema(
     "The earliest restorable time: the time of the oldest backup after which the binary log " +
       "archive has no gap. Absent if there is no such backup.",
+  ).optional(),
+  gap: z.object({
+    at: timestampSchema("When the gap was recorded."),
+    cause: z.string().describe("What a replay cannot get past."),
+  }).describe(
+    "The archive's newest gap, if it makes all backups unusable for a replay to the present.",
   ).optional(),
   latest: timestampSchema(
     "The time up to which binary logs are archived. Updated about once a minute.",
@@ -41,9 +48,9 @@ export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 const MAX_SET_LENGTH = 1_900;
 
 /** Renders the restore Job's termination message: the time and GTID set of the restored data. */
-export function renderRecoveryPoint({ time, gtidExecuted }: RecoveryPoint): string {
-  const fits = gtidExecuted !== undefined && gtidExecuted.length <= MAX_SET_LENGTH;
-  return JSON.stringify(fits ? { time, gtidExecuted } : { time });
+export function renderRecoveryPoint({ time, gtidExecuted, warning }: RecoveryPoint): string {
+  const fits = (gtidExecuted ?? "").length + (warning ?? "").length <= MAX_SET_LENGTH;
+  return JSON.stringify(fits ? { time, gtidExecuted, warning } : { time, warning });
 }
 
 /**

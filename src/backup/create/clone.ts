@@ -11,14 +11,14 @@ import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import { findCaughtUpDonor } from "./catch-up.ts";
+import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
 import { type CloneProgressOptions, logCloneProgress } from "./clone-progress.ts";
 import {
   readScheduledEventVersions,
   type ScheduledEventVersion,
   selectScheduledEventsToEnable,
 } from "./copied-events.ts";
-import { choosePrimary, type GroupMemberRow } from "./donor.ts";
+import { choosePrimary, type GroupMemberRow, podOf } from "./donor.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import {
   removeGroupReplicationState,
@@ -32,7 +32,7 @@ import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../
  * The options for cloning a member into the temporary mysqld. The same root credentials (`login` in
  * TemporaryServer) are used to connect to the members and to the temporary mysqld.
  */
-export type CloneOptions = TemporaryServer & Pick<GroupConnectionOptions, "members"> & {
+export type CloneOptions = TemporaryServer & Pick<DonorOptions, "members" | "unfitMembers"> & {
   /** Whether to run CHECK TABLE on every table of the copy. */
   readonly checkTables: boolean;
   readonly log: Logger;
@@ -82,6 +82,7 @@ export async function cloneMember(
   await runClone(options, { session, donor, login }, signal);
   const at = formatTime(clock.now() + 1000); // round up, as formatTime() truncates to seconds
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
+  await confirmDonorNumbering(options, caughtUp);
   session = await openClonedServer(options, donor, signal);
   await removeGroupReplicationState(session);
   const copy = await readScheduledEventVersions(session);
@@ -96,7 +97,7 @@ export async function cloneMember(
     at,
     completeUntil,
     files,
-    donor: donor.host.split(".")[0] ?? "",
+    donor: podOf(donor),
     serverVersion: String(identity?.version),
     lowerCaseTableNames: Number(identity?.lowerCase),
     innodbPageSize: Number(identity?.pageSize),

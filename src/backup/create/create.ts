@@ -137,6 +137,7 @@ async function copyAndStore(
     cluster: `${options.namespace}/${options.clusterName}`,
     backup: options.backupName,
     instance: copy.donor,
+    donorChecked: true,
     serverVersion: copy.serverVersion,
     lowerCaseTableNames: copy.lowerCaseTableNames,
     innodbPageSize: copy.innodbPageSize,
@@ -198,10 +199,11 @@ async function findCompleteBackup(
 function toBackupResult(location: string, manifest: Manifest): BackupResult {
   const sum = (parts: readonly { bytes: number }[]) =>
     parts.reduce((total, { bytes }) => total + bytes, 0);
-  const { completedAt, gtidExecuted, instance, serverVersion: version } = manifest;
+  const { completedAt, donorChecked, gtidExecuted, instance, serverVersion: version } = manifest;
   return {
     location,
     instance,
+    ...(donorChecked && { donorChecked }),
     version,
     gtidExecuted,
     completedAt,

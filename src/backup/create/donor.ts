@@ -1,5 +1,7 @@
 // Pure: chooses the member to clone or dump, and the member to load a dump into.
 
+import type { Gtid } from "../../mysql/replication/gtid-set.ts";
+
 export type GroupMemberRow = {
   readonly host: string;
   readonly port: number;
@@ -23,6 +25,25 @@ export function chooseDonor(
   const secondary = same.findLast(({ role }) => role === "SECONDARY");
   return secondary ?? same[0] ??
     `the members run ${online[0]?.version}, but the backup Job's server runs ${version}`;
+}
+
+/** The name of a member's Pod. */
+export const podOf = ({ host }: GroupMemberRow): string => host.split(".")[0] ?? "";
+
+export const UNCONFIRMED_NUMBERING = "is not shown to assign the same GTIDs as a peer";
+
+/**
+ * Judges the GTIDs that the members gave to one transaction. Returns, for each member, why it is no
+ * donor. A transaction that is applied twice uses up a GTID, so the lowest number is the right one.
+ */
+export function classifyNumbering(gtids: readonly (Gtid | undefined)[]): (string | undefined)[] {
+  const known = gtids.filter((gtid) => gtid !== undefined);
+  return gtids.map((gtid) => {
+    if (gtid === undefined || known.length < 2) return UNCONFIRMED_NUMBERING;
+    return known.some(({ number }) => number < gtid.number)
+      ? "assigns higher GTIDs than a peer, because it applied a transaction twice"
+      : undefined;
+  });
 }
 
 /** Returns a member that accepts writes, or why there is none. */

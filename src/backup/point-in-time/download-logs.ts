@@ -12,6 +12,7 @@ import {
   type EncryptionKey,
   isEncrypted,
 } from "../../objectstore/seal.ts";
+import type { Manifest } from "../manifest.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { BinaryLogTransactionCollector } from "./log-content.ts";
 import {
@@ -29,7 +30,7 @@ export type LogDownloadOptions = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly keys: readonly EncryptionKey[];
-  readonly backup: RecoveryBaseBackup & { readonly epoch?: string | undefined };
+  readonly backup: RecoveryBaseBackup & Pick<Manifest, "donorChecked" | "epoch">;
   readonly until: ParsedRecoveryTarget;
   /**
    * Returns the local path for the n-th downloaded log (n starts at 1). If this function is not
@@ -43,7 +44,13 @@ export type LogDownloadOptions = {
 export type DownloadedLogs = PointInTimeRecoveryPlan & {
   readonly count: number;
   readonly bytes: number;
+  /** What the recovery cannot verify. */
+  readonly warning?: string;
 };
+
+const UNCHECKED_DONOR_WARNING =
+  "an older release took the backup without checking its member's GTID numbering. If that " +
+  "member had applied a transaction twice, the replay skips one. Prefer a newer backup";
 
 /**
  * How many bytes of log chunks are downloaded ahead. Most chunks are small, so fetching them one by
@@ -98,7 +105,10 @@ export async function downloadArchivedLogs(
     if (needed > 0) count++;
     else if (path !== undefined) await rm(path);
   }
-  return { ...chain.finish(), count, bytes };
+  const logs = { ...chain.finish(), count, bytes };
+  if (backup.donorChecked) return logs;
+  logger.warn(UNCHECKED_DONOR_WARNING);
+  return { ...logs, warning: UNCHECKED_DONOR_WARNING };
 }
 
 type Chunk = ArchivedLog["chunks"][number];

@@ -68,7 +68,8 @@ export async function replayLogs(
       });
     }
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
-    const point = { time: formatExactTime(plan.time), gtidExecuted };
+    const { warning } = plan;
+    const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
     log.info("replayed", { logs: plan.count, ...point });
     await stopTemporaryServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });

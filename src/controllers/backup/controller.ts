@@ -1,10 +1,11 @@
 // The Backup controller. This file defines what it watches, which objects a reconcile reads, and
 // which condition becomes True for each status reason.
 
+import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
-import { type Job, jobs } from "../../api/kinds.ts";
-import { CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
+import { type Job, jobs, pods } from "../../api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
@@ -72,8 +73,14 @@ export function createBackupController(options: ControllerOptions): Controller {
         ? backupStorageReferences(parsed.spec, "spec")
         : [];
       const { namespace } = backup.metadata;
+      const found = lookUpClusterAndStatefulSet(reconciler, backup, clusterName);
+      const reports = (found.cluster?.status?.instances ?? []).map(({ name }) => {
+        const { annotations } = stores.of(pods).get(`${namespace}/${name}`)?.metadata ?? {};
+        return [name, parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])] as const;
+      });
       return {
-        ...lookUpClusterAndStatefulSet(reconciler, backup, clusterName),
+        ...found,
+        reports: new Map(reports),
         backup,
         parsed,
         jobs: own,

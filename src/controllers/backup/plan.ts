@@ -3,8 +3,8 @@
 //   invalid    the spec is rejected, so the Backup fails
 //   running    its Job is running or retrying
 //   stored     its Job has succeeded and reported the backup's location
-//   failed     its Job has failed
-//   waiting    there is no Job yet, because the Cluster or a referenced object is missing
+//   failed     its Job has failed, or has copied a member whose data is wrong
+//   waiting    there is no Job yet, because the Cluster, a fit member or a referenced object is missing
 //   start      a Job is created
 //
 // All state is in Kubernetes and the backup storage, so an interrupted Backup resumes, and no
@@ -15,12 +15,14 @@ import {
   type BackupStatus,
   parseBackupResult,
 } from "../../api/backup/backup.ts";
+import { differingServersOf, SOURCE_SERVER } from "../../api/cluster/verification.ts";
 import type { BackupConditionReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
 import { checkClusterReadyForJob, type JobPlan } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
+import { describeLackOfFitMember, findUnfitMembers } from "../jobs/unfit-members.ts";
 import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
@@ -59,6 +61,13 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
       // finished backup in the storage and reports it again.
       if (result === undefined) return beginOrWait(snapshot);
       const { leftOut = [], location } = result;
+      // An older image ignores the list of unfit members, and the list may have grown since.
+      const unfitness = findUnfitMembers(snapshot.cluster, snapshot.reports).get(result.instance);
+      if (unfitness !== undefined) {
+        const message = `${what} has copied ${result.instance}, but ${unfitness}. Do not restore ` +
+          `the copy at ${location}, and create another Backup`;
+        return { reason: "JobFailed", message };
+      }
       const views = leftOut.length === 0
         ? ""
         : `, without the views ${leftOut.join(", ")}, whose tables or columns are gone`;
@@ -68,6 +77,19 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
         warnings.push(
           `The Cluster reports SchemasDiffer, so this backup of ${result.instance} lacks any ` +
             "tables that exist only on other members. Create another Backup after the repair",
+        );
+      }
+      if (differingServersOf(snapshot.cluster?.status).some(({ name }) => name === SOURCE_SERVER)) {
+        warnings.push(
+          "The last comparison found that this standby differs from its source, so the backup " +
+            "differs too. Back up the source, or create another Backup after the repair",
+        );
+      }
+      if (!result.donorChecked) {
+        warnings.push(
+          `An older image took it without checking the GTIDs of ${result.instance}, so a ` +
+            "restore cannot rule out errant or skipped transactions. Upgrade the agents' image, " +
+            "and create another Backup",
         );
       }
       if (result.lossyColumns !== undefined) {
@@ -91,6 +113,8 @@ function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const name = parsed.ok ? parsed.spec.cluster.name : "";
   const ready = checkClusterReadyForJob(snapshot, `${backup.metadata.namespace}/${name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
+  const lack = describeLackOfFitMember(ready.cluster, snapshot.reports);
+  if (lack !== undefined) return wait("ClusterNotReady", lack);
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
   const create = renderBackupJob({ ...snapshot, ...ready });
   const message = `Job ${create.metadata.name} is taking the backup`;

@@ -21,6 +21,7 @@ import {
   jobMetadata,
   renderJob,
 } from "../jobs/storage-job.ts";
+import { findUnfitMembers, withUnfitMembers } from "../jobs/unfit-members.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
@@ -33,7 +34,7 @@ export const BACKUP_CONTAINER = "backup";
 const BACKUP_JOB_TTL_SECONDS = 900;
 
 export function renderBackupJob(
-  { backup, cluster, jobs, parsed, statefulSet }: BackupReconcileInput & {
+  { backup, cluster, jobs, parsed, reports, statefulSet }: BackupReconcileInput & {
     readonly cluster: Cluster;
     readonly statefulSet: StatefulSet;
   },
@@ -44,12 +45,14 @@ export function renderBackupJob(
   const path = ["--path", backupStoragePath(backup, cluster, spec)];
   const name = backupJobName(backup.metadata, jobs.length);
   const metadata = jobMetadata(name, backup, cluster.metadata.name);
+  const unfitMembers = [...findUnfitMembers(cluster, reports).keys()];
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
     return renderSingleContainerJob(metadata, template, {
       name: BACKUP_CONTAINER,
       args: ["backup", "dump", "--databases", JSON.stringify(databases), ...path],
       storage: spec,
+      unfitMembers,
     });
   }
   const program = (name: string, args: readonly string[]) =>
@@ -70,7 +73,7 @@ export function renderBackupJob(
       containerInTemplate(template, "initialize"),
       temporaryServerContainer(template),
     ],
-    containers: [container],
+    containers: [withUnfitMembers(container, unfitMembers)],
     volumes: [
       ...template.spec.volumes ?? [],
       ...temporaryDataVolume(template, cluster),

@@ -1,5 +1,6 @@
 // The immutable input of one Backup reconcile.
 
+import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { ObservedClusterAndJobs } from "../jobs/job-controller.ts";
@@ -12,4 +13,6 @@ export type BackupReconcileInput = ObservedClusterAndJobs & {
    * is created.
    */
   readonly missing: readonly string[];
+  /** The reports of the Cluster's agents, by Pod name. */
+  readonly reports?: ReadonlyMap<string, InstanceReport | undefined>;
 };

@@ -6,15 +6,17 @@ import type { ObjectMeta } from "../../kube/object.ts";
 import { containerInTemplate } from "./job-pod.ts";
 import { containerWithBackupStorage, renderJob } from "./storage-job.ts";
 import type { BackupStorageSettings } from "./storage-volumes.ts";
+import { withUnfitMembers } from "./unfit-members.ts";
 
 export function renderSingleContainerJob(
   metadata: ObjectMeta,
   template: PodTemplateSpec,
-  { args, name, storage }: {
+  { args, name, storage, unfitMembers = [] }: {
     /** The container's name. */
     readonly name: string;
     readonly args: readonly string[];
     readonly storage: BackupStorageSettings;
+    readonly unfitMembers?: readonly string[];
   },
 ): Job {
   const shared = template.spec.volumes ?? [];
@@ -24,6 +26,9 @@ export function renderSingleContainerJob(
     args,
     mounts: mounts.filter((mount) => shared.some((volume) => volume.name === mount.name)),
   }, storage);
-  const pod = { containers: [container], volumes: [...shared, ...volumes] };
+  const pod = {
+    containers: [withUnfitMembers(container, unfitMembers)],
+    volumes: [...shared, ...volumes],
+  };
   return renderJob(metadata, template, storage, pod);
 }

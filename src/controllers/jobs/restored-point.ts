@@ -12,10 +12,11 @@ import type { KubeWrite } from "../write/apply.ts";
 const MAX_QUOTED_LENGTH = 300;
 
 /** Formats a recovery point for a message, such as `2026-01-02T03:04:05Z (GTID set UUID:1-5)`. */
-export function describeRecoveryPoint({ gtidExecuted, time }: RecoveryPoint): string {
-  if (gtidExecuted === undefined) return time;
+export function describeRecoveryPoint({ gtidExecuted, time, warning }: RecoveryPoint): string {
+  const doubt = warning === undefined ? "" : `, but ${warning}`;
+  if (gtidExecuted === undefined) return time + doubt;
   const set = gtidExecuted.length <= MAX_QUOTED_LENGTH ? gtidExecuted : "in status.restoredTo";
-  return `${time} (GTID set ${set})`;
+  return `${time} (GTID set ${set})${doubt}`;
 }
 
 /**
@@ -23,7 +24,7 @@ export function describeRecoveryPoint({ gtidExecuted, time }: RecoveryPoint): st
  * removes the values of an earlier restore.
  */
 export function renderRecoveryPointPatch(point: RecoveryPoint | undefined): object | null {
-  return point === undefined ? null : { gtidExecuted: null, ...point };
+  return point === undefined ? null : { gtidExecuted: null, warning: null, ...point };
 }
 
 /**

@@ -45,11 +45,11 @@ export async function findProbeTransactionGtid(
   return undefined;
 }
 
-function probeStatement(id: number): string {
+export function probeStatement(id: number): string {
   return `FLUSH /* GTID probe ${id} */ OPTIMIZER_COSTS`;
 }
 
-function parseGtidEvent(info: string): Gtid | undefined {
+export function parseGtidEvent(info: string): Gtid | undefined {
   const [gtid] = parseGtidSet(gtidOfEvent(info) ?? "") ?? [];
   return gtid && { source: gtid.source, number: gtid.first };
 }

@@ -1,7 +1,11 @@
 // Which member a backup is cloned from.
 
 import t from "tap";
-import { chooseDonor, type GroupMemberRow } from "../../../../src/backup/create/donor.ts";
+import {
+  chooseDonor,
+  classifyNumbering,
+  type GroupMemberRow,
+} from "../../../../src/backup/create/donor.ts";
 
 const row = (host: string, changes: Partial<GroupMemberRow> = {}): GroupMemberRow => (
   { host, port: 3306, state: "ONLINE", role: "SECONDARY", version: "9.7.4", ...changes }
@@ -38,5 +42,21 @@ t.test("chooseDonor() prefers an ONLINE secondary of the same version", async (t
   for (const [name, group, expected] of rows) {
     const choice = chooseDonor(group, "9.7.4-2");
     t.match(typeof choice === "string" ? choice : choice.host, expected, name);
+  }
+});
+
+t.test("classifyNumbering() accepts the lowest GTID, if a peer has answered", async (t) => {
+  const rows: [(number | undefined)[], string[]][] = [
+    [[5, 5, 5], ["right", "right", "right"]],
+    [[5, 6, 5], ["right", "twice", "right"]],
+    [[6, 5], ["twice", "right"]],
+    [[6, 6, 5], ["twice", "twice", "right"]],
+    [[5, undefined, 5], ["right", "peer", "right"]],
+    [[5, undefined], ["peer", "peer"]],
+  ];
+  for (const [numbers, expected] of rows) {
+    const gtids = numbers.map((n) => n === undefined ? n : { source: "u", number: BigInt(n) });
+    const lastWords = classifyNumbering(gtids).map((text) => text?.split(" ").at(-1) ?? "right");
+    t.strictSame(lastWords, expected, numbers.join());
   }
 });

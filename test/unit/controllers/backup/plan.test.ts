@@ -24,6 +24,7 @@ const statefulSet = liveObjects(cluster).find(({ kind }) => kind === "StatefulSe
 const result = {
   location: "a/b/db.main.uid-of-m/backups/x-1",
   instance: "main-1",
+  donorChecked: true,
   version: "9.7.4",
   gtidExecuted: "u:1-5",
   bytes: 5 * 2 ** 30,
@@ -139,6 +140,14 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
       {
         reason: "Running",
         message: /ImagePullBackOff\. A Job keeps its images: push the image/,
+      },
+    ],
+    [
+      "another message only mentions an image error",
+      ran("running", [unscheduled("ErrImagePull")]),
+      {
+        reason: "Running",
+        message: /Unschedulable: ErrImagePull$/,
       },
     ],
     ["its Pod cannot be scheduled", ran("running", [unscheduled("0/3 nodes")]), {
@@ -288,4 +297,58 @@ t.test("a dump has a unique key, keeps one that is already recorded, and records
   t.not(keyOf({ ...one, metadata: { ...one.metadata, uid: "22222222" } }), keyOf(one));
   t.equal(keyOf(aBackup(dump, { path: "begun.sql.gz" })), "begun.sql.gz");
   t.equal(deriveBackupStatus(snapshot(), { result: { ...result, sha256: "ab" } }).sha256, "ab");
+});
+
+/** Three ONLINE members. verify has found `differing` different, and `errant` reports itself. */
+function withFaults(differing: string[], errant?: string): Partial<BackupReconcileInput> {
+  const instances = [0, 1, 2].map((ordinal) => ({
+    name: `main-${ordinal}`,
+    ordinal,
+    state: "Online",
+  }));
+  const since = "2026-01-02T00:00:00Z";
+  const verification = {
+    state: "Different",
+    differing: differing.map((name) => ({ name, since })),
+  };
+  const findings = [{ reason: "ErrantTransactions", message: "" }];
+  return {
+    cluster: { ...cluster, status: { ...cluster.status, instances, verification } as never },
+    reports: new Map([[errant ?? "", { findings } as never]]),
+  };
+}
+
+t.test("a member with differing data or errant transactions is not backed up", async (t) => {
+  for (const backup of [aBackup(), aDump()]) {
+    const { create } = planBackup(snapshot({ backup, ...withFaults(["main-2"], "main-1") }));
+    t.strictSame(create?.spec.template.spec?.containers[0]?.env?.at(-1), {
+      name: "MYSQL_UNFIT_MEMBERS",
+      value: "main-1,main-2",
+    });
+  }
+  t.match(planBackup(snapshot(withFaults(["main-0", "main-2"], "main-1"))), {
+    reason: "ClusterNotReady",
+    message: /No ONLINE member .* main-0 differs\. Approve .* main-1 has errant .* main-2 differs/,
+    create: undefined,
+  });
+});
+
+t.test("a Backup reports doubts about the data that its Job has copied", async (t) => {
+  const planAfter = (changes: object, faults: Partial<BackupReconcileInput> = {}) => {
+    const pod = aTry("backup", 1, [0, renderBackupResult({ ...result, ...changes })]);
+    return planBackup({ ...ran("complete", [pod]), ...faults });
+  };
+  t.match(planAfter({}, withFaults(["main-2"])), { reason: "Stored", message: /x-1$/ });
+  t.match(planAfter({}, withFaults(["main-1"])), {
+    reason: "JobFailed",
+    message: /has copied main-1, but .* Do not restore the copy at a\/b\//,
+  });
+  t.match(planAfter({}, withFaults(["source"])), {
+    reason: "Stored",
+    message: /this standby differs from its source/,
+  });
+  t.match(planAfter({ donorChecked: undefined }), {
+    reason: "Stored",
+    message: /An older image took it without checking the GTIDs of main-1/,
+  });
 });
