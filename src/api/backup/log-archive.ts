@@ -3,9 +3,11 @@
 //
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
+//     archive-closed                exists while the Cluster archives elsewhere or not at all
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
 //       gap                         the newest gap in the logs; no restore can replay across it
+//       unreplayable                the times and GTIDs of transactions that no replay can apply
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time; older agents read this, not catalog/
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
@@ -64,6 +66,8 @@ export const storageRootOfBackup = (path: string): string => path.replace(/\/bac
 
 export const binlogArchiveFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 
+export const archiveClosedKey = (root: string): string => `${root}/archive-closed`;
+
 export const backupCatalogFolder = (root: string): string => `${root}/catalog`;
 
 /**
@@ -86,7 +90,12 @@ export const archivedLogId = (folder: string): string => folder.split("/").slice
 const time = z.iso.datetime();
 const gtids = z.string().regex(/^[\w:,-]*$/);
 
-const markerSchema = z.object({ until: time, gtids: gtids.optional() });
+const markerSchema = z.object({
+  until: time,
+  gtids: gtids.optional(),
+  cause: z.string().optional(),
+});
+const stopSchema = z.object({ until: time, gtids });
 const checkpointSchema = z.object({
   until: time,
   gtids,
@@ -120,6 +129,8 @@ export type ArchiveCheckpoint = z.infer<typeof checkpointSchema>;
 export type BinlogFileStartRecord = z.infer<typeof beginSchema>;
 /** The content of end.json: the GTID set after one archived binary log file, and the file's size. */
 export type BinlogFileEndRecord = z.infer<typeof endSchema>;
+/** Transactions that a replay cannot apply. `until` is no later than the first one's commit. */
+export type ReplayStop = z.infer<typeof stopSchema>;
 export type BackupCatalogEntry = z.infer<typeof catalogSchema>;
 export type BinlogArchiveJsonRecord =
   | ArchivePosition
@@ -144,6 +155,7 @@ const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | unde
 export const parseArchivePosition = parser(markerSchema);
 export const parseArchiveCheckpoint = parser(checkpointSchema);
 export const parseBinlogFileEndRecord = parser(endSchema);
+export const parseReplayStops = parser(z.array(stopSchema));
 export const parseBackupCatalogEntry = parser(catalogSchema);
 
 /** Parses the file begin.json of an archived log. @throws if it has a newer format */

@@ -90,3 +90,43 @@ export function storagePrefixOf({ s3, persistentVolumeClaim }: StorageProvider):
   const prefix = s3?.prefix ?? persistentVolumeClaim?.path;
   return prefix === undefined ? "" : `${prefix}/`;
 }
+
+type GivenProvider = z.input<typeof storageProviderSchema>;
+
+/**
+ * True if both providers name the same storage location. Credentials, region, addressing style and
+ * the spelling of the endpoint are ignored.
+ */
+export function isSameStorage(a: GivenProvider, b: GivenProvider): boolean {
+  return describeStorage(a) === describeStorage(b);
+}
+
+/**
+ * Like isSameStorage(), but ignores the S3 endpoints, because one service may have two addresses.
+ */
+export function mayBeSameStorage(a: GivenProvider, b: GivenProvider): boolean {
+  return folderOf(a) === folderOf(b);
+}
+
+export function describeStorage(provider: GivenProvider): string {
+  const service = serviceOf(provider.s3?.endpoint);
+  return service === undefined ? folderOf(provider) : `${folderOf(provider)} at ${service}`;
+}
+
+function folderOf({ persistentVolumeClaim: claim, s3 }: GivenProvider): string {
+  const root = s3 === undefined ? `volume claim ${claim?.claimName}` : `bucket ${s3.bucket}`;
+  const prefix = s3?.prefix ?? claim?.path;
+  return prefix === undefined ? root : `${root}/${prefix}`;
+}
+
+/**
+ * Normalises an S3 endpoint for comparison. Returns undefined for all AWS endpoints, because bucket
+ * names are unique across AWS.
+ */
+function serviceOf(endpoint: string | undefined): string | undefined {
+  if (endpoint === undefined) return undefined;
+  const url = URL.parse(/^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`);
+  if (url === null) return endpoint;
+  const service = url.host + url.pathname.replace(/\/+$/, "");
+  return service.endsWith(".amazonaws.com") ? undefined : service;
+}

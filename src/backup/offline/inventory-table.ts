@@ -12,6 +12,10 @@ const WINDOW_LIMIT_NOTES: Readonly<
   gap: "the archive has a gap or a missing object after the time in the column RESTORABLE UNTIL",
   superseded:
     "log archiving for this backup was ended by a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
+  unreplayable:
+    "the archive then has a transaction that a replay cannot apply; to restore later writes, use a later backup",
+  closed:
+    "the Cluster's archive was moved to another storage or turned off; later writes are not in this storage",
 };
 
 export function formatBackupInventory({ clusters, dumps }: BackupInventory): string {

@@ -32,8 +32,10 @@ export type BackupRecoveryWindow = {
    *   - noArchive: no binary logs were archived for this backup.
    *   - gap: the archive lacks some transactions.
    *   - superseded: the Cluster's data was later replaced, or the Cluster was re-created.
+   *   - unreplayable: the archive has a transaction that a replay cannot apply.
+   *   - closed: the Cluster's archive was moved to another storage or turned off.
    */
-  readonly limit?: "noArchive" | "gap" | "superseded";
+  readonly limit?: "noArchive" | "gap" | "superseded" | "unreplayable" | "closed";
 };
 
 type GtidsAtOffset = Pick<ArchiveCheckpoint, "bytes" | "gtids">;
@@ -48,12 +50,19 @@ export function deriveRecoveryWindow(
   if (index.logs.length === 0) return { earliest, limit: "noArchive" };
   const proven = findReachableTime(index, backup, { trustsUnanchored: false });
   const possible = findReachableTime(index, backup, { trustsUnanchored: true });
-  const limit = !possible.isAtEnd ? "gap" : index.isSuperseded ? "superseded" : undefined;
-  const isUnconfirmed = possible.time > proven.time && possible.time >= start;
+  const held = new GtidSet(backup.gtidExecuted);
+  const stops = (index.stops ?? []).filter(({ gtids }) => !held.contains(new GtidSet(gtids)));
+  const beforeStop = Math.min(...stops.map(({ until }) => Date.parse(until) - 1));
+  const latest = Math.min(proven.time, beforeStop);
+  const unconfirmed = Math.min(possible.time, beforeStop);
+  const ended = index.isSuperseded ? "superseded" : index.isClosed ? "closed" : undefined;
+  const isStopped = stops.length > 0 && (possible.isAtEnd || beforeStop < possible.time);
+  const limit = isStopped ? "unreplayable" : possible.isAtEnd ? ended : "gap";
+  const isUnconfirmed = unconfirmed > latest && unconfirmed >= start;
   return {
     earliest,
-    ...(proven.time >= start && { latest: formatExactTime(proven.time) }),
-    ...(isUnconfirmed && { unconfirmedLatest: formatExactTime(possible.time) }),
+    ...(latest >= start && { latest: formatExactTime(latest) }),
+    ...(isUnconfirmed && { unconfirmedLatest: formatExactTime(unconfirmed) }),
     ...(limit !== undefined && { limit }),
   };
 }

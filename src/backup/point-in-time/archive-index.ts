@@ -4,6 +4,7 @@
 
 import {
   type ArchiveCheckpoint,
+  archiveClosedKey,
   type ArchivedLog,
   archivedLogId,
   binlogArchiveFolder,
@@ -14,6 +15,8 @@ import {
   parseArchivePosition,
   parseBinlogFileEndRecord,
   parseBinlogFileStartRecord,
+  parseReplayStops,
+  type ReplayStop,
 } from "../../api/backup/log-archive.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -47,6 +50,10 @@ export type BinaryLogArchiveIndex = {
    * re-created (see recreated-clusters.ts).
    */
   readonly isSuperseded: boolean;
+  /** Whether the Cluster went on to archive to another storage, or without an archive. */
+  readonly isClosed?: boolean;
+  /** The transactions that the agents found unreplayable, oldest first. */
+  readonly stops?: readonly ReplayStop[];
 };
 
 export type ArchiveFolderLocation = {
@@ -82,6 +89,8 @@ export async function readArchiveIndex(
     checkpoints,
     head: checkpoints.find((one) => one === newest) ?? timeOnly,
     isSuperseded: position >= 0 && position < epochs.length - 1,
+    isClosed: await store.get(archiveClosedKey(root), signal) !== undefined,
+    stops: parseReplayStops(await getObjectText(store, `${folder}/unreplayable`, signal)) ?? [],
   };
 }
 

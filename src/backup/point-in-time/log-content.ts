@@ -2,11 +2,12 @@
 
 import { describeError } from "../../base/errors.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../mysql/binlog/file.ts";
-import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../mysql/binlog/logged-statements.ts";
+import { findReplayObstacle, REPLAY_OBSTACLES } from "../../mysql/binlog/replay-obstacles.ts";
 import { isPastRecoveryTarget, type ParsedRecoveryTarget } from "./target.ts";
 
 export class BinaryLogTransactionCollector {
@@ -32,7 +33,7 @@ export class BinaryLogTransactionCollector {
   /** The time of the last commit up to the recovery target, in milliseconds since 1970. */
   lastCommit = -Infinity;
   readBytes = 0;
-  /** Why the log could not be read to its end. */
+  /** Why the log could not be read or used to its end. */
   damage: string | undefined;
 
   readonly #scanner = new BinlogScanner((transaction) => this.#take(transaction));
@@ -58,10 +59,16 @@ export class BinaryLogTransactionCollector {
     const { at, bytes, committedAt, gtid, statement } = transaction;
     this.first ??= gtid;
     this.all.add(gtid);
-    if (this.isCut) return;
+    if (this.isCut || this.damage !== undefined) return;
     const isNew = !this.#recovered.has(gtid);
     this.isCut = isNew && isPastRecoveryTarget(this.#until, transaction);
     if (this.isCut) return;
+    // The applier would report no error, so the recovery must end here. It reports other obstacles.
+    if (isNew && findReplayObstacle(transaction) === "filtered") {
+      this.damage = `transaction ${formatGtid(gtid)} cannot be replayed, because it ` +
+        `${REPLAY_OBSTACLES.filtered}. To restore later writes, use a later backup`;
+      return;
+    }
     this.lastCommit = Math.max(this.lastCommit, committedAt);
     if (!isNew) return;
     this.added.add(gtid);

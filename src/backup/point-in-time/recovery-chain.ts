@@ -223,7 +223,10 @@ export class PointInTimeRecoveryPlanner {
     }
     const superseded = "a Restore, a recovery plan or the re-creation of the Cluster ended this " +
       "backup's history. To restore later writes, use a later backup";
-    const cause = obstacle ?? (this.#index.isSuperseded ? superseded : undefined);
+    const closed = "the Cluster's archive was moved to another storage or turned off, so this " +
+      "storage may lack later writes. Use a backup in the newer storage, or give a time";
+    const { isClosed, isSuperseded } = this.#index;
+    const cause = obstacle ?? (isSuperseded ? superseded : isClosed ? closed : undefined);
     return cause && `cannot restore to the latest time: ${cause}`;
   }
 

@@ -6,9 +6,13 @@
 import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusterStorageRoot, storageRootOfBackup } from "../../api/backup/log-archive.ts";
+import {
+  describeStorage,
+  isSameStorage,
+  mayBeSameStorage,
+} from "../../api/backup/storage-provider.ts";
 
 type Template = NonNullable<Backup["spec"]>;
-type Provider = Template["storageProvider"];
 
 export type BackupArchiveMismatch = {
   readonly reason: "ArchiveElsewhere" | "ArchiveNotEncrypted";
@@ -32,9 +36,9 @@ export function findBackupArchiveMismatches(
       reason: "ArchiveElsewhere",
       message:
         `Point-in-time recovery cannot start from a backup in ${
-          describe(backup.storageProvider)
+          describeStorage(backup.storageProvider)
         }, ` +
-        `because the Cluster archives to ${describe(archive.storageProvider)}. ` +
+        `because the Cluster archives to ${describeStorage(archive.storageProvider)}. ` +
         "Unless this backup is an additional copy, give it the same storageProvider as the archive",
     });
   }
@@ -50,65 +54,54 @@ export function findBackupArchiveMismatches(
 }
 
 /** True if the backup is of this Cluster, and not of an earlier one with the same name. */
-export function isBackupOfCluster({ status }: Backup, { metadata }: Cluster): boolean {
-  return storageRootOfBackup(status?.path ?? "").endsWith(clusterStorageRoot("", metadata));
+export function isBackupOfCluster({ status }: Backup, cluster: Cluster): boolean {
+  return isPathOfCluster(status?.path, cluster);
+}
+
+function isPathOfCluster(path: string | undefined, { metadata }: Cluster): boolean {
+  return storageRootOfBackup(path ?? "").endsWith(clusterStorageRoot("", metadata));
+}
+
+/** A physical backup's folder, or the prefix of its attempts. */
+type StoredBackup = {
+  readonly storageProvider: Template["storageProvider"];
+  readonly path: string;
+  /** The namespace in which it is restored. */
+  readonly namespace?: string | undefined;
+};
+
+/** Returns the namespace and name of the Cluster that a physical backup's path belongs to. */
+export function clusterOfBackupPath(path: string): { namespace: string; name: string } | undefined {
+  const [, namespace, name] = /(?:^|\/)([a-z\d-]+)\.([a-z\d-]+)\.[\w-]+$/
+    .exec(storageRootOfBackup(path)) ?? [];
+  return namespace && name ? { namespace, name } : undefined;
 }
 
 /**
- * Returns an error message if the Cluster now archives its binary logs to one storage while the
- * backup is in another. A restore reads logs only from the backup's storage, so a restore to the
- * latest time would miss the newest writes.
+ * Returns an error message if the backup's Cluster now archives to another storage, or not at all.
+ * A restore reads logs only from the backup's storage, so a restore to the latest time would miss
+ * the newest writes. The Job also refuses, but only if the agents could mark that storage as closed.
  */
 export function describeArchiveStorageChange(
-  backup: Backup | undefined,
+  backup: Backup | StoredBackup | undefined,
   source: Cluster | undefined,
 ): string | undefined {
-  const archive = source?.spec?.archive?.storageProvider;
-  const stored = backup?.spec?.storageProvider;
-  if (!backup || !source || !archive || !stored || !isBackupOfCluster(backup, source)) {
-    return undefined;
-  }
-  if (mayBeSameStorage(stored, archive)) return undefined;
-  return `Backup ${backup.metadata.name} cannot be restored to the latest time: it is in ` +
-    `${describe(stored)}, and Cluster ${source.metadata.name} archives to ${describe(archive)}. ` +
-    "Use a backup in the archive's storage, or set until.time to a time within the recovery " +
-    "window that the command `backup list` shows";
-}
-
-/**
- * True if both providers name the same storage location. Credentials, region, addressing style and
- * the spelling of the endpoint are ignored.
- */
-export function isSameStorage(a: Provider, b: Provider): boolean {
-  return describe(a) === describe(b);
-}
-
-/**
- * Like isSameStorage(), but ignores the S3 endpoints, because one service may have two addresses.
- */
-export function mayBeSameStorage(a: Provider, b: Provider): boolean {
-  return folderOf(a) === folderOf(b);
-}
-
-function describe(provider: Provider): string {
-  const service = serviceOf(provider.s3?.endpoint);
-  return service === undefined ? folderOf(provider) : `${folderOf(provider)} at ${service}`;
-}
-
-function folderOf({ persistentVolumeClaim: claim, s3 }: Provider): string {
-  const root = s3 === undefined ? `volume claim ${claim?.claimName}` : `bucket ${s3.bucket}`;
-  const prefix = s3?.prefix ?? claim?.path;
-  return prefix === undefined ? root : `${root}/${prefix}`;
-}
-
-/**
- * Normalises an S3 endpoint for comparison. Returns undefined for all AWS endpoints, because bucket
- * names are unique across AWS.
- */
-function serviceOf(endpoint: string | undefined): string | undefined {
-  if (endpoint === undefined) return undefined;
-  const url = URL.parse(/^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`);
-  if (url === null) return endpoint;
-  const service = url.host + url.pathname.replace(/\/+$/, "");
-  return service.endsWith(".amazonaws.com") ? undefined : service;
+  if (backup === undefined || source === undefined) return undefined;
+  const isObject = "metadata" in backup;
+  const stored = isObject ? backup.spec?.storageProvider : backup.storageProvider;
+  const path = isObject ? backup.status?.path : backup.path;
+  if (stored === undefined || !isPathOfCluster(path, source)) return undefined;
+  const archive = source.spec?.archive?.storageProvider;
+  if (archive !== undefined && mayBeSameStorage(stored, archive)) return undefined;
+  // Claims of two namespaces may have different names for the same volume.
+  const isForeign = !isObject && backup.namespace !== source.metadata.namespace;
+  if (isForeign && stored.persistentVolumeClaim && archive?.persistentVolumeClaim) return undefined;
+  // A location may belong to another namespace, whose storage is not disclosed.
+  const now = archive === undefined
+    ? "has no spec.archive"
+    : `archives to ${isObject ? describeStorage(archive) : "another storage"}`;
+  return `${isObject ? `Backup ${backup.metadata.name}` : "The backup"} cannot be restored to ` +
+    `the latest time: it is in ${describeStorage(stored)}, and Cluster ${source.metadata.name} ` +
+    `${now}. Use a backup in the archive's storage, or set until.time to a time within the ` +
+    "recovery window that the command `backup list` shows";
 }

@@ -12,7 +12,8 @@ import type { Job } from "../../api/kinds.ts";
 import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
-import { isBackupOfCluster, isSameStorage } from "../backup/archive-match.ts";
+import { isSameStorage } from "../../api/backup/storage-provider.ts";
+import { isBackupOfCluster } from "../backup/archive-match.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { isAfterLastBootstrapOrRecovery } from "./history.ts";
 import {

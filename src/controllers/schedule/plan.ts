@@ -13,10 +13,10 @@ import { backups as backupType } from "../../api/group.ts";
 import { jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { transactionHistoryId } from "../../api/backup/log-archive.ts";
+import { mayBeSameStorage } from "../../api/backup/storage-provider.ts";
 import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
-import { mayBeSameStorage } from "../backup/archive-match.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { chooseRestoreTest } from "./drills.ts";
 import {
@@ -127,7 +127,7 @@ export function lacksBackupForLogReplay(cluster: Cluster | undefined): boolean {
 /**
  * Plans an unscheduled backup if the Cluster has no backup on which its archived binary logs can be
  * replayed. Only one such backup is taken until the problem clears. If that backup does not solve
- * the problem, further ones would not either.
+ * the problem, further ones would not either, unless the archive has a newer gap than that backup.
  */
 function planUnscheduledBackup(
   snapshot: ScheduleReconcileInput,
@@ -139,9 +139,10 @@ function planUnscheduledBackup(
   const { bootstrap, recovery } = cluster?.status ?? {};
   const epoch = transactionHistoryId({ bootstrap, restarts: recovery?.restarts });
   const archive = cluster?.spec?.archive;
-  if (!lacksBackupForLogReplay(cluster) || epoch === undefined || epoch === status?.outOfTurnFor) {
-    return NOTHING;
-  }
+  if (!lacksBackupForLogReplay(cluster) || epoch === undefined) return NOTHING;
+  const last = parseTime(status?.lastBackup) ?? now;
+  const gapAt = parseTime(cluster?.status?.recoveryWindow?.gap?.at) ?? -Infinity;
+  if (epoch === status?.outOfTurnFor && gapAt <= last) return NOTHING;
   if (archive === undefined || isLogicalDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
   // The agent's report "NoBackup" may be out of date, because the agent needs some time to notice a
@@ -154,7 +155,6 @@ function planUnscheduledBackup(
     now - time <= UNSCHEDULED_BACKUP_DELAY_MS && time >= seenUntil;
   // Also use the time of the last backup from the schedule's status, because the watch cache may
   // not have that Backup yet.
-  const last = parseTime(status?.lastBackup) ?? now;
   const mayHelpYet = isRecent(last) && last >= (lastBootstrapOrRecoveryTime(cluster) ?? 0) ||
     backups.some((backup) =>
       !isFinishedOrDeleting(backup) ||

@@ -7,6 +7,10 @@ export const EVENT_HEADER_BYTES = 19;
 export const BINLOG_EVENT_TYPES = {
   query: 2,
   formatDescription: 15,
+  tableMap: 19,
+  incident: 26,
+  updateRows: 31,
+  deleteRows: 32,
   gtid: 33,
   taggedGtid: 42,
 } as const;
@@ -118,6 +122,14 @@ function formatUuid(bytes: Buffer): string {
 /** Returns the length in bytes of the checksum that ends each event of this binary log. */
 export function readChecksumLength(formatDescription: Buffer): number {
   return formatDescription.readUInt8(formatDescription.length - 5) === 0 ? 0 : 4;
+}
+
+/** A Table_map event has a table ID (6 bytes), flags (2), and the schema's length and name. */
+const SYSTEM_SCHEMA_FIELD = Buffer.from("\x05mysql\0");
+
+/** True if a Table_map event names a table of the schema `mysql`. */
+export function mapsSystemTable(event: Buffer): boolean {
+  return SYSTEM_SCHEMA_FIELD.every((byte, index) => event[EVENT_HEADER_BYTES + 8 + index] === byte);
 }
 
 export type QueryEvent = {

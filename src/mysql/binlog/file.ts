@@ -7,6 +7,7 @@ import {
   decodeQueryEvent,
   EVENT_HEADER_BYTES,
   type GtidEvent,
+  mapsSystemTable,
   type QueryEvent,
   readChecksumLength,
   readEventHeader,
@@ -26,6 +27,13 @@ export type BinlogTransaction = GtidEvent & {
    * compressed. MySQL never compresses DDL.
    */
   statement?: QueryEvent;
+  /**
+   * True if the transaction updates or deletes a recovery account's rows in the schema `mysql`. This
+   * is not detected in a compressed transaction.
+   */
+  editsRecoveryAccount?: boolean;
+  /** True if the server logged an incident, which stops every applier. */
+  hasIncident?: boolean;
 };
 
 export class BinlogScanner {
@@ -39,6 +47,8 @@ export class BinlogScanner {
   #receivedBytes = 0;
   #checksumBytes = 0;
   #transaction: BinlogTransaction | undefined;
+  /** Whether the current transaction has changed rows in the schema `mysql`. */
+  #hasSystemRows = false;
 
   /** The callback gets each transaction when its last byte has arrived. */
   constructor(onTransaction: (transaction: BinlogTransaction) => void) {
@@ -64,6 +74,12 @@ export class BinlogScanner {
     }
   }
 
+  /** Continues at `offset`, where a transaction must start. Push the log's first event before. */
+  skipTo(offset: number): void {
+    this.#transaction = undefined;
+    this.#advance(offset - this.#at);
+  }
+
   #buffer(piece: Buffer): void {
     if (this.#header !== undefined && !this.#needsBody(this.#header)) return;
     const kept = piece.subarray(0, MAX_EVENT_BYTES - this.#buffered.length);
@@ -72,7 +88,9 @@ export class BinlogScanner {
 
   #needsBody({ type }: BinlogEventHeader): boolean {
     if (type === BINLOG_EVENT_TYPES.query) return this.#transaction?.statement === undefined;
-    return isGtidEvent(type) || type === BINLOG_EVENT_TYPES.formatDescription;
+    if (changesExistingRows(type)) return this.#hasSystemRows;
+    return isGtidEvent(type) || type === BINLOG_EVENT_TYPES.tableMap ||
+      type === BINLOG_EVENT_TYPES.formatDescription;
   }
 
   #readMagic(): void {
@@ -98,10 +116,17 @@ export class BinlogScanner {
         throw new Error(`the transaction at byte ${this.#transaction.at} is incomplete`);
       }
       this.#transaction = { ...readGtidEvent(this.#buffered), at: this.#at };
+      this.#hasSystemRows = false;
     } else if (type === BINLOG_EVENT_TYPES.query && this.#transaction !== undefined) {
       this.#transaction.statement ??= decodeQueryEvent(
         this.#buffered.subarray(0, length - this.#checksumBytes),
       );
+    } else if (type === BINLOG_EVENT_TYPES.tableMap) {
+      this.#hasSystemRows ||= mapsSystemTable(this.#buffered);
+    } else if (type === BINLOG_EVENT_TYPES.incident && this.#transaction !== undefined) {
+      this.#transaction.hasIncident = true;
+    } else if (this.#hasSystemRows && changesExistingRows(type) && this.#transaction) {
+      this.#transaction.editsRecoveryAccount ||= this.#buffered.includes(RECOVERY_ACCOUNT_PREFIX);
     }
     this.#advance(length);
     if (
@@ -121,6 +146,10 @@ export class BinlogScanner {
 }
 
 const EMPTY = Buffer.alloc(0);
+const RECOVERY_ACCOUNT_PREFIX = "mysql_innodb_cluster_";
+
+const changesExistingRows = (type: number): boolean =>
+  type === BINLOG_EVENT_TYPES.updateRows || type === BINLOG_EVENT_TYPES.deleteRows;
 
 const isGtidEvent = (type: number): boolean =>
   type === BINLOG_EVENT_TYPES.gtid || type === BINLOG_EVENT_TYPES.taggedGtid;

@@ -28,7 +28,7 @@ export type StatementWithSpecialReplayHandling = ScheduledEventChange | {
   readonly type: "ofOldGroup";
 };
 
-type Token = {
+export type Token = {
   /** The token in upper case, or "" if the token is quoted. */
   readonly word: string;
   readonly text: string;
@@ -50,7 +50,7 @@ const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
  */
 const MAX_TOKENS = 400;
 
-function tokenize(sql: string): Token[] {
+export function tokenize(sql: string, limit = MAX_TOKENS): Token[] {
   const tokens: Token[] = [];
   for (const [, quoted, bare] of sql.matchAll(SQL_TOKEN)) {
     if (bare !== undefined) tokens.push({ word: bare.toUpperCase(), text: bare });
@@ -58,7 +58,7 @@ function tokenize(sql: string): Token[] {
       const quote = quoted.charAt(0);
       tokens.push({ word: "", text: quoted.slice(1, -1).replaceAll(quote + quote, quote) });
     }
-    if (tokens.length === MAX_TOKENS) break;
+    if (tokens.length === limit) break;
   }
   return tokens;
 }
@@ -80,10 +80,7 @@ export function classifyStatementForReplay(
     consumeWords(tokens, "IF", "EXISTS");
     return { type: "dropSchema", schema: tokens[0]?.text ?? "" };
   }
-  consumeWords(tokens, "OR", "REPLACE");
-  if (consumeWords(tokens, "ALGORITHM", "=")) tokens.shift();
-  if (consumeWords(tokens, "DEFINER", "=")) skipAccount(tokens);
-  if (consumeWords(tokens, "SQL", "SECURITY")) tokens.shift();
+  consumeStatementHead(tokens);
   if (["VIEW", "PROCEDURE", "FUNCTION"].some((kind) => consumeWords(tokens, kind))) {
     return namesOnlyMetadata(tokens, schema) ? { type: "ofOldGroup" } : undefined;
   }
@@ -97,10 +94,18 @@ export function classifyStatementForReplay(
 }
 
 /** If `tokens` starts with `words`, removes those tokens and returns true. */
-function consumeWords(tokens: Token[], ...words: string[]): boolean {
+export function consumeWords(tokens: Token[], ...words: string[]): boolean {
   const matches = words.every((word, index) => tokens[index]?.word === word);
   if (matches) tokens.splice(0, words.length);
   return matches;
+}
+
+/** Removes the clauses between a statement's verb and the kind of its object, such as VIEW. */
+export function consumeStatementHead(tokens: Token[]): void {
+  consumeWords(tokens, "OR", "REPLACE");
+  if (consumeWords(tokens, "ALGORITHM", "=")) tokens.shift();
+  if (consumeWords(tokens, "DEFINER", "=")) skipAccount(tokens);
+  if (consumeWords(tokens, "SQL", "SECURITY")) tokens.shift();
 }
 
 function skipAccount(tokens: Token[]): void {
@@ -110,7 +115,7 @@ function skipAccount(tokens: Token[]): void {
   do tokens.shift(); while (consumeWords(tokens, "."));
 }
 
-function consumeQualifiedName(tokens: Token[], defaultSchema: string): ScheduledEventName {
+export function consumeQualifiedName(tokens: Token[], defaultSchema: string): ScheduledEventName {
   const first = tokens.shift()?.text ?? "";
   if (!consumeWords(tokens, ".")) return { schema: defaultSchema, name: first };
   return { schema: first, name: tokens.shift()?.text ?? "" };
@@ -152,10 +157,12 @@ export function isRecoveryAccount(user: string): boolean {
 
 /**
  * Returns true if every account in a list is a distributed recovery account. `tokens` must start at
- * that list.
+ * that list. In RENAME USER, the new names count too.
  */
 function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
-  const users = tokens.filter((_, index) => index === 0 || tokens[index - 1]?.word === ",");
+  const users = tokens.filter((_, index) =>
+    index === 0 || [",", "TO"].includes(tokens[index - 1]?.word ?? "")
+  );
   return users.length > 0 && users.every(({ text }) => isRecoveryAccount(text));
 }
 

@@ -53,7 +53,8 @@ function storage(t: Test) {
       return keys.flatMap((key) => /(\d+)-aa.*end.json/.exec(key)?.[1] ?? []).sort().join();
     },
     earliest: (epoch: string) =>
-      new OldestUsableBackupFinder().findOldest({ store, root: "c", intervalMs: 1 }, epoch, signal),
+      new OldestUsableBackupFinder().findOldest({ store, root: "c", intervalMs: 1 }, epoch, signal)
+        .then(({ time }) => time),
   };
 }
 

@@ -31,27 +31,30 @@ export function isBackupAfterArchiveGap(
   return new GtidSet(backup.gtids).contains(new GtidSet(gap.gtids));
 }
 
+export type RecoveryWindowStart = {
+  /** The time of the oldest backup from which the archived logs continue without a gap. */
+  readonly time: string | undefined;
+  /** The newest gap, if it is why no backup is usable. */
+  readonly gap?: ArchivePosition | undefined;
+};
+
 export class OldestUsableBackupFinder {
   /** Caches the backup catalog, which has one immutable entry for each stored backup. */
   #entries = new Map<string, BackupCatalogEntry>();
 
-  /**
-   * Returns the time of the oldest backup from which the archived binary logs continue without a
-   * gap. Returns undefined if there is no such backup.
-   * @throws StoreError
-   */
+  /** @throws StoreError */
   async findOldest(
     location: BinlogArchiveLocation,
     epoch: string,
     signal: AbortSignal,
-  ): Promise<string | undefined> {
+  ): Promise<RecoveryWindowStart> {
     const { root, store } = location;
     const folder = binlogArchiveFolder(root, epoch);
     const gap = parseArchivePosition(await getObjectText(store, `${folder}/gap`, signal));
     const pruned = parseArchivePosition(await getObjectText(store, `${folder}/pruned`, signal));
     await this.#readCatalog(location, signal);
-    const usable = [...this.#entries]
-      .filter(([, entry]) => entry.epoch === epoch)
+    const ofEpoch = [...this.#entries].filter(([, entry]) => entry.epoch === epoch);
+    const usable = ofEpoch
       .filter(([, entry]) =>
         isBackupAfterArchiveGap(entry, gap) && isBackupAfterArchiveGap(entry, pruned)
       )
@@ -62,14 +65,16 @@ export class OldestUsableBackupFinder {
         `${backupFolderOfCatalogKey(key)}/manifest.json`,
         signal,
       );
-      if (manifests.length > 0) return until;
+      if (manifests.length > 0) return { time: until };
     }
     // The backup catalog lists no usable backup, but it lacks backups taken by older operator
     // releases. Those releases recorded only their newest backup, in the archive's file "backup".
     // So check that file too.
     const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
-    return isOld && isBackupAfterArchiveGap(newest, gap) ? newest.until : undefined;
+    if (isOld && isBackupAfterArchiveGap(newest, gap)) return { time: newest.until };
+    const isCause = ofEpoch.some(([, entry]) => !isBackupAfterArchiveGap(entry, gap));
+    return { time: undefined, gap: isCause ? gap : undefined };
   }
 
   async #readCatalog({ root, store }: BinlogArchiveLocation, signal: AbortSignal): Promise<void> {

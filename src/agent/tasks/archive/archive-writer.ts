@@ -38,7 +38,7 @@ import {
 } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
-import type { ContextFields } from "../../context.ts";
+import { BinlogInspector, type LogInspectorOptions } from "./log-inspector.ts";
 
 export type BinlogArchiveLocation = {
   readonly store: ObjectStore;
@@ -62,12 +62,14 @@ export type BinlogPositionSample = {
   readonly position: number;
 };
 
-type WriterOptions = ContextFields<"clock" | "log"> & {
+type WriterOptions = LogInspectorOptions & {
   readonly location: BinlogArchiveLocation;
   readonly epoch: string;
   readonly dataDirectory: string;
-  readonly signal: AbortSignal;
 };
+
+/** The log that is being uploaded, and how many of its bytes are stored. */
+type LogInProgress = { readonly folder: string; readonly number: number; stored: number };
 
 const MAX_CHUNK_BYTES = 8 << 20;
 
@@ -75,8 +77,8 @@ export class BinlogArchiveWriter {
   readonly epoch: string;
   readonly #options: WriterOptions;
   readonly #epochFolder: string;
-  /** The log that is being uploaded, and how many of its bytes are stored. */
-  #log = { folder: "", number: 0, stored: 0 };
+  #log: LogInProgress = { folder: "", number: 0, stored: 0 };
+  #inspector: BinlogInspector | undefined;
   #checkpoint: ArchiveCheckpoint | undefined;
   #gtidsBeforeCurrentLog: string | undefined;
 
@@ -119,9 +121,8 @@ export class BinlogArchiveWriter {
     // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
     // The server UUID and log number are not enough, because a clone restarts the numbering at 1.
     if (isOwn && begin?.previous === await readPreviousGtids(session, last.number)) {
-      this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
-      this.#gtidsBeforeCurrentLog = begin.previous;
-      return;
+      const resumed = { folder: last.folder, number: last.number, stored: storedBytes(last) };
+      return this.#continueWith(resumed, begin.previous);
     }
     const closed = archived.findLast(({ isClosed }) => isClosed);
     const end = closed && parseBinlogFileEndRecord(await this.#read(`${closed.folder}/end.json`));
@@ -141,6 +142,7 @@ export class BinlogArchiveWriter {
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
+    this.#options.onGap();
     await this.#openLog(session, current);
   }
 
@@ -150,6 +152,7 @@ export class BinlogArchiveWriter {
       const { folder, number } = this.#log;
       const bytes = await this.#sendRest();
       const after = await readPreviousGtids(session, number + 1);
+      await this.#inspector?.noteUploaded(after);
       await this.#write(`${folder}/end.json`, { after, bytes });
       await this.#openLog(session, number + 1);
     }
@@ -177,6 +180,7 @@ export class BinlogArchiveWriter {
     const isCurrent = number === this.#log.number;
     if (isCurrent) await this.#send(position);
     if (gtids === undefined) return;
+    await this.#inspector?.noteUploaded(gtids);
     const before = this.#checkpoint;
     const isRecent = before?.gtids === gtids &&
       Math.abs(at - Date.parse(before.until)) < this.#options.location.intervalMs / 2;
@@ -204,8 +208,21 @@ export class BinlogArchiveWriter {
     });
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
-    this.#log = { folder, number, stored: 0 };
+    this.#continueWith({ folder, number, stored: 0 }, previous);
+  }
+
+  #continueWith(log: LogInProgress, previous: string): void {
+    this.#log = log;
     this.#gtidsBeforeCurrentLog = previous;
+    const checkpoint = this.#checkpoint;
+    const isInLog = checkpoint?.log === archivedLogId(log.folder);
+    this.#inspector = new BinlogInspector(this.#options, {
+      store: this.#options.location.store,
+      epochFolder: this.#epochFolder,
+      path: this.#path,
+      previous,
+      inspected: isInLog && checkpoint.bytes <= log.stored ? checkpoint.bytes : 0,
+    });
   }
 
   /** Uploads the rest of a log that the server no longer writes to. Returns the log's size. */
@@ -239,6 +256,7 @@ export class BinlogArchiveWriter {
             "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
         );
       }
+      await this.#inspector?.inspect(to);
       const name = binlogChunkName(log.stored, to);
       await store.put(
         `${log.folder}/${name}`,

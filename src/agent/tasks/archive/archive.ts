@@ -23,7 +23,8 @@ import { StoreError } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
-import { OldestUsableBackupFinder } from "./archive-window.ts";
+import { ArchiveClosedMarker } from "./archive-closing.ts";
+import { OldestUsableBackupFinder, type RecoveryWindowStart } from "./archive-window.ts";
 import {
   type BinlogArchiveLocation,
   BinlogArchiveWriter,
@@ -33,13 +34,15 @@ import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type { BinlogArchiveLocation } from "./archive-writer.ts";
 
-type ArchiveOptions = ContextFields<"clock" | "log"> & {
+type ArchiveOptions = ContextFields<"archive" | "clock" | "log"> & {
   /**
    * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
    * @throws if the storage is unusable
    */
   readonly place: () => Promise<BinlogArchiveLocation | undefined>;
   readonly openSession: () => Promise<Session>;
+  /** Opens a session that can see the applications' views. The default is `openSession`. */
+  readonly openRootSession?: () => Promise<Session>;
   /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
   readonly dataDirectory: string;
@@ -62,11 +65,16 @@ const MAX_CHECKPOINT_LAG_MS = 30_000;
  */
 const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
+const MISSING_LOGS_CAUSE = "some transactions were not in the primary's binary logs";
+const MISNUMBERED_MESSAGE = "the primary assigns other GTIDs than its peers, so its logs are " +
+  "not archived. Switch over to another member, which archives the missing transactions";
+
 export class BinlogArchiver implements Task {
   readonly name = "binary-log-archive";
   readonly #options: ArchiveOptions;
   readonly #stop = new AbortController();
   readonly #backups = new OldestUsableBackupFinder();
+  readonly #closedMarker: ArchiveClosedMarker;
   #lastRun: Promise<number> | undefined;
   #isPrimary = false;
   #location: BinlogArchiveLocation | undefined;
@@ -84,7 +92,7 @@ export class BinlogArchiver implements Task {
   /** The monotonic time after which archiving is reported as lagging, unless it makes progress. */
   #checkpointDeadline = Infinity;
   #archivedUntil: number | undefined;
-  #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
+  #oldestBackup: RecoveryWindowStart & { readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
    * The transactions that this agent had uploaded when it last stopped archiving. The agent
@@ -95,15 +103,16 @@ export class BinlogArchiver implements Task {
 
   constructor(options: ArchiveOptions) {
     this.#options = options;
+    this.#closedMarker = new ArchiveClosedMarker(options, this.#stop.signal);
   }
 
   /** Why archiving fails or lags. Empty if archiving works or this member is not the primary. */
   get failure(): string {
     if (!this.#isPrimary) return "";
     const lags = this.#options.clock.monotonic() > this.#checkpointDeadline;
-    const cause = this.#error ||
+    const cause = [this.#error, this.#closedMarker.failure].filter(Boolean).join("; ") ||
       (lags
-        ? "archiving lags: either the storage is slow or does not answer, or the primary has an applier backlog"
+        ? "archiving lags: either the storage is slow or does not answer, or the primary awaits its GTID check or has an applier backlog"
         : "");
     if (cause === "" || this.#archivedUntil === undefined) return cause;
     return `${cause}; the last restorable time is ${formatTime(this.#archivedUntil)}`;
@@ -144,16 +153,17 @@ export class BinlogArchiver implements Task {
   }
 
   poll(
-    { archiveRole: role, cluster }: Pick<TaskInput, "archiveRole" | "cluster">,
+    { archiveRole: role, cluster, local }: Pick<TaskInput, "archiveRole" | "cluster" | "local">,
     scheduler: TaskScheduler,
   ): void {
     if (role === "primary" && !this.#isPrimary) this.#resetStatus();
     this.#isPrimary = role === "primary";
     this.#isWriterStale ||= !this.#isPrimary;
+    this.#closedMarker.poll(cluster);
     scheduler.startIfDue(() => {
       // If this member has become a secondary, just stop archiving. The new primary has all of this
       // member's transactions and archives them.
-      if (role === "primary") this.#lastRun = this.#round(cluster);
+      if (role === "primary") this.#lastRun = this.#round(cluster, numberingOf(local));
       else this.#lastRun = role === undefined ? this.#finalUpload() : this.#release();
       return this.#lastRun;
     });
@@ -164,7 +174,10 @@ export class BinlogArchiver implements Task {
     const limit = startDeadline(this.#options.clock, FINAL_UPLOAD_TIMEOUT_MS);
     limit.signal.addEventListener("abort", () => this.#stop.abort());
     // Two uploads of one log must not overlap, because they share the upload position.
-    await Promise.race([Promise.allSettled([this.#lastRun]), untilAborted(limit.signal)]);
+    await Promise.race([
+      Promise.allSettled([this.#lastRun, this.#closedMarker.settled]),
+      untilAborted(limit.signal),
+    ]);
     if (!limit.signal.aborted) await this.#finalUpload();
     limit.clear();
     this.#stop.abort();
@@ -214,7 +227,10 @@ export class BinlogArchiver implements Task {
     return IDLE_POLL_INTERVAL_MS;
   }
 
-  async #round(history: TransactionHistoryIdInputs | undefined): Promise<number> {
+  async #round(
+    history: TransactionHistoryIdInputs | undefined,
+    numbering: Numbering,
+  ): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = transactionHistoryId(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
@@ -232,6 +248,9 @@ export class BinlogArchiver implements Task {
         this.#checkpointDeadline,
         clock.monotonic() + this.#location.intervalMs + MAX_CHECKPOINT_LAG_MS,
       );
+      // Logs with shifted GTIDs would make a replay skip a transaction of the next primary.
+      if (numbering === "wrong") throw new Error(MISNUMBERED_MESSAGE);
+      if (numbering === "unchecked") return IDLE_POLL_INTERVAL_MS;
       if (this.#session?.broken !== false) this.#session = await openSession();
       await this.#archive(this.#location, this.#session, epoch);
       return this.#location.intervalMs * 0.4; // run at least twice per archive interval
@@ -254,12 +273,17 @@ export class BinlogArchiver implements Task {
     const { clock, log, reached } = this.#options;
     const signal = this.#stop.signal;
     if (this.#writer === undefined) {
-      const writer = new BinlogArchiveWriter({ ...this.#options, location, epoch, signal });
+      const writer = new BinlogArchiveWriter({
+        ...this.#options,
+        location,
+        epoch,
+        signal,
+        openRootSession: this.#options.openRootSession ?? this.#options.openSession,
+        // A gap makes earlier backups unusable, so look up the oldest usable backup again.
+        onGap: () => this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity },
+      });
       await writer.start(session);
       this.#writer = writer;
-      // Starting the archive writer may have recorded a gap in the archive. A gap makes earlier
-      // backups unusable for point-in-time recovery, so look up the oldest usable backup again.
-      this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity };
     }
     const at = clock.now();
     const gtids = await readExecutedGtidsIfCaughtUp(session);
@@ -271,8 +295,9 @@ export class BinlogArchiver implements Task {
     await this.#writer.store(previous);
     if (previous.gtids === undefined || this.#writer.checkpoint === undefined) return;
     if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= location.intervalMs) {
-      const time = await this.#backups.findOldest(location, epoch, signal);
-      this.#oldestBackup = { time, readAt: clock.monotonic() };
+      const start = await this.#backups.findOldest(location, epoch, signal);
+      this.#oldestBackup = { ...start, readAt: clock.monotonic() };
+      await this.#closedMarker.removeIfObsolete(location);
     }
     this.#archivedUntil = Date.parse(this.#writer.checkpoint.until);
     this.#checkpointDeadline = clock.monotonic() + location.intervalMs + MAX_CHECKPOINT_LAG_MS;
@@ -288,9 +313,26 @@ export class BinlogArchiver implements Task {
     const latest = formatTime(this.#archivedUntil);
     const oldest = this.#oldestBackup?.time;
     const earliest = oldest !== undefined && oldest <= latest ? oldest : undefined;
+    const { cause = MISSING_LOGS_CAUSE, until: at } = this.#oldestBackup?.gap ?? {};
+    const gap = at === undefined ? undefined : { at, cause };
     const isCurrent = before?.epoch === epoch && before.earliest === earliest &&
+      before.gap?.at === gap?.at &&
       Math.abs(this.#archivedUntil - Date.parse(before.latest)) < WINDOW_PUBLISH_INTERVAL_MS;
     if (isCurrent && !isUrgent) return;
-    this.#window = { epoch, latest, ...(earliest !== undefined && { earliest }) };
+    this.#window = {
+      epoch,
+      latest,
+      ...(earliest !== undefined && { earliest }),
+      ...(gap && { gap }),
+    };
   }
+}
+
+type Numbering = "right" | "wrong" | "unchecked";
+
+/** The result of this member's GTID numbering check (drift/gtid-numbering.ts). */
+function numberingOf(local: TaskInput["local"] | undefined): Numbering {
+  if (local?.server !== "up") return "right";
+  if (local.data?.isMisnumbered) return "wrong";
+  return local.drift?.isNumberingUnchecked ? "unchecked" : "right";
 }

@@ -184,3 +184,15 @@ t.test("no time in the window of a random archive is refused", async (t) => {
   t.strictSame(results.filter(({ refusals }) => refusals.length > 0), []);
   t.ok(results.filter(({ window }) => window.startsWith("to")).length > 100, "many have a window");
 });
+
+t.test("the window ends before an unreplayable transaction, and notes a closed archive", async (t) => {
+  const { index } = build({ logs: [{ from: 1, to: 30 }], alive: 40 });
+  const stop = (number: number) => ({ until: iso(number), gtids: range(number, number) });
+  const windowOf = (more: object) => {
+    const { latest, limit } = deriveRecoveryWindow({ ...index, ...more }, BACKUP);
+    return [Date.parse(latest ?? "") / 1000, limit];
+  };
+  t.strictSame(windowOf({ stops: [stop(5), stop(20), stop(25)] }), [19.999, "unreplayable"]);
+  t.strictSame(windowOf({ stops: [stop(5)] }), [40, undefined], "the backup has it");
+  t.strictSame(windowOf({ isClosed: true }), [40, "closed"]);
+});

@@ -23,9 +23,10 @@ type Case = {
   alive?: number;
   until: number;
   isSuperseded?: boolean;
+  isClosed?: boolean;
 };
 
-function recover({ alive, isSuperseded = false, logs, until }: Case): string {
+function recover({ alive, isClosed = false, isSuperseded = false, logs, until }: Case): string {
   const built = logs.map(({ closed = false, from, old, stored, to }, number) => {
     const written = Array.from({ length: to - from + 1 }, (_, index) => (
       { number: from + index, time: (from + index) * 1000 }
@@ -56,6 +57,7 @@ function recover({ alive, isSuperseded = false, logs, until }: Case): string {
     checkpoints,
     head,
     isSuperseded,
+    isClosed,
   };
   try {
     const backup = { gtidExecuted: upTo(10), copiedAt: iso(10) };
@@ -98,6 +100,12 @@ const CASES: [string, Case, string | RegExp][] = [
     { logs: two, alive: 40, until: 35, isSuperseded: true },
     "1-30 at 35",
   ],
+  [
+    "latest of a closed archive",
+    { logs: two, alive: 40, until: LATEST, isClosed: true },
+    /moved to another storage or turned off.* is .*:40Z$/,
+  ],
+  ["a time of a closed archive", { logs: two, alive: 40, until: 35, isClosed: true }, "1-30 at 35"],
   ["a new primary overlaps a damaged log", {
     logs: [{ from: 1, to: 20, closed: true, stored: 12 }, { from: 5, to: 30 }],
     alive: 40,

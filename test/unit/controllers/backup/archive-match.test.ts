@@ -2,12 +2,16 @@
 
 import t from "tap";
 import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup/backup.ts";
-import { isSameStorage } from "../../../../src/controllers/backup/archive-match.ts";
+import { isSameStorage } from "../../../../src/api/backup/storage-provider.ts";
+import {
+  clusterOfBackupPath,
+  describeArchiveStorageChange,
+} from "../../../../src/controllers/backup/archive-match.ts";
 import { withArchiveMismatchEvents } from "../../../../src/controllers/backup/controller.ts";
 import { planBackup } from "../../../../src/controllers/backup/plan.ts";
 import type { EventContent } from "../../../../src/controllers/write/recorder.ts";
 import { aJob, aTry } from "../job-builders.ts";
-import { aBackup, archiving } from "../schedule/builders.ts";
+import { aBackup, archiving, cluster as unarchived, ROOT } from "../schedule/builders.ts";
 
 t.test("isSameStorage() compares locations, not credentials or spelling", async (t) => {
   const s3 = (more: object = {}) => ({ s3: { bucket: "b", ...more } });
@@ -67,4 +71,25 @@ t.test("a manual Backup gets a Warning for each mismatch, and a scheduled one ge
   t.strictSame(seen.splice(0), ["Normal Running", "Normal Stored"]);
   recorder.emit(backup, stored);
   t.strictSame(seen, ["Normal Stored", "Warning ArchiveElsewhere", "Warning ArchiveNotEncrypted"]);
+});
+
+t.test("the latest time is refused if the backup's Cluster no longer archives there", async (t) => {
+  const location = { storageProvider: backup.spec!.storageProvider, path: `a/${ROOT}/backups/1` };
+  t.strictSame(clusterOfBackupPath(location.path), { namespace: "db", name: "main" });
+  t.equal(clusterOfBackupPath("a/copy-of-a-backup"), undefined);
+  t.match(describeArchiveStorageChange(location, cluster), /main archives to another storage/);
+  t.match(describeArchiveStorageChange(location, unarchived), /main has no spec\.archive/);
+  t.equal(describeArchiveStorageChange(location, archiving("Archived")), undefined);
+  const claim = (claimName: string) => ({
+    storageProvider: { persistentVolumeClaim: { claimName } },
+  });
+  const restoredIn = (namespace: string) =>
+    describeArchiveStorageChange(
+      { ...location, ...claim("a"), namespace },
+      archiving("Archived", {}, claim("b")),
+    );
+  t.match(restoredIn("db"), /another storage/);
+  t.equal(restoredIn("other"), undefined, "it may be the same volume");
+  const recreated = { ...cluster, metadata: { ...cluster.metadata, uid: "other" } };
+  t.equal(describeArchiveStorageChange(location, recreated), undefined);
 });

@@ -13,6 +13,8 @@ const MINUTE = 60_000;
 const backups = ["08", "09", "10"].map((day) => aBackup(day, "Complete"));
 const ELSEWHERE = { storageProvider: { s3: { bucket: "logs" } } };
 const restoredAt = (at: string) => ({ bootstrap: { groupName: "h", at } });
+const gapAt = (at: string) =>
+  archiving("NoBackup", { recoveryWindow: { epoch: "g-0", latest: at, gap: { at, cause: "" } } });
 
 t.test("each cause of NoBackup triggers only one unscheduled backup", async (t) => {
   const first = pass({ backups, cluster: archiving("NoBackup") });
@@ -28,7 +30,10 @@ t.test("each cause of NoBackup triggers only one unscheduled backup", async (t) 
     ["and reports the same", archiving("NoBackup"), 0],
     ["the cause is gone", archiving("Archived"), 0],
     ["a new gap", archiving("NoBackup"), 1],
-    ["a new epoch", archiving("NoBackup", restoredAt("2026-01-10T13:50:00Z")), 1],
+    ["a gap from before that backup", gapAt("2026-01-10T13:30:00Z"), 0],
+    ["a gap from during that backup", gapAt("2026-01-10T13:41:00Z"), 1],
+    ["the same gap", gapAt("2026-01-10T13:41:00Z"), 0],
+    ["a new epoch", archiving("NoBackup", restoredAt("2026-01-10T14:50:00Z")), 1],
   ];
   for (const [name, cluster, count] of steps) {
     now += 20 * MINUTE;

@@ -17,6 +17,11 @@ import { pollTask } from "../../poll-task.ts";
 
 const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
 
+const archiveIn = (bucket: string) => ({
+  storageProvider: { s3: { bucket, region: "us-east-1", forcePathStyle: false } },
+  intervalSeconds: 10,
+});
+
 function start(t: Test, dataDirectory = "/nowhere") {
   const clock = new FakeClock();
   const world = {
@@ -26,6 +31,8 @@ function start(t: Test, dataDirectory = "/nowhere") {
     fails: false,
     isDown: false,
     hasExited: false,
+    spec: { archive: archiveIn("old") } as object | undefined,
+    local: { server: "up" } as object,
   };
   const objects = new Map<string, Buffer>();
   const uploads: string[] = [];
@@ -37,6 +44,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
       uploads.push(key);
     },
     get: async (key: string) => objects.get(key),
+    delete: async (key: string) => void objects.delete(key),
     async *list(prefix: string) {
       for (const key of objects.keys()) if (key.startsWith(prefix)) yield { key };
     },
@@ -53,6 +61,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
   const archive = new BinlogArchiver({
     clock,
     log,
+    archive: archiveIn("old"),
     place: async () => ({ store, root: "c", intervalMs: 10_000 }),
     openSession: async () => ({ query, broken: false, close() {} }) as unknown as Session,
     isRunning: async () => !world.hasExited,
@@ -63,7 +72,8 @@ function start(t: Test, dataDirectory = "/nowhere") {
   const windows = new Set<string>();
   const run = async (seconds: number, role: "primary" | "secondary" = "primary") => {
     for (let second = 0; second < seconds; second++) {
-      pollTask(archive, { archiveRole: role, cluster: HISTORY }, clock);
+      const { local, spec } = world;
+      pollTask(archive, { archiveRole: role, cluster: { ...HISTORY, spec }, local }, clock);
       await clock.advance(1_000);
       if (archive.window) windows.add(archive.window.latest);
     }
@@ -71,7 +81,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
   const checkpoint = () =>
     parseArchiveCheckpoint(objects.get("c/logs/aaaaaaaa-0/alive")?.toString());
   const age = () => clock.now() - Date.parse(checkpoint()?.until ?? "");
-  return { age, archive, checkpoint, clock, run, uploads, windows, world };
+  return { age, archive, checkpoint, clock, objects, run, uploads, windows, world };
 }
 
 t.test("an idle primary stores a checkpoint in each interval, and publishes one a minute", async (t) => {
@@ -143,4 +153,47 @@ t.test("a shutdown during the last upload does not upload the same bytes again",
   await archive.close();
   const chunks = uploads.flatMap((key) => /\d{12}-\d{12}$/.exec(key) ?? []);
   t.strictSame(chunks, ["000000000000-000000000004"]);
+});
+
+t.test("the storage is marked as closed while the spec names another one, or none", async (t) => {
+  const { objects, run, world } = start(t);
+  const steps: [string, object | undefined, "primary" | "secondary", boolean][] = [
+    ["unchanged", { archive: archiveIn("old") }, "primary", false],
+    ["an invalid spec", undefined, "primary", false],
+    ["moved", { archive: archiveIn("new") }, "primary", true],
+    ["an invalid spec after the move", undefined, "primary", true],
+    ["moved back, but not archiving yet", { archive: archiveIn("old") }, "secondary", true],
+    ["moved back", { archive: archiveIn("old") }, "primary", false],
+    ["turned off", {}, "secondary", true],
+  ];
+  for (const [name, spec, role, isClosed] of steps) {
+    world.spec = spec;
+    await run(15, role);
+    t.equal(objects.has("c/archive-closed"), isClosed, name);
+  }
+});
+
+t.test("a storage that cannot be marked as closed is reported, and tried again", async (t) => {
+  const { archive, objects, run, world } = start(t);
+  await run(10);
+  Object.assign(world, { fails: true, spec: {} });
+  await run(2);
+  t.match(archive.failure, /cannot be marked as closed.*use until\.time .*\(503\)/);
+  world.fails = false;
+  await run(20);
+  t.strictSame([objects.has("c/archive-closed"), archive.failure], [true, ""]);
+});
+
+t.test("a primary archives nothing unless its GTID numbering is right", async (t) => {
+  const { archive, checkpoint, run, uploads, world } = start(t);
+  world.local = { server: "up", drift: { isNumberingUnchecked: true } };
+  await run(45);
+  t.match(archive.failure, /awaits its GTID check/);
+  world.local = { server: "up", data: { isMisnumbered: true } };
+  await run(10);
+  t.match(archive.failure, /assigns other GTIDs than its peers.*Switch over/);
+  t.strictSame(uploads, []);
+  world.local = { server: "up" };
+  await run(15);
+  t.strictSame([checkpoint()?.gtids, archive.failure], [world.executed, ""]);
 });

@@ -1,0 +1,158 @@
+// Looks for transactions that a replay cannot apply, in a binary log that is being archived. Each
+// one is recorded as a gap, so that the recovery window starts only at the next backup.
+//
+// Every byte is scanned once, before it is uploaded. Row events are skipped by their headers.
+
+import { open } from "node:fs/promises";
+import { parseArchivePosition, parseReplayStops } from "../../../api/backup/log-archive.ts";
+import { formatTime } from "../../../base/clock.ts";
+import { describeError } from "../../../base/errors.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../../mysql/binlog/file.ts";
+import {
+  findReplayObstacle,
+  mayOpenViews,
+  readViewsOnMetadata,
+  REPLAY_OBSTACLES,
+} from "../../../mysql/binlog/replay-obstacles.ts";
+import { formatGtid, GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import type { Session } from "../../../mysql/session.ts";
+import type { ObjectStore } from "../../../objectstore/object-store.ts";
+import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
+import type { ContextFields } from "../../context.ts";
+
+export type LogInspectorOptions = ContextFields<"clock" | "log"> & {
+  readonly signal: AbortSignal;
+  readonly openRootSession: () => Promise<Session>;
+  /** Called after a gap has been recorded. */
+  readonly onGap: () => void;
+};
+
+export type InspectedLog = {
+  readonly store: ObjectStore;
+  readonly epochFolder: string;
+  readonly path: string;
+  /** The GTID set before this log. */
+  readonly previous: string;
+  /** The offset of a transaction up to which the log was inspected earlier, or 0. */
+  readonly inspected: number;
+};
+
+/** A small read keeps each scan short, so that the agent's main loop is not delayed. */
+const READ_BYTES = 1 << 20;
+/** Enough for the log's first event, which tells the scanner whether events have checksums. */
+const HEAD_BYTES = 256;
+const MAX_STOPS = 100;
+
+export class BinlogInspector {
+  readonly #options: LogInspectorOptions;
+  readonly #log: InspectedLog;
+  readonly #scanner = new BinlogScanner((transaction) => this.#take(transaction));
+  #scanned = 0;
+  /** The scanned transactions that need a closer look. They are kept until that has succeeded. */
+  #pending: BinlogTransaction[] = [];
+  #lastCommit = 0;
+  #isUnreadable = false;
+
+  constructor(options: LogInspectorOptions, log: InspectedLog) {
+    this.#options = options;
+    this.#log = log;
+  }
+
+  /** Inspects the log up to the offset `until`. @throws StoreError */
+  async inspect(until: number): Promise<void> {
+    const { inspected } = this.#log;
+    if (this.#scanned === 0 && inspected > HEAD_BYTES) {
+      await this.#scan(HEAD_BYTES);
+      this.#scanner.skipTo(this.#scanned = inspected);
+    }
+    await this.#scan(until);
+    const needsViews = this.#pending.some(({ statement }) => statement && mayOpenViews(statement));
+    const views = needsViews ? await this.#readViewsOnMetadata() : [];
+    const found = this.#pending.flatMap((transaction) => {
+      const obstacle = findReplayObstacle(transaction, views);
+      return obstacle === undefined ? [] : [{ ...transaction, obstacle }];
+    });
+    const [first] = found;
+    if (first !== undefined) {
+      const gtids = new GtidSet(found.map(({ gtid }) => formatGtid(gtid)).join());
+      const cause = `transaction ${formatGtid(first.gtid)} ${REPLAY_OBSTACLES[first.obstacle]}`;
+      await this.#recordGap({ gtids, cause, at: first.committedAt });
+    }
+    this.#pending = [];
+  }
+
+  /**
+   * Call with the server's GTID set after each upload. A restore cannot read past damage either, so
+   * in a damaged log the gap grows until the log ends.
+   * @throws StoreError
+   */
+  async noteUploaded(executed: string): Promise<void> {
+    if (!this.#isUnreadable) return;
+    const cause = "one of the primary's binary logs is damaged";
+    await this.#recordGap({ gtids: new GtidSet(executed), cause, at: this.#lastCommit });
+  }
+
+  /** Archiving must go on even if root cannot log in, or mysqld has exited. */
+  async #readViewsOnMetadata(): Promise<string[]> {
+    const { log, openRootSession } = this.#options;
+    try {
+      const session = await openRootSession();
+      return await readViewsOnMetadata(session).finally(() => session.close());
+    } catch (error) {
+      log.warn("cannot list the views on the metadata schema", { err: describeError(error) });
+      return [];
+    }
+  }
+
+  async #scan(until: number): Promise<void> {
+    const file = await open(this.#log.path);
+    try {
+      while (this.#scanned < until && !this.#isUnreadable) {
+        const data = Buffer.allocUnsafe(Math.min(READ_BYTES, until - this.#scanned));
+        const { bytesRead } = await file.read(data, 0, data.length, this.#scanned);
+        if (bytesRead === 0) throw new Error(`${this.#log.path} was truncated`);
+        this.#scanned += bytesRead;
+        try {
+          this.#scanner.push(data.subarray(0, bytesRead));
+        } catch (error) {
+          this.#options.log.warn("a binary log is damaged", { err: describeError(error) });
+          this.#isUnreadable = true;
+        }
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  #take(transaction: BinlogTransaction): void {
+    const { committedAt, editsRecoveryAccount, hasIncident, statement } = transaction;
+    this.#lastCommit = committedAt;
+    const isDdl = statement !== undefined && statement.text !== "BEGIN";
+    if (isDdl || editsRecoveryAccount || hasIncident) this.#pending.push(transaction);
+  }
+
+  async #recordGap(
+    { at, cause, gtids }: { readonly at: number; readonly cause: string; readonly gtids: GtidSet },
+  ): Promise<void> {
+    const { clock, log, onGap, signal } = this.#options;
+    const { epochFolder, previous, store } = this.#log;
+    const read = (name: string) => getObjectText(store, `${epochFolder}/${name}`, signal);
+    const write = (name: string, record: object) =>
+      putJsonObject(store, { key: `${epochFolder}/${name}`, record }, signal);
+    const gap = new GtidSet(parseArchivePosition(await read("gap"))?.gtids);
+    // A new primary uploads some transactions again.
+    if (gap.contains(gtids)) return;
+    const stops = parseReplayStops(await read("unreplayable")) ?? [];
+    stops.push({ until: new Date(at).toISOString(), gtids: String(gtids.minus(gap)) });
+    // When the oldest stop is dropped, the next one takes its time, so no window grows.
+    const [oldest, next, ...rest] = stops;
+    const isFull = stops.length > MAX_STOPS;
+    await write("unreplayable", isFull ? [{ ...next, until: oldest?.until }, ...rest] : stops);
+    gap.addAll(gtids);
+    // The earlier transactions fill the holes between the GTIDs, which keeps the set short.
+    gap.addAll(new GtidSet(previous));
+    await write("gap", { until: formatTime(clock.now() + 999), gtids: String(gap), cause });
+    log.warn("point-in-time recovery needs a new backup", { cause });
+    onGap();
+  }
+}
