@@ -1689,6 +1689,20 @@ spec:
                       type: string
                       description: "The earliest restorable time: the time of the oldest backup after which the binary log archive has no gap. Absent if there is no such backup."
                       format: date-time
+                    gap:
+                      type: object
+                      description: The archive's newest gap, if it makes all backups unusable for a replay to the present.
+                      required:
+                        - at
+                        - cause
+                      properties:
+                        at:
+                          type: string
+                          description: When the gap was recorded.
+                          format: date-time
+                        cause:
+                          type: string
+                          description: What a replay cannot get past.
                     latest:
                       type: string
                       description: The time up to which binary logs are archived. Updated about once a minute.
@@ -1710,6 +1724,9 @@ spec:
                     gtidExecuted:
                       type: string
                       description: gtid_executed of the restored server; absent if it is longer than 1900 characters.
+                    warning:
+                      type: string
+                      description: What the restore could not verify.
                 replica:
                   type: object
                   description: Replication from spec.replica.source.

@@ -205,5 +205,8 @@ spec:
                     gtidExecuted:
                       type: string
                       description: gtid_executed of the restored server; absent if it is longer than 1900 characters.
+                    warning:
+                      type: string
+                      description: What the restore could not verify.
               default:
                 observedGeneration: -1

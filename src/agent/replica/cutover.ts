@@ -6,6 +6,7 @@ import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import type { Difference } from "./differences.ts";
 import {
   foreignGtids,
+  isDamaged,
   peerOf,
   type ReachableSource,
   shouldFollow,
@@ -25,6 +26,8 @@ export type CutoverObstacle =
   | "SourceWritable"
   | "SourceNotQuiet"
   | "Diverged"
+  /** See `isDamaged`. */
+  | "Damaged"
   | "Behind"
   /** Every transaction has arrived, but `listReservations` is not empty. */
   | "Reservations";
@@ -78,14 +81,17 @@ const SOURCE_IS_GROUP: Difference = {
 /** Whether the source has stopped, and all of its transactions have arrived. */
 function classifyTransactions(facts: SiteFacts): Cutover {
   const { channel, executed, extra, id, record, source, spec } = facts;
+  const applies = spec?.delaySeconds === 0 && !channel?.applier.error;
+  const isApplying = applies && subtractGtidSets(channel?.received ?? "", executed) !== "";
+  if (isDamaged(record)) {
+    return isApplying ? { type: "waiting", on: "Applier" } : blocked("Damaged");
+  }
   if (record.holder === id) return classifyReopening(facts);
   if (spec === undefined) return blocked("NoSource");
   if (!record.mayFollow) return blocked("Restored");
-  const applies = spec.delaySeconds === 0 && !channel?.applier.error;
   if (!source.isReachable) {
     if (source.failingMs < SOURCE_GRACE_MS) return { type: "waiting", on: "Source" };
-    const hasBacklog = subtractGtidSets(channel?.received ?? "", executed) !== "";
-    return hasBacklog && applies ? { type: "waiting", on: "Applier" } : blocked("Unreachable");
+    return isApplying ? { type: "waiting", on: "Applier" } : blocked("Unreachable");
   }
   if (extra.errant !== "") return blocked("Diverged");
   const stopped = spec.peer ? classifyPeer(facts) : classifyPlainSource(facts, source);
@@ -141,6 +147,13 @@ export function hashPromotion(facts: SiteFacts, obstacle: CutoverObstacle): stri
     ? ""
     : foreignGtids(facts, unionGtidSets(executed, channel?.received ?? ""));
   const { host, port } = spec?.source ?? {};
-  const request = [id, record.term, record.requestedAt, host, port];
+  const request = [
+    id,
+    record.term,
+    record.requestedAt,
+    host,
+    port,
+    ...record.fault ? [record.fault] : [],
+  ];
   return shortHash(JSON.stringify([...request, obstacle, arrived, ...listReservations(facts)]));
 }

@@ -7,6 +7,7 @@ import type { AppliedTransaction } from "../../mysql/source/last-applied.ts";
 import type { Identity } from "../settings.ts";
 import { type Cutover, type CutoverObstacle, hashPromotion, listReservations } from "./cutover.ts";
 import { describeDifferences } from "./differences.ts";
+import { describeKnownLoss } from "./describe-fault.ts";
 import { isPeerWritable, peerOf, type SiteFacts, subtractGtidSets } from "./facts.ts";
 
 const WAITS: Readonly<Record<Extract<Cutover, { type: "waiting" }>["on"], string>> = {
@@ -39,6 +40,8 @@ const OBSTACLES: Readonly<Record<CutoverObstacle, string>> = {
   Reservations: "The standby has all of the source's transactions, but the cut-over is not safe",
   Diverged:
     "The Cluster has transactions that the source lacks. Decide which of them has the right data",
+  Damaged: "Replication cannot make the Cluster equal to its source; see the condition " +
+    "Replicating. Decide which of them has the right data",
   Behind: "The standby lacks transactions, and is delayed or has stopped. Remove " +
     "spec.replica.delaySeconds, or see the condition Replicating",
 };
@@ -92,7 +95,7 @@ function describeCost(facts: SiteFacts): string {
   const known = source.isReachable ? source.executed : channel?.received ?? "";
   const missing = subtractGtidSets(known, executed);
   return "This Cluster will lack every transaction of the source that it has not applied" +
-    (missing === "" ? "" : `, including ${describeGtidSet(missing)}`) +
+    (missing === "" ? "" : `, including ${describeGtidSet(missing)}`) + describeKnownLoss(facts) +
     (isPeerWritable(facts)
       ? ". The peer takes writes now. It will become read-only, and may have to be recreated"
       : ". A source that is still running may keep taking writes, which this Cluster will lack " +

@@ -44,7 +44,10 @@ import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
 import { PrimaryServiceReadinessTask } from "./primary-endpoint.ts";
 import { MissingDefinerObserver } from "./replica/missing-definers.ts";
 import { PeerAccountSync } from "./replica/peer-account.ts";
+import { readPeerSiteGtids } from "./replica/peer-position.ts";
 import { ProgramPublisher } from "./replica/program-publisher.ts";
+import { ForcedRestartPublisher } from "./replica/restart-publisher.ts";
+import { SavedRelayLogCleaner } from "./replica/saved-log-cleaner.ts";
 import { SiteTask } from "./replica/site-task.ts";
 import { SourceCredentials } from "./replica/source-credentials.ts";
 import { ScheduledEventEnabler } from "./scheduled-events.ts";
@@ -119,9 +122,9 @@ export function createBackgroundTasks(
       onHealthy: () => root.forgetRefusal(),
     });
   const references = new ApplicationReferences(context);
-  const tuning = createTuningTasks(context, deps);
   const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   const credentials = new SourceCredentials(context);
+  const tuning = createTuningTasks(context, deps, credentials);
   const { cluster, dataDirectory, metrics, openSource } = deps;
   const site = new SiteTask({
     ...context,
@@ -161,6 +164,9 @@ export function createBackgroundTasks(
       new PeerAccountSync({ ...context, credentials, local, root: rootRotation }),
       new ProgramPublisher({ local, root: rootRotation }),
       new MissingDefinerObserver(rootRotation),
+      ...deps.volume === undefined
+        ? []
+        : [new ForcedRestartPublisher(local), new SavedRelayLogCleaner({ local, dataDirectory })],
       new ApplicationSync({ ...context, root: rootRotation, openAs, references, site }),
       new RevokedConnectionCloser({ ...context, local }),
       exporter,
@@ -187,6 +193,7 @@ export function createBackgroundTasks(
 function createTuningTasks(
   context: ContextWithoutLeaseOrShell,
   deps: TaskDependencies,
+  credentials: SourceCredentials,
 ): Pick<TaskList, "prepare" | "regular"> {
   const { local, rootAccount, runDirectory, serverFiles, volume } = deps;
   if (volume === undefined) return { regular: [] };
@@ -205,6 +212,8 @@ function createTuningTasks(
         ...parts,
         readers: new PeerAndArchiveGtidTracker(context),
         archive: context.archive === undefined ? undefined : deps.archive,
+        readPeerSite: (spec) =>
+          readPeerSiteGtids(spec, { ...context, credentials, openSource: deps.openSource }),
         rootLogin: rootAccount.login,
       }),
       new OutOfMemoryObserver(runDirectory, context.clock),
