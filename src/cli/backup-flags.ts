@@ -4,6 +4,7 @@
 import { z } from "zod";
 import { agentFlagDefinitions } from "./agent-flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
+import { UNFIT_MEMBERS_VARIABLE } from "../api/backup/backup.ts";
 import { copyRequestSchema } from "../api/backup/initial-copy.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { anyStringSchema, definePathFlag, enumFlagSchema, nonEmptyStringSchema } from "./flags.ts";
@@ -23,6 +24,15 @@ const json = <S extends z.ZodType>(schema: S, message: string) =>
   });
 
 const jobFlagDefinitions = {
+  unfitMembers: {
+    name: "unfit-members",
+    type: "names",
+    env: UNFIT_MEMBERS_VARIABLE,
+    default: "",
+    description:
+      "For `create`, `dump` and `copy`: the Pods that must not be copied, separated by commas.",
+    schema: anyStringSchema.transform((names) => names.split(",").filter(Boolean)),
+  },
   resultFile: definePathFlag(
     "result-file",
     "/dev/termination-log",
