@@ -18,12 +18,15 @@ import {
   withoutRetryOfPermanentFailure,
 } from "./restore-job.ts";
 import { escapeVariableReferences, JOB_RESOURCES, renderJob } from "./storage-job.ts";
+import { withUnfitMembers } from "./unfit-members.ts";
 
 export type CopySource = {
   readonly request: CopyRequest;
   readonly requestId: string;
   /** The Secrets for the login at the source. Only the listed keys are mounted. */
   readonly secrets: readonly SpecObjectReference[];
+  /** The Pods of the copied Cluster that must not be the donor. */
+  readonly unfitMembers?: readonly string[];
 };
 
 const SOURCE_VOLUME = "mysql-operator-source";
@@ -46,7 +49,7 @@ export function renderCopyJob(
       { ...initialize, args: ["copy"] },
       serverContainer(template),
     ],
-    containers: [copyContainer(template, source)],
+    containers: [withUnfitMembers(copyContainer(template, source), source.unfitMembers ?? [])],
     volumes: [
       ...template.spec.volumes ?? [],
       { name: SOURCE_VOLUME, projected: { defaultMode: 0o440, sources } },

@@ -8,6 +8,8 @@ import { jobs, persistentVolumeClaims } from "../../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
+import type { Store } from "../../../kube/store.ts";
+import { clusterOfBackupPath } from "../../backup/archive-match.ts";
 import { findBackup } from "../../backup/availability.ts";
 import {
   archiveKeySecretReferences,
@@ -25,7 +27,7 @@ import type { InitFromBackupObjects } from "../model/snapshot.ts";
 export async function fetchObjectsForInitFromBackup(
   client: KubeClient,
   { metadata: { name, namespace } }: Cluster,
-  spec: ClusterSpec,
+  { spec, watched }: { readonly spec: ClusterSpec; readonly watched: Store<Cluster> },
   signal: AbortSignal,
 ): Promise<InitFromBackupObjects> {
   const { initFrom, members, volumeClaimTemplate } = spec;
@@ -48,9 +50,11 @@ export async function fetchObjectsForInitFromBackup(
   const source = findBackupLocation(spec, backup);
   const sourceName = initFrom?.clone?.name ??
     (initFrom?.until?.latest && backup?.spec?.cluster.name);
+  // A location's Cluster may be in a namespace that the operator cannot read, so use the cache.
+  const located = initFrom?.location && clusterOfBackupPath(initFrom.location.path);
   const sourceCluster = sourceName
     ? await client.of(clusters).get(of(sourceName), signal)
-    : undefined;
+    : located && watched.get(`${located.namespace}/${located.name}`);
   const references = source === undefined
     ? copySecretReferences(buildCopyRequest(spec), sourceCluster)
     : [

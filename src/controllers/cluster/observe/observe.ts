@@ -153,7 +153,10 @@ export async function readClusterSnapshot(
   const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
   const backup = needsInitialRestore
-    ? await fetchObjectsForInitFromBackup(observer.client, cluster, parsed.spec, signal)
+    ? await fetchObjectsForInitFromBackup(observer.client, cluster, {
+      spec: parsed.spec,
+      watched: observer.stores.clusters,
+    }, signal)
     : undefined;
   const restoreName = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   const restoring = restoreName === undefined

@@ -68,12 +68,13 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
     );
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
+    const gap = reported?.gap === undefined ? "" : `. The newest gap: ${reported.gap.cause}`;
     return no(
       "NoBackup",
       "Point-in-time recovery is not possible: the archive's storage has no backup from which " +
         "the archived binary logs continue without a gap. Create a physical Backup with the " +
         "storageProvider of spec.archive; " +
-        "a BackupSchedule with that storage creates one automatically",
+        `a BackupSchedule with that storage creates one automatically${gap}`,
     );
   }
   if (reported?.earliest !== undefined) {

@@ -193,8 +193,12 @@ t.test("the point that the Job reached is reported, also after the Job is remove
     });
   const written = (message: string) =>
     (planRestore(ended(message), 0).patch?.body?.status as { restoredTo: unknown }).restoredTo;
-  t.strictSame(written(JSON.stringify(restoredTo)), restoredTo);
-  t.strictSame(written(JSON.stringify({ time: MADE })), { time: MADE, gtidExecuted: null });
+  t.strictSame(written(JSON.stringify(restoredTo)), { ...restoredTo, warning: null });
+  t.strictSame(written(JSON.stringify({ time: MADE })), {
+    time: MADE,
+    gtidExecuted: null,
+    warning: null,
+  });
   t.equal(written(""), null, "an older Job reports none, and an earlier point is removed");
 
   const withoutJob = given({ cluster: begun({ at: MADE }, { ...holds("Available"), restoredTo }) });

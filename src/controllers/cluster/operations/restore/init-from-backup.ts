@@ -25,6 +25,7 @@ import { initFromJobName } from "../../../../api/names.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../../../api/backup/recovery-point.ts";
 import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-target.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
+import { findUnfitMembers } from "../../../jobs/unfit-members.ts";
 import { describeArchiveStorageChange } from "../../../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
 import { renderCopyJob } from "../../../jobs/copy-job.ts";
@@ -240,7 +241,9 @@ function chooseJob(
   const request = buildCopyRequest(spec);
   if (request !== undefined) {
     const requestId = `${snapshot.cluster.metadata.uid}-${hashRestoreInputs(snapshot, effective)}`;
-    const source = { request, requestId, secrets: copySecretReferences(request, sourceCluster) };
+    const secrets = copySecretReferences(request, sourceCluster);
+    const unfitMembers = [...findUnfitMembers(sourceCluster).keys()];
+    const source = { request, requestId, secrets, unfitMembers };
     return (metadata, destination) => renderCopyJob(metadata, destination, source);
   }
   const until = spec.initFrom?.until;
@@ -252,7 +255,8 @@ function chooseJob(
   }
   const source = findBackupLocation(spec, backup);
   if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
-  const moved = until?.latest && describeArchiveStorageChange(backup, sourceCluster);
+  const stored = backup ?? { ...source, namespace: snapshot.cluster.metadata.namespace };
+  const moved = until?.latest && describeArchiveStorageChange(stored, sourceCluster);
   if (moved) return restoreStep("RestoreFailed", moved);
   return (metadata, destination) => renderRestoreJob(metadata, { ...destination, until }, source);
 }

@@ -14,6 +14,7 @@ import {
 import { USERNAME_KEY } from "../../../../api/cluster/replica-fields.ts";
 import { type Pod, secrets } from "../../../../api/kinds.ts";
 import { PASSWORD_KEY, rootPasswordSecretName } from "../../../../api/names.ts";
+import { describeLackOfFitMember } from "../../../jobs/unfit-members.ts";
 import type { SpecObjectReference } from "../../../references.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
 
@@ -78,6 +79,8 @@ export function classifyCopyRefusal(
     return { reason: "ReferenceMissing", message: `${what} does not exist. Name another one` };
   }
   if (!parseClusterSpec(original.spec).ok) return failed(`${what} has an invalid spec. Correct it`);
+  const lack = describeLackOfFitMember(original);
+  if (lack !== undefined) return { reason: "Restoring", message: lack };
   if (original.status?.primary) return undefined;
   return {
     reason: "Restoring",

@@ -1,6 +1,7 @@
 // The recovery window and the Archiving condition, in the status and its Events.
 
 import t from "tap";
+import { deriveArchivingCondition } from "../../../../../src/controllers/cluster/status/archiving.ts";
 import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../../src/api/conditions.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
@@ -191,4 +192,14 @@ t.test("status.restoredTo is not sent, and causes no status write", async (t) =>
   const { after } = reconcile(next, pods);
   t.notOk("restoredTo" in after);
   t.notOk(differsFromStoredStatus(next, after));
+});
+
+t.test("NoBackup names the cause of the archive's gap", async (t) => {
+  const gap = { at: WINDOW.latest, cause: "transaction u:7 imports a tablespace file" };
+  const report = { archived: { ...NO_BACKUP, gap }, lacksBackup: true };
+  const { message } = deriveArchivingCondition({
+    ...{ cluster: known(), stopping: undefined, now: Date.parse(NO_BACKUP.latest) },
+    primaries: [{ report } as never],
+  });
+  t.match(message, /Create a physical Backup.* The newest gap: transaction u:7 imports/);
 });

@@ -298,4 +298,10 @@ t.test("until.latest is refused if the source's archive has moved", async (t) =>
     message: /it is in volume claim backups, and Cluster main archives to bucket other/,
     made: { length: 0 },
   });
+  const location = { storageProvider: backup.spec!.storageProvider, path };
+  t.match(pass({ sourceCluster }, { location, until: { latest: true } }), {
+    reason: "RestoreFailed",
+    message: /Cluster main archives to another storage/,
+    made: { length: 0 },
+  });
 });

@@ -111,3 +111,19 @@ t.test("a running copy is ended when its source is corrected", async (t) => {
   t.match(outdated.said, /earlier spec. It is being stopped/);
   t.strictSame(pass(SOURCE, { job, pods }).evicted, [], "a current Job keeps retrying");
 });
+
+t.test("a member with differing data is not cloned", async (t) => {
+  const withDiffering = (...names: string[]) => {
+    const instances = [0, 1].map((n) => ({ name: `other-${n}`, ordinal: n, state: "Online" }));
+    const differing = names.map((name) => ({ name, since: "2026-01-02T00:00:00Z" }));
+    const status = {
+      primary: "other-0",
+      instances,
+      verification: { state: "Different", differing },
+    };
+    return pass(CLONE, { sourceCluster: aCluster({}, status as never) });
+  };
+  const env = withDiffering("other-1").job?.spec.template.spec?.containers[0]?.env;
+  t.strictSame(env?.at(-1), { name: "MYSQL_UNFIT_MEMBERS", value: "other-1" });
+  t.match(withDiffering("other-0", "other-1"), { said: /^Restoring: No ONLINE/, job: undefined });
+});

@@ -89,7 +89,7 @@ t.test("a complete copy ends the old group in one write", async (t) => {
   t.strictSame(copied().patch, {
     bootstrap: { ...none, restore },
     recovery: null,
-    restoredTo: POINT,
+    restoredTo: { ...POINT, warning: null },
     reclone: { state: "Copied" },
   });
   const unrelated = { metadata: { generation: 3 }, spec: { stopped: true } };
