@@ -63,6 +63,7 @@ const world = {
   /** What each member's my.cnf sets. */
   options: servers.map(() => "innodb_buffer_pool_size = 64M\nmax_connections = 100"),
   cluster: { bootstrap, groupReplication, paused: false } as ClusterFacts,
+  atPeerSite: undefined as string | undefined,
 };
 const agents = servers.map(agentOf);
 const [primary, secondary] = agents as [Agent, Agent];
@@ -106,6 +107,10 @@ function agentOf(server: Mysqld, ordinal: number) {
   const purger = new BinaryLogPurger({
     ...parts,
     readers: new PeerAndArchiveGtidTracker(base),
+    readPeerSite: () =>
+      world.atPeerSite === undefined
+        ? Promise.reject(new Error("the peer is away"))
+        : Promise.resolve(world.atPeerSite),
     rootLogin,
   });
   t.teardown(async () => {
@@ -225,6 +230,25 @@ await t.test("a backup lock that blocks purging is reported", async (t) => {
   });
   await until("the share", fits(primary));
   t.pass("purged once the lock is gone");
+});
+
+await t.test("every member keeps the logs of a disconnected peer site, or reports their purge", async (t) => {
+  const withSpec = (spec: object) => ({ ...world.cluster, spec } as ClusterFacts);
+  world.cluster = withSpec({ replica: { peer: true } });
+  const has = world.atPeerSite = await withSession(first, readExecutedGtids);
+  await churn(3);
+  world.atPeerSite = undefined;
+  await churn(21);
+  await caughtUp(stage, 4102);
+  for (const [ordinal, agent] of agents.entries()) {
+    await says(agent, /BinaryLogsRetained: .* the peer site still needs/);
+    const sql = `SELECT GTID_SUBSET(@@global.gtid_purged, '${has}') canReturn`;
+    t.equal(Number((await servers[ordinal]?.query(sql))?.[0]?.canReturn), 1);
+  }
+  await churn(26);
+  for (const agent of agents) await says(agent, /BinaryLogsPurged: .* the peer site may .*reclone/);
+  world.cluster = withSpec({});
+  for (const agent of agents) await until("the share", fits(agent));
 });
 
 await t.test("an absent member's logs stay until the volume is at risk", async (t) => {

@@ -16,3 +16,8 @@ t.test("at most one site acknowledges writes, and none is lost, unless a plan is
 t.test("after approved plans, one site remains active and lost rows are reported", async (t) => {
   t.doesNotThrow(() => seeds.forEach((seed) => runSites(seed, true)));
 });
+
+// Guarantee: standby-never-skips
+t.test("after forced restarts that reuse GTIDs, the sites are equal or the standby says so", async (t) => {
+  t.doesNotThrow(() => seeds.forEach((seed) => runSites(seed, seed % 2 === 0, true)));
+});

@@ -8,7 +8,7 @@
 // An approved plan also raises the term, so the other site locks itself when it sees the record.
 
 import type { ClusterSpec } from "../../api/cluster/cluster.ts";
-import { unionGtidSets } from "../../mysql/replication/gtid.ts";
+import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   CLOSED_RECORD,
   groupStartOf,
@@ -18,7 +18,12 @@ import {
 import { classifyCutover, hashPromotion } from "./cutover.ts";
 import { decideChannel } from "./decide-channel.ts";
 import { isDamaged, type LocalSiteFacts, peerOf, type SiteFacts, type SiteStep } from "./facts.ts";
-import { decideFollowerRecord, decideLocalFault, decideRollback } from "./faults.ts";
+import {
+  decideFollowerRecord,
+  decideLocalFault,
+  decideRollback,
+  mustStopToCompare,
+} from "./faults.ts";
 
 const FIRST_TERM = 1;
 export const FOLLOWER_RECORD_REASON = "the source has changed";
@@ -36,7 +41,15 @@ export function buildFirstRecord(
 ): SiteRecord {
   const { id, internal, isRestoredInPlace } = group;
   if (isRestoredInPlace || replica?.enabled) return { ...CLOSED_RECORD, internal };
-  if (initFrom === undefined) return { term: FIRST_TERM, holder: id, mayFollow: true, internal };
+  if (initFrom === undefined) {
+    return {
+      term: FIRST_TERM,
+      holder: id,
+      mayFollow: true,
+      internal,
+      openedWith: filterGtidsBySource(internal, id),
+    };
+  }
   return { ...CLOSED_RECORD, mayFollow: initFrom.source !== undefined, internal };
 }
 
@@ -59,6 +72,7 @@ export function decideLocally(facts: LocalSiteFacts): SiteStep | undefined {
       activeIn: FIRST_TERM,
       holder: id,
       openIn: groupStartOf(viewId),
+      openedWith: filterGtidsBySource(facts.executed, id),
     };
     return write("spec.replica was added", { ...active, mayFollow: true, internal: "" });
   }
@@ -92,6 +106,7 @@ export function decideWithSource(facts: SiteFacts): SiteStep | undefined {
   // Even a paused site must stop taking writes when its peer has been promoted.
   const yielding = decideYield(facts);
   if (yielding !== undefined || facts.wanted === undefined) return yielding;
+  if (mustStopToCompare(facts)) return { type: "stop-receiver" };
   const followed = decideFollowerRecord(facts);
   if (followed !== undefined) return write(FOLLOWER_RECORD_REASON, followed);
   return decideBookkeeping(facts) ?? decideChannel(facts) ??
@@ -153,6 +168,7 @@ function decidePromotion(facts: SiteFacts): SiteStep | undefined {
   const opened = (term: number, openedBy?: string): SiteRecord => ({
     ...record,
     openedBy,
+    openedWith: record.holder === id ? record.openedWith : filterGtidsBySource(facts.executed, id),
     term,
     activeIn: term,
     holder: id,

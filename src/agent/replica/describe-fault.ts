@@ -1,8 +1,8 @@
 // Pure: says what a recorded fault means, and which transactions a standby is known to lack.
 
-import { describeGtidSet } from "../../mysql/replication/gtid.ts";
+import { describeGtidSet, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import type { SiteFault } from "../../mysql/source/site-record.ts";
-import { heldGtids, type SiteFacts, subtractGtidSets } from "./facts.ts";
+import { type SiteFacts, subtractGtidSets } from "./facts.ts";
 
 export function describeFault({ cause, gtids }: SiteFault): string {
   const listed = describeGtidSet(gtids);
@@ -23,11 +23,12 @@ export function describeFault({ cause, gtids }: SiteFault): string {
   }
 }
 
-/** Names the transactions that an absent source had, and that this member cannot apply. */
+/** Names the transactions that an absent source had, and that are not in the channel either. */
 export function describeUnreceived(facts: SiteFacts): string {
-  const seen = facts.seen ?? facts.record.sourceSeen;
-  const missing = subtractGtidSets(seen?.gtids ?? "", heldGtids(facts));
-  if (facts.source.isReachable || missing === "") return "";
+  const { channel, executed, record, saved, seen = record.sourceSeen, source } = facts;
+  const known = unionGtidSets(seen?.gtids ?? "", saved?.gtids ?? "");
+  const missing = subtractGtidSets(known, executed, channel?.received ?? "");
+  if (source.isReachable || missing === "") return "";
   return `. The source was seen with ${describeGtidSet(missing)}, which this primary lacks. ` +
     "If an earlier primary has received them, a switchover to that member applies them";
 }

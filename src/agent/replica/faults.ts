@@ -92,6 +92,12 @@ export function decideRollback(facts: SiteFacts): SiteRecord | undefined {
   };
 }
 
+/** True if the source's group has restarted, and more may have arrived than the facts show. */
+export function mustStopToCompare({ channel, history, record }: SiteFacts): boolean {
+  const isRestarted = !!history?.start && history.start !== record.sourceSeen?.start;
+  return isRestarted && record.sourceSeen !== undefined && !!channel?.receiver.isRunning;
+}
+
 /** The change of a following site's record: its fault, or what it has seen of the source. */
 export function decideFollowerRecord(facts: SiteFacts): SiteRecord | undefined {
   const { record, source, time } = facts;
@@ -148,7 +154,13 @@ function lostAtSource(facts: SiteFacts, source: ReachableSource, history: Source
   const restarts = seen?.group !== source.groupName || history.start === ""
     ? []
     : history.restarts.slice(known + 1);
+  // A formerly active site may have skipped internal transactions that its peer then lost.
+  const { openedWith } = peerOf(facts) ?? {};
+  const isFirstSinceActive = seen === undefined && facts.record.openedWith !== undefined;
   return unionGtidSets(
+    isFirstSinceActive && openedWith !== undefined
+      ? subtractGtidSets(filterGtidsBySource(held, source.groupName), openedWith)
+      : "",
     filterGtidsBySource(lost, source.uuid),
     isRestarted ? filterGtidsBySource(lost, source.groupName) : "",
     ...restarts.map(({ kept }) => subtractGtidSets(beforeRestart, kept)),

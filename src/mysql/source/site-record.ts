@@ -50,6 +50,8 @@ const siteRecordSchema = z.object({
   openIn: z.string().optional(),
   /** The plan by which this site last opened. Absent if its cut-over was proven. */
   openedBy: z.string().optional(),
+  /** The group's own GTIDs when this site became active. Later ones are new to its peer. */
+  openedWith: z.string().optional(),
   /** The peer's ID. Empty until the peer has answered once, and absent without a peer. */
   peer: z.string().optional(),
   /** Set while this site asks for the right to write. */

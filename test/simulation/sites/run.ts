@@ -1,5 +1,6 @@
 // One seeded run of two sites: random edits, faults and writes, and then a calm phase.
 
+import { isDeepStrictEqual } from "node:util";
 import { buildFirstRecord } from "../../../src/agent/replica/decide.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
 import { CLOSED_RECORD } from "../../../src/mysql/source/site-record.ts";
@@ -24,9 +25,11 @@ const WEIGHTS = {
   removeSpec: 1,
   mend: 20,
 };
+const LOSS_WEIGHTS = { loseMember: 5, forceRestart: 1, publishRestart: 30 };
+const NO_LOSSES = { loseMember: 0, forceRestart: 0, publishRestart: 0 };
 
 /** Returns how often the writing site changed. @throws if an invariant is broken */
-export function runSites(seed: number, mayApprove: boolean): number {
+export function runSites(seed: number, mayApprove: boolean, mayLose = false): number {
   const chance = new Chance(seed);
   const east = new Site(
     EAST,
@@ -36,6 +39,7 @@ export function runSites(seed: number, mayApprove: boolean): number {
   const west = new Site(WEST, true, CLOSED_RECORD);
   east.peer = west;
   west.peer = east;
+  const losses = mayLose ? LOSS_WEIGHTS : NO_LOSSES;
   const acknowledged = new GtidSet();
   let isApproved = false;
   let writer = east;
@@ -61,7 +65,7 @@ export function runSites(seed: number, mayApprove: boolean): number {
     const site = chance.is(0.5) ? east : west;
     const events = {
       agent: () => site.stepAgent(),
-      write: () => site.takesWrites && site.commit(site.rows, acknowledged),
+      write: () => site.takesWrites && site.write(step, acknowledged),
       replicate: () => site.replicate(),
       internalWrite: () => site.lock.isSuperReadOnly || site.commit(),
       flip: () => site.enabled = !site.enabled,
@@ -72,12 +76,15 @@ export function runSites(seed: number, mayApprove: boolean): number {
       pause: () => site.isPaused = true,
       removeSpec: () => site.hasSpec = false,
       mend: () => mend(site),
+      loseMember: () => site.loseMember(),
+      forceRestart: () => isApproved = site.forceRestart() || isApproved,
+      publishRestart: () => site.publishRestart(),
       approve: () => {
         site.approvedPlan = site.offeredPlan;
         isApproved ||= site.offeredPlan !== undefined;
       },
     };
-    events[chance.pick({ ...WEIGHTS, approve: mayApprove ? 6 : 0 })]();
+    events[chance.pick({ ...WEIGHTS, ...losses, approve: mayApprove ? 6 : 0 })]();
     judge();
   }
 
@@ -87,6 +94,7 @@ export function runSites(seed: number, mayApprove: boolean): number {
   standby.enabled = true;
   for (let round = 0; round < CALM_ROUNDS; round++) {
     for (const site of [east, west]) {
+      site.publishRestart();
       site.stepAgent();
       site.replicate();
       judge();
@@ -98,8 +106,8 @@ export function runSites(seed: number, mayApprove: boolean): number {
       active.takesWrites || active.offeredPlan !== undefined,
       "the cut-over hangs without a plan",
     );
-    const isComplete = active.rows.contains(standby.rows) || standby.isDiverged;
-    expect(!active.takesWrites || isComplete, "lost rows are not reported");
+    const isEqual = isDeepStrictEqual(active.writes, standby.writes);
+    expect(!active.takesWrites || isEqual || standby.isDiverged, "a difference is not reported");
     return switchovers;
   }
   expect(active.takesWrites, "the chosen site takes no writes");

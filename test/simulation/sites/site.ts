@@ -14,7 +14,10 @@ import {
   subtractGtidSets,
 } from "../../../src/agent/replica/facts.ts";
 import { replicaSchema } from "../../../src/api/cluster/replica-fields.ts";
-import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
+import { formatTime } from "../../../src/base/clock.ts";
+import { filterGtidsBySource } from "../../../src/mysql/replication/gtid.ts";
+import { formatGtid, GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
+import type { ForcedRestart } from "../../../src/mysql/source/restart-record.ts";
 import {
   isSiteOpen,
   nextRecordGtid,
@@ -22,6 +25,7 @@ import {
 } from "../../../src/mysql/source/site-record.ts";
 
 const ADDRESS = { host: "peer", port: 3306, caFile: "", verifyIdentity: false };
+const MEMBER_UUID = "cccccccc-0000-0000-0000-000000000000";
 const SPEC = replicaSchema.parse({
   enabled: true,
   peer: true,
@@ -30,9 +34,11 @@ const SPEC = replicaSchema.parse({
 
 export class Site {
   readonly id: string;
-  readonly executed = new GtidSet();
+  executed = new GtidSet();
   /** The applications' transactions that this site holds. */
-  readonly rows = new GtidSet();
+  rows = new GtidSet();
+  /** What each of them wrote. A reused GTID stands for another write. */
+  writes = new Map<string, number>();
   peer: Site = this;
   record: SiteRecord;
   enabled: boolean;
@@ -45,6 +51,10 @@ export class Site {
   offeredPlan: string | undefined;
   approvedPlan: string | undefined;
   isDiverged = false;
+  /** The forced restarts that the site has published. */
+  #published: readonly ForcedRestart[] = [];
+  #restart: ForcedRestart | undefined;
+  #restoreStaleMember: (() => void) | undefined;
   #starts = 1;
   #commits = 0n;
   #time = 0;
@@ -64,9 +74,51 @@ export class Site {
     return `${this.#starts}:1`;
   }
 
-  commit(...alsoIn: GtidSet[]): void {
-    const gtid = { source: this.id, number: ++this.#commits };
+  /** Commits under the group's lowest free number, as MySQL does. */
+  commit(...alsoIn: GtidSet[]): string {
+    const gtid = { source: this.id, number: this.#commits };
+    while (gtid.number === 0n || this.executed.has(gtid)) gtid.number++;
+    this.#commits = gtid.number;
     for (const set of [this.executed, ...alsoIn]) set.add(gtid);
+    return formatGtid(gtid);
+  }
+
+  write(value: number, acknowledged: GtidSet): void {
+    this.writes.set(this.commit(this.rows, acknowledged), value);
+  }
+
+  /** A member leaves the group, and keeps the present data. */
+  loseMember(): void {
+    const { record } = this;
+    const published = this.#published;
+    const [executed, rows] = [this.executed.toString(), this.rows.toString()];
+    const writes = new Map(this.writes);
+    this.#restoreStaleMember = () => {
+      Object.assign(this, {
+        record,
+        writes,
+        executed: new GtidSet(executed),
+        rows: new GtidSet(rows),
+      });
+      this.#published = published;
+      this.#commits = 0n;
+    };
+  }
+
+  /** The group is restarted from that member. Returns false if there is none. */
+  forceRestart(): boolean {
+    if (this.#restoreStaleMember === undefined) return false;
+    this.#restoreStaleMember();
+    this.#restoreStaleMember = undefined;
+    const kept = filterGtidsBySource(this.executed.toString(), this.id);
+    this.#startGroup();
+    this.#restart = { id: this.#viewId, kept };
+    return true;
+  }
+
+  publishRestart(): void {
+    if (this.#restart === undefined || this.#published.includes(this.#restart)) return;
+    this.#published = [...this.#published, this.#restart];
   }
 
   stepAgent(): void {
@@ -86,6 +138,13 @@ export class Site {
   }
 
   reboot(): void {
+    this.publishRestart();
+    this.#startGroup();
+  }
+
+  #startGroup(): void {
+    // The peer's receiver does not reconnect by itself.
+    if (this.peer.channel) this.peer.channel.receives = false;
     this.#starts++;
     this.isFenced = true;
     this.lock.survivesElection = false;
@@ -95,7 +154,11 @@ export class Site {
 
   replicate(): void {
     if (!this.channel?.receives || !this.channel.applies || !this.#isPeerUp) return;
-    this.rows.addAll(this.peer.rows.minus(this.executed));
+    const arriving = this.peer.rows.minus(this.executed);
+    for (const [gtid, value] of arriving.size === 0 ? [] : this.peer.writes) {
+      if (arriving.contains(new GtidSet(gtid))) this.writes.set(gtid, value);
+    }
+    this.rows.addAll(arriving);
     this.executed.addAll(this.peer.executed);
   }
 
@@ -124,7 +187,7 @@ export class Site {
         delaySeconds: 0,
         receiver: { isRunning: channel.receives, error: "" },
         applier: { isRunning: channel.applies, error: "" },
-        sourceUuid: this.peer.id,
+        sourceUuid: MEMBER_UUID,
         received: "",
         secondsBehind: 0,
       },
@@ -134,7 +197,8 @@ export class Site {
       spec: hasSpec ? { ...SPEC, enabled } : undefined,
       wanted: this.isPaused ? undefined : hasSpec && enabled ? "Standby" : "Active",
       approvedPlan: this.approvedPlan,
-      time: String(this.#time++),
+      restart: this.#restart,
+      time: formatTime(1000 * this.#time++),
     };
   }
 
@@ -150,7 +214,7 @@ export class Site {
         quietMs: Infinity,
         quietSince: 0,
         heartbeats: "",
-        uuid: id,
+        uuid: MEMBER_UUID,
         groupName: id,
         isPrimary: true,
         isReplica: false,
@@ -160,6 +224,16 @@ export class Site {
         executed: this.peer.executed.toString(),
         purged: "",
       };
+    const history = !source.isReachable ? undefined : {
+      log: 1,
+      position: 4,
+      committing: source.executed,
+      start: String(this.peer.#starts),
+      restarts: this.peer.#published,
+      keptInLogs: undefined,
+      hasAnonymous: false,
+      peer: { channel: undefined, seen: this.peer.record.sourceSeen },
+    };
     yield;
     const sourced = { ...local, record: this.record, source };
     const gtids = source.isReachable && shouldFollow(sourced) ? extraGtids(sourced, source) : "";
@@ -168,6 +242,8 @@ export class Site {
     const facts = {
       ...sourced,
       extra,
+      history,
+      committing: this.executed.toString(),
       comparison: { differences: [], overriders: [], isFinal: true },
       mayRetry: { receiver: true, applier: true },
       wasSourceAway: false,
@@ -176,7 +252,7 @@ export class Site {
     this.offeredPlan = cutover.type === "blocked"
       ? hashPromotion(facts, cutover.obstacle)
       : undefined;
-    this.isDiverged = extra.errant !== "";
+    this.isDiverged = extra.errant !== "" || this.record.fault !== undefined;
     return decideWithSource(facts);
   }
 
@@ -200,6 +276,7 @@ export class Site {
     if (step.type === "skip-transactions") this.executed.addAll(new GtidSet(step.gtids));
     if (step.type === "create-channel") this.channel = { receives: false, applies: false };
     if (step.type === "remove-channel") this.channel = undefined;
+    if (step.type === "stop-receiver" && channel) channel.receives = false;
     if (step.type === "restart-receiver" && channel) channel.receives = true;
     if (step.type === "restart-applier" && channel) channel.applies = true;
   }

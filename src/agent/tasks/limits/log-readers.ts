@@ -38,6 +38,8 @@ const READ_TIMEOUT_MS = 2_000;
 export class PeerAndArchiveGtidTracker {
   readonly #options: PeerAndArchiveGtidTrackerOptions;
   readonly #known = new Map<string, GtidSet>();
+  /** The readers whose last read has failed. */
+  readonly #silent = new Set<string>();
   readonly #pendingReads = new Map<string, Promise<void>>();
 
   constructor(options: PeerAndArchiveGtidTrackerOptions) {
@@ -62,11 +64,20 @@ export class PeerAndArchiveGtidTracker {
     const deadline = startDeadline(this.#options.clock, READ_TIMEOUT_MS);
     await Promise.race([answers, untilAborted(deadline.signal)]);
     deadline.clear();
-    // The peer site skips this site's internal transactions, so it needs no log for them.
-    const { executed = "", groupName = "", metadata } = local.data ?? {};
-    const internal = metadata?.site ? internalGtids(groupName, metadata.site, executed) : "";
-    this.#known.get(PEER_SITE_DISPLAY_NAME)?.addAll(new GtidSet(internal));
+    this.#adjustPeerSite(local);
     return new Map([...readers.keys()].map((name) => [name, this.#known.get(name)]));
+  }
+
+  #adjustPeerSite({ data }: RunningServer): void {
+    const has = this.#known.get(PEER_SITE_DISPLAY_NAME);
+    if (has === undefined || data === undefined) return;
+    // The peer site skips this site's internal transactions, so it needs no log for them.
+    const record = data.metadata?.site;
+    if (record) has.addAll(new GtidSet(internalGtids(data.groupName, record, data.executed)));
+    // A silent site that needs a new copy may be taking it, and will need the logs since then.
+    if (this.#silent.has(PEER_SITE_DISPLAY_NAME) && !has.contains(new GtidSet(data.purged))) {
+      this.#known.delete(PEER_SITE_DISPLAY_NAME);
+    }
   }
 
   /**
@@ -98,9 +109,11 @@ export class PeerAndArchiveGtidTracker {
   #refresh(name: string, readGtids: ReadGtids): Promise<void> {
     const pending = this.#pendingReads.get(name) ?? readGtids()
       .then((gtids) => {
+        this.#silent.delete(name);
         if (gtids !== undefined) this.#known.set(name, new GtidSet(gtids));
       })
       .catch((error: unknown) => {
+        this.#silent.add(name);
         this.#options.log.debug("cannot read the GTID set of a peer or of the archive", {
           reader: name,
           err: describeError(error),

@@ -107,6 +107,29 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
   t.strictSame(await read(() => new Promise(() => {})), expected, "nor is it waited for");
 });
 
+t.test("the peer site needs no internal transactions, and all logs while it may be copying", async (t) => {
+  const clock = new FakeClock();
+  const readers = new PeerAndArchiveGtidTracker({ clock, identity, log } as never);
+  const groupName = "aaaaaaaa-0000-0000-0000-000000000000";
+  const read = async (answers: boolean, purgedUpTo: number) => {
+    const data = {
+      groupName,
+      executed: `${groupName}:1-20`,
+      purged: `${groupName}:1-${purgedUpTo}`,
+      metadata: { instances: [], site: { internal: `${groupName}:6` } },
+    };
+    const view = { member: { members: [] }, data } as never;
+    const atPeerSite = () =>
+      answers ? Promise.resolve(`${groupName}:1-5`) : Promise.reject(new Error("away"));
+    return (await readers.read(view, undefined, atPeerSite)).get("the peer site")?.toString();
+  };
+  t.equal(await read(false, 1), undefined);
+  t.equal(await read(true, 1), `${groupName}:1-6`);
+  t.equal(await read(false, 6), `${groupName}:1-6`);
+  t.equal(await read(true, 9), `${groupName}:1-6`);
+  t.equal(await read(false, 9), undefined);
+});
+
 t.test("an OOM kill is reported for an hour, and no other restart is", (t) => {
   const restarts = "1700000000 out-of-memory\n1700000060 signal-9\n1700000090 exit-16\n";
   t.match(outOfMemoryWarnings(restarts, 1_700_000_100_000), [{

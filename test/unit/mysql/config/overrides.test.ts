@@ -85,7 +85,14 @@ type Case = {
   readonly written?: string;
   /** Lines that the operator adds. */
   readonly ours?: string;
+  readonly mayBootstrap?: boolean;
   readonly says?: RegExp;
+};
+
+const BOOTSTRAPPING: Case = {
+  variable: { name: "group_replication_bootstrap_group", value: "ON", setBy: "mysqlagent" },
+  spec: {},
+  ours: "loose_group_replication_bootstrap_group = OFF",
 };
 
 const CASES: Readonly<Record<string, Case>> = {
@@ -98,6 +105,8 @@ const CASES: Readonly<Record<string, Case>> = {
     variable: { name: "max_binlog_size", setBy: "mysqlagent" },
     spec: { max_binlog_size: "1G" },
   },
+  "set by MySQL Shell during the agent's reboot": { ...BOOTSTRAPPING, mayBootstrap: true },
+  "left behind by a reboot": { ...BOOTSTRAPPING, says: /bootstrap_group is set to ON/ },
   "raised by the agent for its reserve": { variable: { value: "700", setBy: "mysqlagent" } },
   "capped by the agent for its reserve": {
     variable: { name: "max_user_connections", value: "25", setBy: "mysqlagent" },
@@ -205,6 +214,7 @@ t.test("only a value that conflicts with the spec or an enforced setting is repo
       wanted: `[mysqld]\n${lines}\n${ours}`,
       user: { mysqld: spec },
       agentUser: "mysqlagent",
+      mayBootstrap: CASES[title]?.mayBootstrap ?? false,
     });
     if (says === undefined) t.strictSame(found, [], title);
     else t.match(found, [says], title);

@@ -17,7 +17,8 @@ import {
 } from "../builders.ts";
 import { eventsBetween, statusOf, verdict } from "./builders.ts";
 
-const source = { host: "old", credentialsSecret: { name: "login" } };
+const unverified = { host: "old", credentialsSecret: { name: "login" } };
+const source = { ...unverified, caBundle: "-----BEGIN CERTIFICATE-----" };
 const FOLLOW = { replica: { enabled: true, source } };
 const WRITE = { replica: { enabled: false, source } };
 const plan: RecoveryPlan = {
@@ -162,8 +163,10 @@ t.test("a replication failure degrades the Cluster with one Event, and does not 
     const status = derive(FOLLOW, reporting({ state }));
     t.equal(verdict(status, "Degraded"), `True ${state}`);
     t.equal(verdict(status, "Ready"), `True ${state}`);
-    t.strictSame(status.warnings, [{ reason: state, message: "m" }]);
-    t.strictSame(eventsBetween(derive(FOLLOW, reporting()), status), [`Warning ${state}: m`]);
+    const warnings = status.warnings?.filter(({ reason }) => reason !== "ReclonePending");
+    t.strictSame(warnings, [{ reason: state, message: "m" }]);
+    const events = eventsBetween(derive(FOLLOW, reporting()), status);
+    t.strictSame(events.filter((one) => !one.includes("ReclonePending")), [`Warning ${state}: m`]);
     const scaled = derive({ ...FOLLOW, members: 5 }, reporting({ state }), status);
     t.equal(verdict(scaled, "Ready"), "False Joining");
   }
@@ -239,4 +242,15 @@ t.test("spec.replica lets the agents read one Secret, and changes no other objec
     ...(plain[at] as Role).rules,
     { apiGroups: [""], resources: ["secrets"], resourceNames: ["login"], verbs: ["get"] },
   ]);
+});
+
+t.test("an unverified source certificate is a warning with its remedy", async (t) => {
+  const warningOf = (spec: ClusterSpecInput) =>
+    derive(spec, reporting()).warnings?.find(({ reason }) => reason === "SourceNotVerified");
+  t.match(
+    warningOf({ replica: { enabled: true, source: unverified } })?.message,
+    /Set spec.replica.source.caBundle/,
+  );
+  t.equal(warningOf(FOLLOW), undefined);
+  t.equal(warningOf({}), undefined);
 });
