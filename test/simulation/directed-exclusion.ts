@@ -81,6 +81,17 @@ export const EXCLUSION_DAYS: readonly Day[] = [
       ["approve", { at: 45_000, forMs: 30_000 }],
     ],
   },
+  // The only intact member needs a clone, which would make all members equal and wrong.
+  {
+    guards: ["a join copies differing data"],
+    faults: [
+      ["changeRows", { at: 14_000, ordinal: 0 }],
+      ["changeRows", { at: 14_000, ordinal: 2 }],
+      ["powerOff", { at: 14_700, ordinal: 1, forMs: 25_000 }],
+      ["purge", { at: 37_800, dice: 0 }],
+      ["approve", { at: 39_000, forMs: 25_000 }],
+    ],
+  },
   {
     guards: ["an interrupted plan is never recorded as completed"],
     faults: [

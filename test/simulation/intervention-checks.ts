@@ -69,10 +69,13 @@ export class Person {
       const name = `${CLUSTER}-${other.ordinal}`;
       const isUnfit = this.#isDiverged(other, writer) ||
         differingServersOf(status).some((one) => one.name === name);
-      const { plan } = this.#world.reportOf(other.ordinal) ?? {};
+      if (!isUnfit || !message.includes(name)) return false;
+      if (other.server.group.state !== "ONLINE") {
+        return other.ordinal < ordinal && this.isAskedFor(other, writer);
+      }
+      const { findings = [], plan } = this.#world.reportOf(other.ordinal) ?? {};
       const isApproved = plan && plan.hash === metadata?.annotations?.[APPROVE_PLAN_ANNOTATION];
-      return message.includes(name) && other.server.group.state === "ONLINE" && isUnfit &&
-        !isApproved;
+      return !isApproved || findings.some(({ reason }) => reason === "ActionFailing");
     });
   }
 

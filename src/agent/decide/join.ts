@@ -10,8 +10,10 @@ import {
   listsAddress,
   resumeReclone,
   type ServerWithData,
+  waitIfInOtherGroup,
   waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
+import { waitForFitDonors } from "./recovery/repair.ts";
 import {
   addressOf,
   type Facts,
@@ -97,9 +99,11 @@ function checkPreconditions(
 function joinOrRejoin(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
   const waitForExpel = waitIfStillInGroupView(local, group, facts.self.address);
   if (waitForExpel !== undefined) return waitForExpel;
-  return isInMetadata(group.metadata, local.member.uuid)
+  const action = isInMetadata(group.metadata, local.member.uuid)
     ? rejoin(facts, local, group)
     : join(facts, local, group);
+  const clones = "method" in action && action.method === "clone";
+  return (clones ? waitForFitDonors(facts, group) : undefined) ?? action;
 }
 
 /** The next action for a server that is registered in the metadata. */
@@ -128,13 +132,8 @@ function rejoin(facts: Facts, local: ServerWithData, group: RunningGroup): Agent
   if (canStart && !triedStart) {
     return { type: "start-group-replication" };
   }
-  if (local.data.groupName !== "" && !sameGroup) {
-    return wait(
-      "SplitBrain",
-      `this server was last in group ${local.data.groupName}, but the running group is ` +
-        `${group.groupName}. This member will not join it`,
-    );
-  }
+  const otherGroup = waitIfInOtherGroup(local, group);
+  if (otherGroup !== undefined) return otherGroup;
   if (cluster === undefined) return waitForApiServer();
   if (group.primary === undefined) return waitForPrimary();
   // Clone if the needed binary logs are purged, or if rejoining keeps failing. The clone loses no

@@ -10,7 +10,7 @@ import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isInMetadata, type RunningServer, stateOf } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
 import { approvalCommand, isPlanApproved, planReclone } from "./recovery-plan.ts";
-import { classifyUnfinishedPlan, findCloneBlockers, planRepair } from "./repair.ts";
+import { classifyUnfinishedPlan, planRepair, waitForFitDonors } from "./repair.ts";
 
 export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
@@ -83,18 +83,25 @@ function reclone(
   if (via === undefined) return waitForPrimary();
   const listed = waitIfStillInGroupView(local, group, address);
   if (listed !== undefined) return listed;
-  const blockers = findCloneBlockers(facts, group, details.plan).join(", ");
-  if (blockers !== "") {
-    return wait(
-      "WaitingForPeers",
-      `the clone of this member waits for ${blockers}, whose data is wrong too and could be ` +
-        "copied. If status.plans has another plan for that member, approve it first. If that " +
-        "member has been repaired, run kubectl mysql verify again",
-    );
-  }
   const registered = isInMetadata(group.metadata, local.member.uuid);
+  const delay = (registered ? waitIfInOtherGroup(local, group) : undefined) ??
+    waitForFitDonors(facts, group, details.plan);
+  if (delay !== undefined) return delay;
   if (!registered && listsAddress(group.metadata, address)) return { type: "remove-instance", via };
   return { type: "reclone-instance", via, registered, ...details };
+}
+
+/** Returns a wait action if a registered server is configured for another group. */
+export function waitIfInOtherGroup(
+  { data }: ServerWithData,
+  { groupName }: RunningGroup,
+): AgentAction | undefined {
+  if (data.groupName === "" || data.groupName === groupName) return undefined;
+  return wait(
+    "SplitBrain",
+    `this server was last in group ${data.groupName}, but the running group is ${groupName}. ` +
+      "This member will not join it",
+  );
 }
 
 function reachablePrimary({ online, primary }: RunningGroup): string | undefined {

@@ -8,8 +8,8 @@
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { DifferingServer } from "../../../api/cluster/verification.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { subtractGtidSets } from "../../replica/facts.ts";
-import type { AgentAction } from "../actions.ts";
+import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
 import { podNameOf } from "./outage.ts";
@@ -31,7 +31,7 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
   const { cluster, self } = facts;
   if (cluster?.bootstrap.at === undefined) return undefined;
   const { clonedAt = 0, data, member } = local;
-  const logged = errant && subtractGtidSets(errant, data?.purged ?? "");
+  const logged = errant && minus(errant, data?.purged);
   const listed = membersAwaitingClone(facts).find(({ name }) => name === self.pod);
   // If every member differs, none can be the donor.
   const hasDonor = differingMembers(facts).length < cluster.members;
@@ -41,7 +41,7 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
     return { plan, isApproved, errant: logged, conflict: data?.conflict || VERIFY_EVIDENCE };
   }
   if (errant === "" || data?.conflict) return undefined;
-  const unlogged = subtractGtidSets(errant, logged);
+  const unlogged = minus(errant, logged);
   const conflict = unlogged && `the errant transactions ${unlogged} are not in its binary logs`;
   // After a clone, a server can give the same GTIDs to new errant transactions.
   const plan = withPlanHash({
@@ -50,6 +50,10 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
     members: [{ name: self.pod, fate: conflict === "" ? "Reclone" : "Differs", beyond: errant }],
   }, [member.uuid, clonedAt]);
   return { plan, isApproved: isPlanApproved(plan, cluster), errant: logged, conflict };
+}
+
+function minus(gtids: string, others: string | undefined): string {
+  return new GtidSet(gtids).minus(new GtidSet(others)).toString();
 }
 
 function differingMembers(facts: Facts): DifferingServer[] {
@@ -102,15 +106,15 @@ export function startRepair(facts: Facts, { member }: RunningServer): AgentActio
 }
 
 /**
- * The Pods for which a clone of the local server must wait: those in the group that would be unfit
- * donors, and those whose turn in the same plan comes first. A clone that needs no approval does
- * not wait for members with errant transactions, whose repair always needs one.
+ * Delays a clone of the local server while an unfit member could be the donor, or another member's
+ * turn in the same `plan` comes first. A clone of differing data would make it look correct. Errant
+ * transactions stay visible in a clone, so they delay only a clone that runs under a plan.
  */
-export function findCloneBlockers(
+export function waitForFitDonors(
   facts: Facts,
   { view }: RunningGroup,
-  plan: RecoveryPlan | undefined,
-): string[] {
+  plan?: RecoveryPlan,
+): AgentAction | undefined {
   const { cluster, peers, self } = facts;
   const awaiting = membersAwaitingClone(facts).map(({ name }) => name);
   const unfit = [...awaiting, ...plan === undefined ? [] : cluster?.errantMembers ?? []];
@@ -120,7 +124,15 @@ export function findCloneBlockers(
     .map(({ address }) => podNameOf(facts, address))
     .filter((pod) => pod < self.pod && awaiting.includes(pod))
     .filter((pod) => plan?.members.some(({ name }) => name === pod));
-  return [...new Set([...donors, ...earlier])];
+  const blockers = [...new Set([...donors, ...earlier])].join(", ");
+  if (blockers === "") return undefined;
+  return wait(
+    "WaitingForPeers",
+    `the clone of this member waits for the repair of ${blockers}, whose data is wrong and must ` +
+      "not be copied. Approve that member's plan in status.plans, or run kubectl mysql verify " +
+      "again if it has been repaired. If no ONLINE member has intact data, restore a backup, or " +
+      "accept their data by removing status.verification",
+  );
 }
 
 /**

@@ -12,7 +12,8 @@
 //
 // A member is unfit (see api/agent/fitness.ts) from its join until its first passed check. If it is
 // elected anyway, it compares itself with every peer. One peer is not enough, because a peer that
-// has recovered from this member shares its numbering.
+// has recovered from this member shares its numbering. In multi-primary mode, each primary's
+// transactions are numbered from a block of their own, so the probe is written on every primary.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -25,11 +26,9 @@ import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import {
   addressOf,
-  isCoordinatingPrimary,
   isOnline,
   isPrimary,
   ownMemberRow,
-  primariesOf,
   type RunningServer,
   stateOf,
 } from "../../decide/facts.ts";
@@ -47,6 +46,12 @@ export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<
 
 /** The GTIDs that the primary and another member gave to the same test transaction. */
 type ProbeGtids = { readonly onPrimary: Gtid; readonly onReplica: Gtid };
+
+/** One comparison with a peer. `isLocalPrimary` says on which of the two the probe is written. */
+type Comparison = { readonly peer: ViewMember; readonly isLocalPrimary: boolean };
+
+/** "idle" means equal without a probe, and undefined means inconclusive. */
+type CheckResult = "agreed" | "higher" | "idle" | undefined;
 
 const CHECK_INTERVAL_MS = 30_000;
 /** The interval until the member has passed its first check. */
@@ -68,7 +73,7 @@ export class GtidMismatchDetector implements Task {
     "checking that this member and its peers assign the same GTIDs",
     "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
   );
-  /** The current Group Replication view, and the peers with which a probe has agreed in it. */
+  /** The current Group Replication view, and the comparisons in which a probe has agreed. */
   #view = { id: "", checked: new Set<string>() };
   /** Replaced at every join, so that a check that is still running cannot pass the new one. */
   #join = { hasPassed: false };
@@ -105,45 +110,46 @@ export class GtidMismatchDetector implements Task {
     const isReported = data?.isMisnumbered === true && isPrimary(member);
     this.#findings = isReported ? [misnumberedPrimaryFinding(data.conflict)] : [];
     if (this.#isMisnumbered || !isOnline(member)) return this.#failure.succeeded();
-    const isLocalPrimary = isCoordinatingPrimary(member);
-    const peers = choosePeers(member);
+    const comparisons = listComparisons(member);
+    const keyOf = ({ isLocalPrimary, peer }: Comparison): string =>
+      `${peer.uuid} ${isLocalPrimary}`;
     // The numbering of the only ONLINE member is the group's numbering.
-    if (isLocalPrimary && peers.length === 0) this.#join.hasPassed = true;
+    if (isPrimary(member) && comparisons.length === 0) this.#join.hasPassed = true;
     // GTID numbering can go wrong only during a join, and every join starts a new Group Replication
     // view. So one successful check per view and peer is enough.
-    const id = `${member.viewId} ${peers.map(({ uuid }) => uuid)}`;
+    const id = `${member.viewId} ${comparisons.map(keyOf)}`;
     if (id !== this.#view.id) {
       this.#view = { id, checked: new Set() };
       scheduler.hurry();
     }
     const [{ checked }, join] = [this.#view, this.#join];
-    const due = peers.filter(({ uuid }) => !checked.has(uuid));
+    const due = comparisons.filter((one) => !checked.has(keyOf(one)));
     if (due.length === 0) return this.#failure.succeeded();
     scheduler.startIfDue(async () => {
-      const results = [];
-      for (const peer of due) {
-        const result = await this.#check(addressOf(peer), { isLocalPrimary, mayWrite: isSteady });
-        if (result === "agreed") checked.add(peer.uuid);
+      const results: CheckResult[] = [];
+      for (const comparison of due) {
+        const result = await this.#check(comparison, isSteady);
+        if (result === "agreed") checked.add(keyOf(comparison));
         results.push(result);
+        if (result === "higher") break;
       }
+      // A lagging peer must not keep this member unfit, so one answer to a local probe is enough.
+      const isAnswered = (index: number): boolean => results[index] !== undefined;
+      const isOpen = due.some(({ isLocalPrimary }, index) => !isLocalPrimary && !isAnswered(index));
       if (results.includes("higher")) join.hasPassed = false;
-      else if (results.some((result) => result !== undefined)) join.hasPassed = true;
+      else if (!isOpen && (checked.size > 0 || results.includes("idle"))) join.hasPassed = true;
       return join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
     });
   }
 
-  /**
-   * Compares this member with the peer at `address`. Returns "idle" if the two are equal without a
-   * probe, and undefined if the check was inconclusive.
-   */
   async #check(
-    address: string,
-    { isLocalPrimary, mayWrite }: { isLocalPrimary: boolean; mayWrite: boolean },
-  ): Promise<"agreed" | "higher" | "idle" | undefined> {
+    { isLocalPrimary, peer: row }: Comparison,
+    mayWrite: boolean,
+  ): Promise<CheckResult> {
     const { local, log } = this.#options;
     let opened: Session | undefined;
     try {
-      const peer = opened = await openPeerSession(address, this.#options);
+      const peer = opened = await openPeerSession(addressOf(row), this.#options);
       const gtids = await local.withSession(async (own) => {
         const [primary, replica] = isLocalPrimary ? [own, peer] : [peer, own];
         if (await this.#areIdleAndEqual(primary, replica)) return "idle";
@@ -210,17 +216,19 @@ export class GtidMismatchDetector implements Task {
     // This text is written to the marker file, and users see it in the Cluster's status.
     await misnumbering.write(
       `it applied a transaction twice when it joined, and gave the group's transaction ` +
-        `${gtids.peer} the GTID ${gtids.own}. Take a new backup, and do not use a backup made ` +
-        "since that join for point-in-time recovery",
+        `${gtids.peer} the GTID ${gtids.own}. Take a new backup afterwards`,
     );
     local.invalidateData();
   }
 }
 
-/** The members to compare with: the primary or, on the primary itself, every other ONLINE member. */
-function choosePeers(member: MemberFacts): readonly ViewMember[] {
-  if (!isCoordinatingPrimary(member)) return primariesOf(member).slice(0, 1);
-  return member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid);
+/** A secondary compares itself with the primary, and a primary with every other ONLINE member. */
+function listComparisons(member: MemberFacts): Comparison[] {
+  return member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid)
+    .flatMap((peer) => [
+      ...peer.role === "PRIMARY" ? [{ peer, isLocalPrimary: false }] : [],
+      ...isPrimary(member) ? [{ peer, isLocalPrimary: true }] : [],
+    ]);
 }
 
 function misnumberedPrimaryFinding(evidence: string): Finding {

@@ -163,12 +163,27 @@ export const REPAIR: readonly Row[] = [
   {
     name: "the clone waits while a differing member could be its donor",
     facts: withCluster(approved(out(AHEAD)), listing(1)),
-    expect: { ...wait("WaitingForPeers"), message: "waits for main-1" },
+    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
   },
   {
     name: "the clone waits while an errant member could be its donor",
     facts: withCluster(left(differing(2, 2)), { errantMembers: ["main-1"] }),
-    expect: { ...wait("WaitingForPeers"), message: "waits for main-1" },
+    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
+  },
+  {
+    name: "a rejoin by clone waits while a differing member could be its donor",
+    facts: out({ cluster: a.cluster(listing(1)), relation: { ...a.SAME, purged: a.DATA } }),
+    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
+  },
+  {
+    name: "a rejoin without a clone does not wait for a differing member",
+    facts: out({ cluster: a.cluster(listing(1)) }),
+    expect: { type: "start-group-replication" },
+  },
+  {
+    name: "a registered member of another group is not cloned",
+    facts: left(differing(2, 2), { local: offline(a.data({ groupName: "other" })) }),
+    expect: wait("SplitBrain"),
   },
   {
     name: "the second differing member waits for its turn",

@@ -1,0 +1,66 @@
+// The parts of the Cluster object that the agent's decisions depend on (see facts.ts).
+
+import type { ClusterSpec, GroupRebootRecord } from "../../api/cluster/cluster.ts";
+import type { DifferingServer } from "../../api/cluster/verification.ts";
+import type { SwitchoverInputs } from "../../api/agent/switchover.ts";
+
+export type ClusterFacts = {
+  readonly at: number;
+  readonly uid: string;
+  readonly resourceVersion: string;
+  /** The Cluster's creationTimestamp (RFC 3339). */
+  readonly createdAt: string;
+  readonly members: number;
+  readonly recovery: ClusterSpec["recovery"];
+  /** The whole spec, for background tasks. Undefined if the spec is invalid. */
+  readonly spec?: ClusterSpec | undefined;
+  /** The Cluster's spec.groupReplication. Undefined if the spec is invalid. */
+  readonly groupReplication?: ClusterSpec["groupReplication"] | undefined;
+  /** Hash of the recovery plan that the user approved. */
+  readonly approvedPlan?: string | undefined;
+  /** Hash of the last recovery plan that was completed. */
+  readonly completedPlan?: string | undefined;
+  /** The recovery plan that was started last, and the Pod that runs it. */
+  readonly lastPlan?:
+    | { readonly hash: string; readonly instance: string; at: string; isCompleted: boolean }
+    | undefined;
+  /** The servers that `verify` found different. */
+  readonly differing?: readonly DifferingServer[];
+  /** Pods that have errant transactions, according to status.plans. */
+  readonly errantMembers?: readonly string[];
+  /** Earlier reboots of the group that the user approved. They may have discarded transactions. */
+  readonly restarts: readonly GroupRebootRecord[];
+  /** Pods whose mysqld the operator has confirmed as stopped. */
+  readonly stopped: readonly string[];
+  /** Pods that report DiskFull or DiskStalled, according to the Cluster's status. */
+  readonly podsWithDiskProblem: readonly string[];
+  /** The Pod that the user has requested as primary with the set-primary annotation. */
+  readonly wantedPrimary?: string | undefined;
+  /**
+   * The Pod that should become the primary, so that the operator can upgrade the agent of the
+   * current primary.
+   */
+  readonly upgradeCandidate?: string | undefined;
+  readonly switchover?: SwitchoverInputs;
+  /** Changes whenever a Database or User changes. Undefined if the Cluster has never had one. */
+  readonly applicationsRevision?: string | undefined;
+  readonly paused: boolean;
+  /** True from the time the operator deliberately stops all members until all are running again. */
+  readonly wasStopped: boolean;
+  readonly deleting: boolean;
+  readonly bootstrap: {
+    readonly restore?: { readonly isStandby?: boolean | undefined } | undefined;
+    readonly instance?: string | undefined;
+    readonly serverUuid?: string | undefined;
+    readonly groupName?: string | undefined;
+    /**
+     * When the group was created. Once this is set, the agents never create another group, even if
+     * no member is reachable.
+     */
+    readonly at?: string | undefined;
+  };
+  /**
+   * True if the Cluster is initialised from a backup. The agent then never creates an empty group.
+   */
+  readonly startsFromBackup?: boolean;
+};
