@@ -99,7 +99,10 @@ export function classifyPassword(bytes: number): string[] {
   );
 }
 
-/** Neither the driver nor MySQL's channel can match such a host with a certificate's names. */
+/**
+ * For an IP address, the driver would compare the certificate with "localhost". OpenSSL, which the
+ * replication channel uses, does not match a name that ends with a dot.
+ */
 export function classifyVerifiedHosts(source: ReplicaSpec["source"], donorHost: string): string[] {
   return [...new Set([source.host, donorHost])].flatMap((host) =>
     when(
