@@ -5,7 +5,7 @@ import { loadConnection } from "./access/connection.ts";
 import { readOptionalFile } from "./agent/init/files.ts";
 import { readPasswordFile } from "./agent/init/init.ts";
 import { renderRecoveryPoint } from "./api/backup/recovery-point.ts";
-import { PEER_USER, USERNAME_KEY } from "./api/cluster/replica-fields.ts";
+import { PEER_USER, type ReplicaSpec, USERNAME_KEY } from "./api/cluster/replica-fields.ts";
 import { clusters } from "./api/group.ts";
 import { PASSWORD_KEY } from "./api/names.ts";
 import { copyServer } from "./backup/copy/copy.ts";
@@ -57,12 +57,20 @@ export async function runCopy(options: Options, signal: AbortSignal): Promise<vo
 }
 
 async function readSourceLogin({ request, sourceDirectory }: Options): Promise<Login> {
-  const password = new Secret(await readPasswordFile(`${sourceDirectory}/${PASSWORD_KEY}`));
-  if ("cluster" in request) {
-    const ca = await readOptionalFile(`${sourceDirectory}/ca.crt`) || undefined;
-    return { user: "root", password, ca };
-  }
-  const { peer, source: { caBundle: ca, verifyIdentity } } = request.replica;
-  const user = peer ? PEER_USER : await readPasswordFile(`${sourceDirectory}/${USERNAME_KEY}`);
-  return { user, password, ca, verifyIdentity };
+  if (!("cluster" in request)) return await readReplicaLogin(request.replica, sourceDirectory);
+  const ca = await readOptionalFile(`${sourceDirectory}/ca.crt`) || undefined;
+  return { user: "root", password: await readPassword(sourceDirectory), ca };
+}
+
+/** The login at `spec.replica.source`, whose Secret is mounted in `directory`. */
+export async function readReplicaLogin(
+  { peer, source: { caBundle: ca, verifyIdentity } }: Omit<ReplicaSpec, "enabled">,
+  directory: string,
+): Promise<Login> {
+  const user = peer ? PEER_USER : await readPasswordFile(`${directory}/${USERNAME_KEY}`);
+  return { user, password: await readPassword(directory), ca, verifyIdentity };
+}
+
+async function readPassword(directory: string): Promise<Secret> {
+  return new Secret(await readPasswordFile(`${directory}/${PASSWORD_KEY}`));
 }
