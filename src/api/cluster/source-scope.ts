@@ -1,9 +1,12 @@
 // Pure: which schemas and accounts of a source belong to its applications, and are thus copied.
 
-import type { AccountName } from "../../mysql/accounts/accounts.ts";
-import { isRecoveryAccount } from "../../mysql/binlog/logged-statements.ts";
 import { AGENT_USER, EXPORTER_USER } from "../names.ts";
 import { PEER_USER } from "./replica-fields.ts";
+
+type AccountName = { readonly user: string; readonly host: string };
+
+/** MySQL Shell's accounts for distributed recovery. */
+const RECOVERY_USER = /^mysql_innodb_cluster_r?\d+$/;
 
 export const SYSTEM_SCHEMAS = ["mysql", "sys", "information_schema", "performance_schema"];
 
@@ -47,7 +50,7 @@ export function isBuiltInAccount({ host, user }: AccountName): boolean {
 
 /** True for an account that this operator or MySQL Shell creates where it is needed. */
 export function isOperatorAccount({ user }: AccountName): boolean {
-  return isRecoveryAccount(user) || [AGENT_USER, EXPORTER_USER, PEER_USER].includes(user);
+  return RECOVERY_USER.test(user) || [AGENT_USER, EXPORTER_USER, PEER_USER].includes(user);
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   isOperatorAccount,
 } from "../../api/cluster/source-scope.ts";
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
+import { isForbiddenVariable } from "../../mysql/config/enforced-settings.ts";
 import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
 import { compareSettings, describeSettingDifference } from "../../mysql/source/settings.ts";
 import type { ServerFacts, SourceFacts } from "./facts.ts";
@@ -55,7 +56,9 @@ function describeSettings({ source, target }: SourceFacts): string[] {
 }
 
 function describeSettingRemedy(name: string, { variables }: ServerFacts): string {
-  if (WITHOUT_OPTION.test(name)) return "Let the applications set it in their sessions.";
+  if (WITHOUT_OPTION.test(name) || isForbiddenVariable(name)) {
+    return "If the applications depend on it, let them set it in their sessions.";
+  }
   if (name === "init_connect") return "Set the source's value in spec.mysqld.";
   const option = name === "time_zone" ? "default_time_zone" : name;
   return `Set ${option}: ${JSON.stringify(variables[name])} in spec.mysqld.`;

@@ -29,6 +29,7 @@ const WARNINGS: Record<string, SourceFacts> = {
     "init_connect",
     "DO 1",
   ),
+  "If the applications depend on it": differing("auto_increment_increment", "2"),
   "set it in their sessions": differing("sql_safe_updates", "ON"),
   "not copied: 'cloudiamgroup'@'%', 'rdsadmin'@'%'.": facts(
     named("cloudiamgroup", "cloudsqluser", "rdsadmin", "root"),
