@@ -10,7 +10,7 @@ import { z } from "zod";
 export const FINDING_REASONS = {
   SchemasDiffer:
     "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
-  ErrantTransactions: "an ONLINE member has transactions that the primary lacks",
+  ErrantTransactions: "an ONLINE member has transactions that other members lack",
   AccountsDamaged: "a MySQL account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
   ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
@@ -23,7 +23,7 @@ export const FINDING_REASONS = {
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   RootPasswordDiffers: "root's password on the server is not the one in its Secret",
   SwitchoverBlocked:
-    "a switchover is blocked by a long statement, a lagging member or differing schemas",
+    "a switchover is blocked by a long statement, a lagging or unfit member, or differing schemas",
   BinaryLogsPurged:
     "low space forced a purge of binary logs that the archive, an absent member or the peer site needed",
   BinaryLogsRetained:
