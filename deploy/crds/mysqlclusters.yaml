@@ -1607,6 +1607,9 @@ spec:
                     plan:
                       type: string
                       description: Hash of the recovery plan.
+                    action:
+                      type: string
+                      description: The plan's action. Older agents do not record it.
                     instance:
                       type: string
                       description: The Pod whose agent executes the plan.

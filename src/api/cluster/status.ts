@@ -65,6 +65,7 @@ const groupRebootSchema = z.object({
 
 const recoverySchema = z.object({
   plan: z.string().describe("Hash of the recovery plan."),
+  action: z.string().describe("The plan's action. Older agents do not record it.").optional(),
   instance: z.string().describe("The Pod whose agent executes the plan."),
   at: timestampSchema("When the agent started to execute the plan."),
   completedAt: timestampSchema("When the agent finished the plan. A plan runs only once.")
