@@ -1,10 +1,11 @@
 // The commands of deploy/docs/migrate.md, which here move a plain MySQL 8.4 to the default series.
 
 import t from "tap";
-import { primaryOf, sql } from "../database.ts";
+import { primaryOf, sql, waitUntilRight } from "../database.ts";
 import { scriptOf } from "../manual.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { SOURCE_POD, SOURCE_USER, startPlainSource } from "../replica/plain-source.ts";
+import { COPY_TIMEOUT_MS } from "../replica/standby.ts";
 import { openTerminal } from "./manual-terminal.ts";
 
 const TIMEOUT_MS = 1_800_000;
@@ -28,10 +29,19 @@ t.test("migrate without downtime", { timeout: TIMEOUT_MS }, async (t) => {
     /Role: +Standby\nSource: +source-primary:3306\nState: +Following/,
   );
 
-  await sql(source, SOURCE_POD, "INSERT INTO shop.t VALUES (2)");
-  t.match(await follow("deploy/docs/migrate.md#cut-over"), /Role: +Active/);
   const moved = { namespace, name: "moved" };
   const query = async (statement: string) => sql(moved, await primaryOf(moved), statement);
+  await query("INSERT INTO shop.t VALUES (9)");
+  t.match(await follow("deploy/docs/migrate.md#reclone-the-standby"), /State: +ReplicaDiverged/);
+  await waitUntilRight(moved, 3, COPY_TIMEOUT_MS);
+  t.match(await follow("deploy/docs/migrate.md#compare-with-the-source"), /^Equal: /m);
+
+  t.match(
+    await follow("deploy/docs/migrate.md#request-the-cut-over"),
+    /Cut-over: +The source still takes writes[^:]*To take writes anyway/,
+  );
+  await sql(source, SOURCE_POD, "INSERT INTO shop.t VALUES (2)");
+  t.match(await follow("deploy/docs/migrate.md#lock-the-source"), /Role: +Active/);
   const rows = await query("SELECT id, @@read_only FROM shop.t");
   t.strictSame(rows, ["1\t0", "2\t0"], "the Cluster has both rows, and is writable");
 

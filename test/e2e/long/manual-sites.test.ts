@@ -3,11 +3,11 @@
 
 import t from "tap";
 import { planFor } from "../approval.ts";
-import { type Database, manifest, sql, waitUntilRight } from "../database.ts";
-import { apply, patchSpec } from "../kubectl.ts";
+import { type Database, sql } from "../database.ts";
+import { patchSpec } from "../kubectl.ts";
 import { scriptOf } from "../manual.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { COPY_TIMEOUT_MS, everyMemberHas, waitForReplica } from "../replica/standby.ts";
+import { everyMemberHas, waitForReplica } from "../replica/standby.ts";
 import { openTerminal } from "./manual-terminal.ts";
 
 const TIMEOUT_MS = 1_800_000;
@@ -36,20 +36,28 @@ t.test("set up, switch and lose a site", { timeout: TIMEOUT_MS }, async (t) => {
     await everyMemberHas(t, to, { query: "SELECT id FROM shop.t WHERE @@read_only", rows, title });
   };
 
-  await apply(manifest(east, { members: 1 }));
-  await waitUntilRight(east, 1, COPY_TIMEOUT_MS);
+  const scaleDown = (script: string): string =>
+    script.replaceAll("members: 3", "members: 1").replace(
+      /type: LoadBalancer.*\]/g,
+      "type: ClusterIP",
+    );
+  t.match(await follow("deploy/docs/disaster-recovery.md#set-up-two-sites", scaleDown), STANDBY);
   await sql(east, "main-0", "CREATE DATABASE shop");
   await sql(east, "main-0", "CREATE TABLE shop.t (id INT PRIMARY KEY)");
-  const scaleDown = (script: string): string =>
-    script.replace("members: 3", "members: 1").replace(/type: LoadBalancer.*\]/, "type: ClusterIP");
-  t.match(await follow("deploy/docs/disaster-recovery.md#set-up-two-sites", scaleDown), STANDBY);
   await replicatesRow(east, west);
 
-  t.match(await follow("deploy/docs/disaster-recovery.md#switch-sites"), ACTIVE);
+  const switchSites = async (adapt?: (script: string) => string): Promise<void> => {
+    t.match(
+      await follow("deploy/docs/disaster-recovery.md#request-the-switchover", adapt),
+      /Cut-over: +The peer has not passed on the right to write[^:]*To take writes anyway/,
+    );
+    t.match(await follow("deploy/docs/disaster-recovery.md#hand-over-the-writes", adapt), ACTIVE);
+  };
+  await switchSites();
   await replicatesRow(west, east);
-  const exchange = (script: string): string =>
-    script.replace(/\b(east|west)\b/g, (site) => site === "east" ? "west" : "east");
-  t.match(await follow("deploy/docs/disaster-recovery.md#switch-sites", exchange), ACTIVE);
+  await switchSites((script) =>
+    script.replace(/\b(east|west)\b/g, (site) => site === "east" ? "west" : "east")
+  );
   await replicatesRow(east, west);
 
   await patchSpec(east, { stopped: true });
