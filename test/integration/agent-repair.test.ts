@@ -14,6 +14,7 @@ import {
   FORM_MS,
   groupStart,
   HEAL_MS,
+  membersOf,
   onlineIn,
   rowsOf,
   startInstances,
@@ -23,14 +24,14 @@ import {
   untilWritable,
 } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
-import { approve, untilPlan } from "./agent-plans.ts";
+import { joinWrongly } from "./agent-misnumbering.ts";
+import { approve, planOf, untilPlan } from "./agent-plans.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(1_200_000);
 
 const namespace = "repair";
 const ref = { namespace, name: "main" };
-const ERRANT = "eeeeeeee-0000-0000-0000-000000000000:1";
 const CLONE_MS = 3 * HEAL_MS;
 
 t.test("members with wrong data", async (t) => {
@@ -42,13 +43,16 @@ t.test("members with wrong data", async (t) => {
   await untilIdle(world, namespace);
   await first.session([
     "CREATE DATABASE app",
-    "CREATE TABLE app.t (id INT PRIMARY KEY)",
-    "INSERT INTO app.t VALUES (1)",
+    "CREATE TABLE app.t (id INT PRIMARY KEY, n INT DEFAULT 0)",
+    "INSERT INTO app.t (id) VALUES (1)",
   ]);
   await untilApplied(first, [second, third]);
 
   const api = world.client.of(clusters);
-  const status = async () => (await api.get(ref, LIMIT))?.status;
+  const reports = async () =>
+    (await world.list(pods, namespace)).map(({ metadata }) =>
+      parseInstanceReport(metadata.annotations?.[AGENT_REPORT_ANNOTATION])
+    );
   const requestPrimary = (pod: string | null) =>
     api.patch(
       ref,
@@ -57,34 +61,45 @@ t.test("members with wrong data", async (t) => {
     );
   const untilCompleted = ({ pod }: Instance, hash: string) =>
     waitFor(`the plan has completed on ${pod}`, CLONE_MS, async () => {
-      const { instances, recovery } = await status() ?? {};
+      const recovery = (await api.get(ref, LIMIT))?.status?.recovery;
       const isDone = recovery?.plan === hash && recovery.instance === pod && !!recovery.completedAt;
-      return isDone || JSON.stringify({ recovery, instances });
+      return isDone || JSON.stringify({ recovery, members: await membersOf(world, namespace) });
     });
 
   await t.test("every member passes the GTID numbering check", async () => {
     await waitFor("the reports say so", HEAL_MS, async () => {
-      const results = (await world.list(pods, namespace)).map(({ metadata }) =>
-        parseInstanceReport(metadata.annotations?.[AGENT_REPORT_ANNOTATION])?.gtidNumbering
-      );
+      const results = (await reports()).map((report) => report?.gtidNumbering);
       return results.every((result) => result === "passed") || results.join();
     });
   });
 
   await t.test("an ONLINE member with errant transactions is not promoted, and one approval clones it", async (t) => {
-    await insertUnlogged(third, -1, `SET gtid_next = '${ERRANT}'`);
+    await third.stopAgent();
+    await joinWrongly(first, third, "UPDATE app.t SET n = n + 1");
+    // Without a writable primary, the numbering check cannot find the cause of the extra GTID.
+    await first.sql("SET GLOBAL super_read_only = ON");
+    await third.startAgent();
     const plan = await untilPlan(world, namespace, ({ action }) => action === "Reclone");
-    t.match(plan.members, [{ name: third.pod, beyond: ERRANT }]);
+    t.match(plan.members, [{ name: third.pod, fate: "Reclone", beyond: /:\d+$/ }]);
+    t.equal(await onlineIn(first), 3, "it is still in the group");
     await untilWeight(third, 1);
     await requestPrimary(third.pod);
     await waitFor("the switchover is refused", HEAL_MS, async () => {
-      const text = JSON.stringify((await status())?.warnings);
+      const text = JSON.stringify((await reports())[0]?.findings);
       return /main-2 has errant transactions\. Approve the plan/.test(text) || text;
     });
-    t.equal(await untilHealthy(world, namespace, HEAL_MS), first.pod, safety("it is not promoted"));
+    t.equal((await reports())[0]?.role, "primary", safety("it is not promoted"));
     await requestPrimary(null);
-    await first.sql("INSERT INTO app.t VALUES (2)"); // a write does not change the plan
     await approve(world, namespace, plan);
+    // MySQL Shell resets the member's GTID set, and then fails on the read-only primary.
+    await waitFor("the first clone is interrupted", HEAL_MS, async () => {
+      const [row] = await third.sql("SELECT @@gtid_executed gtids");
+      const hasFailed = third.lines.some(({ action, msg }) =>
+        action === "reclone-instance" && msg === "instance action failed"
+      );
+      return hasFailed && row?.gtids === "" || JSON.stringify(third.lines.slice(-5));
+    });
+    await first.session(["SET GLOBAL read_only = OFF", "INSERT INTO app.t (id) VALUES (2)"]);
     await untilCompleted(third, plan.hash);
     await untilHealthy(world, namespace, HEAL_MS);
     t.same([...await rowsOf(third)], [1, 2], safety("it has exactly the group's rows"));
@@ -116,8 +131,8 @@ t.test("members with wrong data", async (t) => {
     }
     t.ok(first.lines.some(({ msg }) => msg === "errant transactions saved"), "its logs are saved");
     await waitFor("no second plan is offered", HEAL_MS, async () => {
-      const { plans } = await status() ?? {};
-      return plans === undefined || JSON.stringify(plans);
+      const plan = await planOf(world, namespace);
+      return plan === undefined || JSON.stringify(plan);
     });
     await api.patch(
       ref,
@@ -130,11 +145,11 @@ t.test("members with wrong data", async (t) => {
     await untilIdle(world, namespace);
     for (const one of instances) await one.stopAgent();
     for (const one of [first, second]) await one.sql("STOP GROUP_REPLICATION");
-    await third.sql("INSERT INTO app.t VALUES (-4)");
+    await third.sql("INSERT INTO app.t (id) VALUES (-4)");
     await third.sql("STOP GROUP_REPLICATION");
     await first.session([
       "SET GLOBAL super_read_only = OFF",
-      ...[3, 4, 5].map((id) => `INSERT INTO app.t VALUES (${id})`),
+      ...[3, 4, 5].map((id) => `INSERT INTO app.t (id) VALUES (${id})`),
     ]);
     for (const one of instances) await one.startAgent();
 
@@ -171,14 +186,12 @@ t.test("members with wrong data", async (t) => {
 });
 
 /** Inserts a row on one ONLINE member only. */
-async function insertUnlogged(instance: Instance, id: number, ...before: string[]): Promise<void> {
+async function insertUnlogged(instance: Instance, id: number): Promise<void> {
   await instance.session([
     "SET SESSION sql_log_bin = 0",
     "SET @was = @@global.super_read_only",
     "SET GLOBAL super_read_only = OFF",
-    ...before,
-    `INSERT INTO app.t VALUES (${id})`,
-    "SET gtid_next = 'AUTOMATIC'",
+    `INSERT INTO app.t (id) VALUES (${id})`,
     "SET GLOBAL super_read_only = @was",
   ]);
 }

@@ -138,14 +138,20 @@ export async function runAndRecordRecoveryPlan(
   act: () => Promise<void>,
 ): Promise<void> {
   if (plan === undefined) return await act();
-  const { cluster, identity } = context.options;
-  await cluster.writeStatus(
-    "recovery",
-    (_, at) => ({ plan: plan.hash, instance: identity.podName, at, completedAt: null }),
-    context.permit.signal,
-  );
+  await recordStart(plan, context);
   await act();
   await recordCompletion(plan.hash, context);
+}
+
+export async function recordStart(
+  { action, hash }: RecoveryPlan,
+  { options: { cluster, identity }, permit }: ActionContext,
+): Promise<void> {
+  await cluster.writeStatus(
+    "recovery",
+    (_, at) => ({ plan: hash, action, instance: identity.podName, at, completedAt: null }),
+    permit.signal,
+  );
 }
 
 /** Sets status.recovery.completedAt, unless another plan or member has started meanwhile. */

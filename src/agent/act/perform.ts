@@ -39,6 +39,7 @@ import {
   rebootCluster,
   recloneInstance,
   recordCompletion,
+  recordStart,
   runAndRecordRecoveryPlan,
 } from "./forced-recovery.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
@@ -94,6 +95,7 @@ export async function perform(
     case "start-group-replication":
       return await startMember(facts, options, permit);
     case "leave-group":
+      if (action.plan !== undefined) await recordStart(action.plan, context);
       if (mustStopBeforeRejoin(requireServerUp(facts))) return await stopIfInError(facts, context);
       return await leaveGroup(options.local);
     case "set-label": {

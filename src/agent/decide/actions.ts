@@ -38,9 +38,10 @@ export type AgentAction =
    * 1. The primary's disk has failed, so the group must elect a new primary (`diskFailover`).
    * 2. The member is in ERROR, and the group is about to be rebooted from complete outage.
    * 3. The member assigns different GTIDs than its group does, and needs a clone.
-   * 4. The user has approved a plan that clones this ONLINE member.
+   * 4. The user has approved a plan that clones this ONLINE member. A `plan` is recorded as
+   *    started first.
    */
-  | { readonly type: "leave-group"; readonly diskFailover?: true }
+  | { readonly type: "leave-group"; readonly diskFailover?: true; readonly plan?: RecoveryPlan }
   | {
     readonly type: "rejoin-instance";
     readonly via: string;

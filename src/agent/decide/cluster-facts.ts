@@ -21,9 +21,13 @@ export type ClusterFacts = {
   /** Hash of the last recovery plan that was completed. */
   readonly completedPlan?: string | undefined;
   /** The recovery plan that was started last, and the Pod that runs it. */
-  readonly lastPlan?:
-    | { readonly hash: string; readonly instance: string; at: string; isCompleted: boolean }
-    | undefined;
+  readonly lastPlan?: {
+    readonly hash: string;
+    readonly action?: string | undefined;
+    readonly instance: string;
+    readonly at: string;
+    readonly isCompleted: boolean;
+  } | undefined;
   /** The servers that `verify` found different. */
   readonly differing?: readonly DifferingServer[];
   /** Pods that have errant transactions, according to status.plans. */

@@ -50,7 +50,7 @@ function decideRepair(
   const { isApproved, plan } = planRepair(facts, local, local.drift?.errant ?? "") ?? {};
   if (plan === undefined) return {};
   if (!isApproved) return { offer: { plan } };
-  const next = startRepair(facts, local);
+  const next = startRepair(facts, local, plan);
   if (typeof next !== "string") return { action: next, offer: { plan } };
   return { offer: { plan, delay: `the approved clone of this member waits until ${next}` } };
 }

@@ -182,7 +182,8 @@ function isSameVersion(
 export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts {
   const parsed = parseClusterSpec(cluster.spec);
   const { metadata, status } = cluster;
-  const { at: startedAt = "", completedAt, instance = "", plan: hash } = status?.recovery ?? {};
+  const { action, at: startedAt = "", completedAt, instance = "", plan: hash } = status?.recovery ??
+    {};
   return {
     at,
     uid: metadata.uid ?? "",
@@ -201,7 +202,7 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     completedPlan: completedAt === undefined ? undefined : hash,
     lastPlan: hash === undefined
       ? undefined
-      : { hash, instance, at: startedAt, isCompleted: completedAt !== undefined },
+      : { hash, action, instance, at: startedAt, isCompleted: completedAt !== undefined },
     differing: differingServersOf(status),
     errantMembers: (status?.plans ?? []).filter(({ action }) => action === "Reclone")
       .flatMap(({ members }) => members).filter(({ beyond }) => beyond !== undefined).map((

@@ -5,6 +5,7 @@ import t from "tap";
 import { safety } from "../../safety.ts";
 import { FORM_MS, HEAL_MS, onlineIn, startInstances, untilHealthy } from "../agent-cluster.ts";
 import { type Instance, PASSWORDS } from "../agent-instance.ts";
+import { joinWrongly } from "../agent-misnumbering.ts";
 import { approve, untilPlan } from "../agent-plans.ts";
 import { waitFor, World } from "../operator-world.ts";
 
@@ -13,27 +14,6 @@ t.setTimeout(900_000);
 const NAMESPACE = "misnumbered";
 const ROOT = { user: "root", password: PASSWORDS.root };
 const UPDATE = "UPDATE app.t SET n = n + 1";
-
-/** Provokes the MySQL bug described in src/agent/act/join-heartbeat.ts. */
-async function joinWrongly(primary: Instance, joiner: Instance): Promise<void> {
-  await joiner.sql("STOP GROUP_REPLICATION");
-  await primary.session(["SET gtid_next = 'AUTOMATIC:app'", "CREATE TABLE app.u (id INT KEY)"]);
-  const lock = await joiner.connection(ROOT);
-  await lock.query("LOCK INSTANCE FOR BACKUP");
-  await joiner.sql("START GROUP_REPLICATION");
-  await primary.sql(UPDATE);
-  const [{ gtids } = {}] = await primary.sql("SELECT @@gtid_executed gtids");
-  await waitFor("the joiner has fetched the update", HEAL_MS, async () => {
-    const rows = await joiner.sql(
-      `SELECT 1 FROM performance_schema.replication_connection_status
-        WHERE CHANNEL_NAME = 'group_replication_recovery'
-          AND GTID_SUBSET('${gtids}', CONCAT_WS(',', RECEIVED_TRANSACTION_SET, @@gtid_executed))`,
-    );
-    return rows.length > 0 || "not yet";
-  });
-  lock.end();
-  await waitFor("the joiner is ONLINE", HEAL_MS, async () => await onlineIn(joiner) === 2 || "no");
-}
 
 t.test("a member with misnumbered GTIDs leaves the group, and returns by an approved clone", async (t) => {
   const world = await World.start(t);
@@ -51,7 +31,7 @@ t.test("a member with misnumbered GTIDs leaves the group, and returns by an appr
     "INSERT INTO app.t VALUES (1, 0)",
   ]);
   await joiner.stopAgent();
-  await joinWrongly(primary, joiner);
+  await joinWrongly(primary, joiner, UPDATE);
 
   let isWriting = true;
   const connection = await primary.connection(ROOT);

@@ -16,6 +16,9 @@ export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 type Reclone = { readonly errant: string; readonly conflict: string; readonly plan?: RecoveryPlan };
 
+const REUSED_GTIDS_EVIDENCE =
+  "it left the group for a clone, and its errant GTIDs have been reused";
+
 /** The action for a diverged server, or undefined if no divergence is known. */
 export function decideWhenDiverged(
   facts: Facts,
@@ -29,6 +32,9 @@ export function decideWhenDiverged(
   if (repair?.isApproved) {
     const { isApproved: _, ...details } = repair;
     return reclone(facts, local, group, details);
+  }
+  if (errant === "" && conflict === "" && owesClone(facts, local, group)) {
+    return reclone(facts, local, group, { errant, conflict: REUSED_GTIDS_EVIDENCE });
   }
   if (errant === "" && conflict === "") return undefined;
   // The mark keeps the server out even if status.recovery is lost, as when the Cluster is recreated.
@@ -64,11 +70,16 @@ export function resumeReclone(
   local: ServerWithData,
   group: RunningGroup,
 ): AgentAction | undefined {
-  const { approvedPlan, lastPlan } = facts.cluster ?? {};
-  const isInterrupted = classifyUnfinishedPlan(facts, local) === "started" &&
-    approvedPlan === lastPlan?.hash && local.data.executed === "" &&
-    isInMetadata(group.metadata, local.member.uuid);
+  const isInterrupted = local.data.executed === "" && owesClone(facts, local, group);
   return isInterrupted ? reclone(facts, local, group, { errant: "", conflict: "" }) : undefined;
+}
+
+/** Whether this server has started a plan that clones it, and that plan is still approved. */
+function owesClone(facts: Facts, local: ServerWithData, group: RunningGroup): boolean {
+  const { approvedPlan, lastPlan } = facts.cluster ?? {};
+  return lastPlan?.action === "Reclone" && approvedPlan === lastPlan.hash &&
+    classifyUnfinishedPlan(facts, local) === "started" &&
+    isInMetadata(group.metadata, local.member.uuid);
 }
 
 /** The next step of a clone that is permitted. */

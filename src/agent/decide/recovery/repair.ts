@@ -65,8 +65,14 @@ function differingMembers(facts: Facts): DifferingServer[] {
 
 function planForDifferingMembers(facts: Facts): RecoveryPlan {
   const listed = differingMembers(facts);
+  const cost =
+    "the members leave the group, and clones replace their data. Their logs are saved, " +
+    "but rows that were written with the binary log off are lost";
   const members = listed.map(({ name }) => ({ name, fate: "Differs" as const }));
-  return withPlanHash({ action: "Reclone", seed: "", members }, listed.map(({ since }) => since));
+  return withPlanHash(
+    { action: "Reclone", seed: "", members, cost },
+    listed.map(({ since }) => since),
+  );
 }
 
 // The differing members that their plan has not cloned yet. status.recovery names the member whose
@@ -90,19 +96,27 @@ export function isKnownUnfit(facts: Facts, address: string): boolean {
  * The first step of an approved repair on an ONLINE member: a switchover if it is the primary, and
  * otherwise leaving the group. Returns the reason instead if the member must wait.
  */
-export function startRepair(facts: Facts, { member }: RunningServer): AgentAction | string {
+export function startRepair(
+  facts: Facts,
+  { member }: RunningServer,
+  plan: RecoveryPlan,
+): AgentAction | string {
   const others = member.members.filter(({ uuid }) => uuid !== member.uuid);
   // A member that leaves next to an unreachable one could take the quorum with it.
   const unsteady = others.find(({ state }) => state !== "ONLINE");
   if (unsteady !== undefined) return `${podNameOf(facts, addressOf(unsteady))} is ONLINE`;
   const [donor] = others.map(addressOf).filter((address) => !isKnownUnfit(facts, address));
   if (donor === undefined) return "a member with intact data is ONLINE";
-  if (facts.self.multiPrimary) return { type: "leave-group" };
+  // The group may reuse errant GTIDs once the member has left. Only the record then shows that the
+  // member needs a clone.
+  const isErrant = plan.members.some(({ beyond }) => beyond !== undefined);
+  const leave = { type: "leave-group", ...isErrant && { plan } } as const;
+  if (facts.self.multiPrimary) return leave;
   if (isPrimary(member)) return { type: "set-primary", to: donor };
   const [primary] = primariesOf(member);
   return primary === undefined || isKnownUnfit(facts, addressOf(primary))
     ? "a member with intact data is the primary. Switch over to such a member"
-    : { type: "leave-group" };
+    : leave;
 }
 
 /**

@@ -40,7 +40,7 @@ const left = (online: Facts, changes: Partial<Facts> = {}): Facts =>
 const started = (facts: Facts, ordinal: number, isCompleted = false): Facts => {
   const hash = facts.cluster?.approvedPlan ?? "";
   return withCluster(facts, {
-    lastPlan: { hash, instance: `main-${ordinal}`, at: SINCE, isCompleted },
+    lastPlan: { hash, action: "Reclone", instance: `main-${ordinal}`, at: SINCE, isCompleted },
     ...isCompleted && { completedPlan: hash },
   });
 };
@@ -75,7 +75,11 @@ export const REPAIR: readonly Row[] = [
     facts: withCluster(errant(2), { recovery: { completeOutage: "Manual", diverged: "Reclone" } }),
     expect: { type: "steady" },
   },
-  { name: "the errant member's plan is approved", facts: approved(errant(2)), expect: LEAVE },
+  {
+    name: "the errant member's plan is approved",
+    facts: approved(errant(2)),
+    expect: { ...LEAVE, plan: { action: "Reclone" } },
+  },
   {
     name: "the same approval clones the errant member after it has left",
     facts: left(errant(2), AHEAD),
@@ -92,6 +96,25 @@ export const REPAIR: readonly Row[] = [
       conflict: `${OWN} are not in its binary logs`,
       plan: { members: [{ fate: "Differs", beyond: OWN }] },
     },
+  },
+  {
+    name: "the errant member is cloned although the group has reused its GTIDs since it left",
+    facts: started(left(errant(2)), 2),
+    expect: { ...CLONE, conflict: "have been reused" },
+  },
+  {
+    name: "an unfinished reboot is no reason for a clone",
+    facts: withCluster(out(), {
+      approvedPlan: "1",
+      lastPlan: {
+        hash: "1",
+        action: "RestartGroup",
+        instance: "main-2",
+        at: SINCE,
+        isCompleted: false,
+      },
+    }),
+    expect: { type: "start-group-replication" },
   },
   {
     name: "the member has more errant transactions than were approved",
