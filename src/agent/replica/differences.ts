@@ -159,7 +159,7 @@ function describeAccountChange(
   if (original.rights.join("\n") !== copy.rights.join("\n")) return "has other privileges or roles";
   return isDeclared || original.login === copy.login
     ? undefined
-    : "has another password or way to log in";
+    : "has another password, plugin or limit";
 }
 
 /** One sentence for each topic, each followed by its remedy. */

@@ -7,7 +7,7 @@ import { readSettings, type Settings } from "./settings.ts";
 
 export type InventoryAccount = AccountName & {
   readonly isLocked: boolean;
-  /** A digest of the plugin, the password and the TLS requirements. */
+  /** A digest of the plugin, the password, the TLS requirements and the account's limits. */
   readonly login: string;
   /** The privileges, partial revokes, roles and default roles, sorted. */
   readonly rights: readonly string[];
@@ -27,7 +27,8 @@ const RECORD = `User_attributes->'$.metadata."${ACCOUNT_ATTRIBUTE}"'`;
 const ACCOUNTS_SQL = `
   SELECT CONVERT(User USING utf8mb4) user, Host host, account_locked = 'Y' locked,
       SHA2(CONCAT_WS(0x00, plugin, authentication_string, password_expired, ssl_type, ssl_cipher,
-        x509_issuer, x509_subject), 256) login,
+        x509_issuer, x509_subject, max_questions, max_updates, max_connections, max_user_connections,
+        password_lifetime, User_attributes->>'$.Password_locking'), 256) login,
       User_attributes->>'$.Restrictions' revokes,
       (SELECT GROUP_CONCAT(DEFAULT_ROLE_USER, '@', DEFAULT_ROLE_HOST ORDER BY DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST)
          FROM mysql.default_roles r WHERE r.USER = u.User AND r.HOST = u.Host) roles,

@@ -29,7 +29,7 @@ t.test("accounts are compared unless a User or the user has decided", async (t) 
     [[app], [app], []],
     [[app], [], ["app@% is missing here"]],
     [[], [app], ["app@% exists only here"]],
-    [[app], [account("app", { login: "b" })], ["app@% has another password or way to log in"]],
+    [[app], [account("app", { login: "b" })], ["app@% has another password, plugin or limit"]],
     [[app], [account("app", { rights: ["SELECT"] })], ["app@% has other privileges or roles"]],
     [[app], [account("app", { isLocked: true })], ["app@% is locked only here"]],
     [[account("app", { isLocked: true })], [app], ["app@% is locked only at the source"]],
