@@ -16,6 +16,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   agent: 3,
   backup: 3,
   plugin: 3,
+  verify: 3,
   cli: 4,
 };
 const TOP_LAYER = 4;
@@ -194,7 +195,7 @@ function importViolations(source: Source, target: string): string[] {
   if (to >= from) return [`${source.path} imports up or sideways: ${path}`];
   const mysqlFile = /^src\/mysql\/(.*)$/.exec(path)?.[1];
   if (
-    mysqlFile && !["agent", "backup", "plugin"].includes(folderOf(source.path)) &&
+    mysqlFile && !["agent", "backup", "plugin", "verify"].includes(folderOf(source.path)) &&
     from !== TOP_LAYER &&
     !PURE_MYSQL.includes(mysqlFile)
   ) {

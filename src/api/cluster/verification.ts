@@ -21,7 +21,7 @@ export const verificationRequestSchema = z.object({
 const differenceSchema = z.object({
   /** Such as "table shop.orders" or "trigger shop.audit". */
   object: z.string(),
-  servers: z.array(z.string()),
+  server: z.string(),
   /** The majority, or else the primary's side. */
   differFrom: z.array(z.string()),
   /** The key range of the differing rows, or how the definition differs. */
