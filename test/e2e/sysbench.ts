@@ -57,7 +57,7 @@ export async function sysbench(database: Database, what: SysbenchRun): Promise<S
   }
 }
 
-function parseSysbenchOutput(text: string): SysbenchResult {
+export function parseSysbenchOutput(text: string): SysbenchResult {
   const number = (pattern: RegExp): number => Number(pattern.exec(text)?.[1]);
   return {
     transactions: number(/transactions: +(\d+)/),
