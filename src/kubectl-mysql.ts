@@ -24,6 +24,7 @@ const PLUGIN_FLAGS = {
   schedule: text,
   database: text,
   definer: text,
+  load: text,
 } as const;
 
 const usage = (): string =>
@@ -48,10 +49,10 @@ async function main(args: string[]): Promise<number> {
   }
   const flags = (Object.keys(KUBECTL_FLAGS) as (keyof typeof KUBECTL_FLAGS)[])
     .flatMap((name) => values[name] === undefined ? [] : [`--${name}=${values[name]}`]);
-  const { database, definer, follow, replica, schedule } = values;
-  const options = { database, definer, follow, replica, schedule };
+  const { database, definer, follow, load, replica, schedule } = values;
+  const options = { database, definer, follow, load, replica, schedule };
   const outcome = await command.run(new Kubectl(flags), names, options);
-  (outcome.code ? process.stderr : process.stdout).write(outcome.text);
+  (outcome.code && !outcome.isResult ? process.stderr : process.stdout).write(outcome.text);
   return outcome.code ?? 0;
 }
 

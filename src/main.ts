@@ -121,6 +121,10 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
     const { runCopy } = await import("./run-copy.ts");
     return await runCopy({ ...command.config, env, log, clock }, signal);
   }
+  if (command.type === "verify") {
+    const { runVerify } = await import("./run-verify.ts");
+    return await runVerify({ ...command.config, env, log, clock }, signal);
+  }
   if (command.type === "agentInit") {
     const { runAgentInit } = await import("./run-agent-init.ts");
     return await runAgentInit(command.config, { log, clock }, signal);

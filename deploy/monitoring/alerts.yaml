@@ -27,13 +27,18 @@ spec:
           # The excluded reasons are the user's choice, harmless, or have an alert of their own.
           expr: >-
             max by (namespace, cluster, reason) (mysql_operator_cluster_warning{
-              reason!~"SingleMember|EvenMembers|EphemeralStorage|DrainRefused|ArchiveLate|NoBackup",
+              reason!~"SingleMember|EvenMembers|EphemeralStorage|DrainRefused|ArchiveLate|NoBackup|DataDiffers",
               reason!~"SourceUnreachable|SourceLogsPurged|ReplicationStopped|ReplicaDiverged|ReplicaLagging|SourceStillWritten"
             }) == 1
           for: 15m
           labels: { severity: warning }
           annotations:
             summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} reports {{ $labels.reason }}."
+        - alert: MySQLDataDiffers
+          expr: max by (namespace, cluster) (mysql_operator_cluster_differing_servers) > 0
+          labels: { severity: critical }
+          annotations:
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has a server whose data differs."
         - alert: MySQLMemberLags
           # On a standby, a member's lag counts from the commit at the source, so it includes the standby's own lag.
           expr: >-

@@ -1,5 +1,5 @@
-// The flags of the `backup` subcommands that run in Jobs. No flag holds a credential or password. A
-// flag gives only the path of the mounted file that holds it.
+// The flags of the commands that run in Jobs. No flag holds a credential or password. A flag gives
+// only the path of the mounted file that holds it.
 
 import { z } from "zod";
 import { agentFlagDefinitions } from "./agent-flags.ts";
@@ -7,6 +7,7 @@ import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { UNFIT_MEMBERS_VARIABLE } from "../api/backup/backup.ts";
 import { copyRequestSchema } from "../api/backup/initial-copy.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
+import { verificationRequestSchema } from "../api/cluster/verification.ts";
 import { anyStringSchema, definePathFlag, enumFlagSchema, nonEmptyStringSchema } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
@@ -68,6 +69,17 @@ export const copyFlagDefinitions = {
     at.source,
     "Mount point of the source's credentials.",
   ),
+  ...jobFlagDefinitions,
+} as const;
+
+export const verifyFlagDefinitions = {
+  request: {
+    name: "request",
+    type: "JSON",
+    description: "The servers to compare, and the limit on the load.",
+    schema: json(verificationRequestSchema, "a comparison request in JSON format"),
+  },
+  sourceDirectory: copyFlagDefinitions.sourceDirectory,
   ...jobFlagDefinitions,
 } as const;
 

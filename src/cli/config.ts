@@ -8,7 +8,11 @@
 import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
 import { agentFlagDefinitions } from "./agent-flags.ts";
-import { backupFlagDefinitions, copyFlagDefinitions } from "./backup-flags.ts";
+import {
+  backupFlagDefinitions,
+  copyFlagDefinitions,
+  verifyFlagDefinitions,
+} from "./backup-flags.ts";
 import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
 import {
   type BackupExtractConfig,
@@ -40,6 +44,7 @@ export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
 export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
 export type BackupCommandConfig = FlagValues<typeof backupFlagDefinitions>;
 export type CopyCommandConfig = FlagValues<typeof copyFlagDefinitions>;
+export type VerifyCommandConfig = FlagValues<typeof verifyFlagDefinitions>;
 
 /** The commands that a user runs outside Kubernetes. */
 export type OfflineBackupCommand =
@@ -56,6 +61,7 @@ export type ParsedCommand =
     readonly config: BackupCommandConfig;
   }
   | { readonly type: "copy"; readonly config: CopyCommandConfig }
+  | { readonly type: "verify"; readonly config: VerifyCommandConfig }
   | OfflineBackupCommand
   | { readonly type: "print"; readonly text: string };
 
@@ -81,6 +87,7 @@ export const USAGE_TEXT = `Usage:
   backup replay        replay binary logs on a restored backup (point-in-time recovery)
   backup copy          check a running server and copy it to a volume
   backup remove        delete a Backup's data from the storage
+  verify               compare a Cluster's data; kubectl mysql verify starts it
   version              print the version
 Run a command with --help to list its flags.`;
 
@@ -94,7 +101,7 @@ export const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATO
 /** Parses a command line. @throws UsageError, for which the program exits with code 2 */
 export function parseCommandLine(line: CommandLine): ParsedCommand {
   const [role, ...rest] = line.args;
-  if ((role === "agent" || role === "backup") && isMinimalImage(line.env)) {
+  if ((role === "agent" || role === "backup" || role === "verify") && isMinimalImage(line.env)) {
     throw new UsageError(
       `The minimal image runs only the operator: run "${role}" from the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`,
     );
@@ -107,6 +114,8 @@ export function parseCommandLine(line: CommandLine): ParsedCommand {
       return agentCommand(line, rest);
     case "backup":
       return backupCommand(line, rest);
+    case "verify":
+      return verifyCommand({ args: rest, env: line.env });
     case "version":
     case "--version":
       return { type: "print", text: OPERATOR_VERSION };
@@ -205,6 +214,14 @@ function copyCommand(sources: Pick<CommandLine, "args" | "env">): ParsedCommand 
     return { type: "print", text: `backup copy [flags]\n${help}` };
   }
   return { type: "copy", config: withVerbosity(readFlags(copyFlagDefinitions, sources)) };
+}
+
+function verifyCommand(sources: Pick<CommandLine, "args" | "env">): ParsedCommand {
+  if (wantsHelp(sources.args)) {
+    const help = renderFlagHelp(Object.values(verifyFlagDefinitions));
+    return { type: "print", text: `verify [flags]\n${help}` };
+  }
+  return { type: "verify", config: withVerbosity(readFlags(verifyFlagDefinitions, sources)) };
 }
 
 function offlineCommand(

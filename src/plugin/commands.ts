@@ -18,6 +18,7 @@ import { exportDump } from "./transfer/export.ts";
 import { importDump } from "./transfer/import.ts";
 import { connectThroughKubectl } from "./transfer/members.ts";
 import { createProgress } from "./transfer/progress.ts";
+import { verifyCluster } from "./verify.ts";
 
 export type PluginCommandOptions = {
   readonly replica: boolean;
@@ -25,8 +26,14 @@ export type PluginCommandOptions = {
   readonly schedule: string | undefined;
   readonly database: string | undefined;
   readonly definer: string | undefined;
+  readonly load?: string | undefined;
 };
-export type PluginCommandResult = { readonly text: string; readonly code?: number };
+export type PluginCommandResult = {
+  readonly text: string;
+  readonly code?: number;
+  /** Sends the text to the standard output, although the exit code is not 0. */
+  readonly isResult?: boolean;
+};
 type Run = (
   kubectl: Kubectl,
   names: readonly string[],
@@ -60,6 +67,17 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
     names: "CLUSTER FILE",
     summary: "dump all databases, or --database NAME, to a new .sql, .gz or .zst file",
     run: transfer(exportDump),
+  },
+  "verify": {
+    names: "CLUSTER",
+    summary: "compare the data of the members, and of a standby's source; accepts --load PERCENT",
+    run: (kubectl, [name = ""], { load }) =>
+      verifyCluster({
+        read: () => getCluster(kubectl, name),
+        annotate: (...annotations) => annotate(kubectl, name, ...annotations),
+        progress: (line) => process.stderr.write(line),
+        clock: systemClock,
+      }, load),
   },
   "primary": { names: "POD", summary: "make this Pod the primary (a switchover)", run: setPrimary },
   "plan approve": {
@@ -181,8 +199,8 @@ function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): PluginComm
   return { text: `switchover requested; follow it with kubectl mysql status ${name}\n` };
 }
 
-function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
-  kubectl.run(["annotate", "--overwrite", "mysqlclusters.mysql.oracle.com", cluster, annotation]);
+function annotate(kubectl: Kubectl, cluster: string, ...pairs: string[]): void {
+  kubectl.run(["annotate", "--overwrite", "mysqlclusters.mysql.oracle.com", cluster, ...pairs]);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import type { ReplicaStatus } from "../api/cluster/status.ts";
+import { type Verification, verificationOf } from "../api/cluster/verification.ts";
 import type { ConditionType } from "../api/conditions.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import type { RecoveryPlan } from "../api/agent/recovery-plan.ts";
@@ -36,6 +37,7 @@ export function renderClusterStatus(
   extras: ClusterLagAndEvents,
 ): string {
   const { conditions = [], instances = [], plans = [], warnings = [] } = status ?? {};
+  const verification = verificationOf(status);
   const ready = conditions.find(({ type }) => type === "Ready");
   const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
     const lag = extras.lag.get(name);
@@ -52,6 +54,7 @@ export function renderClusterStatus(
       : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...rows]),
     renderReplica(status?.replica, spec?.replica?.delaySeconds),
     renderWindow(status?.recoveryWindow),
+    verification === undefined ? "" : describeVerification(verification),
     columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
     columns(warnings.map(({ message, reason }) => ["Warning", reason, message])),
     ...plans.map((plan) => renderRecoveryPlan(metadata.name, plan)),
@@ -81,6 +84,21 @@ function renderWindow(window: RecoveryWindow | undefined): string {
   return earliest === undefined
     ? `Recovery window: none until a new backup is taken; binary logs are archived up to ${latest}`
     : `Recovery window: ${earliest} to ${latest}`;
+}
+
+/** One line with the progress or the result of the last comparison of the data. */
+export function describeVerification(
+  { completedAt, message, report, state }: Verification,
+): string {
+  if (state !== "Running") return `Last comparison: ${state} at ${completedAt}. ${message}`;
+  if (!report?.tables) return `${message}`;
+  const { comparedRows, comparedTables, differences, omitted, phase, rows, tables } = report;
+  const found = differences.length + omitted;
+  return `Comparing ${phase === "source" ? "with the source" : "the members"}: ` +
+    `${comparedTables} of ${tables} tables, ${comparedRows} of about ${
+      Math.max(rows, comparedRows)
+    } rows` +
+    (found === 0 ? "" : `, differences: ${found}`);
 }
 
 export function renderRecoveryPlan(

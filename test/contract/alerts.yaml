@@ -13,9 +13,17 @@ tests:
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="off", type="Ready", reason="Stopped"}', values: "0x31" }
       - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="good", reason="SingleMember"}', values: "1x31" }
       - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="full", reason="ConnectionsExhausted"}', values: "1x31" }
+      - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="odd", reason="DataDiffers"}', values: "1x31" }
+      - { series: 'mysql_operator_cluster_differing_servers{namespace="db", cluster="odd"}', values: "1x31" }
+      - { series: 'mysql_operator_cluster_differing_servers{namespace="db", cluster="good"}', values: "0x31" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="a"}', values: "1x31" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="b"}', values: "0x31" }
     alert_rule_test:
+      - eval_time: 1m
+        alertname: MySQLDataDiffers
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: db, cluster: odd }
+            exp_annotations: { summary: Cluster db/odd has a server whose data differs. }
       - eval_time: 1m
         alertname: MySQLClusterNotAvailable
         exp_alerts: []

@@ -119,6 +119,8 @@ t.test("change a running Cluster", async (t) => {
   const before = (await uids()).split(" ");
   await follow("deploy/docs/operations.md#rolling-restart");
   t.strictSame((await uids()).split(" ").filter((uid) => before.includes(uid)), []);
+  t.match(await follow("deploy/docs/verify.md#compare-the-data"), /^Equal: /m);
+  t.match(await follow("deploy/docs/verify.md#compare-without-the-plugin"), /^Equal$/m);
   await follow("deploy/docs/operations.md#switchover");
   await waitUntilRight(MAIN, 3);
   t.equal(await primaryOf(MAIN), "main-1");

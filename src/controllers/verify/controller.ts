@@ -1,0 +1,110 @@
+// The controller that starts the Job which compares a Cluster's data, and turns the Job's report
+// into `status.verification`.
+
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { verificationOf } from "../../api/cluster/verification.ts";
+import { clusters } from "../../api/group.ts";
+import { jobs } from "../../api/kinds.ts";
+import { describeError } from "../../base/errors.ts";
+import { sameJson } from "../../base/json.ts";
+import { ApiError } from "../../kube/api-error.ts";
+import { keyOf } from "../../kube/store.ts";
+import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
+import {
+  type JobReconcileContext,
+  lookUpClusterAndStatefulSet,
+  ownerIndexKeysOf,
+} from "../jobs/job-controller.ts";
+import { listPodsOfJobs } from "../jobs/storage-job.ts";
+import type { ControllerOptions } from "../options.ts";
+import { type KubeWrite, performWrites } from "../write/apply.ts";
+import { WebhookMutationCache } from "../write/overruled.ts";
+import { WriteResponseCache } from "../write/recent-writes.ts";
+import { finish, planVerification, type VerificationPlan } from "./plan.ts";
+
+/** An admission policy or a quota has refused the Job. */
+const REFUSAL_STATUSES = [400, 403, 422];
+
+export function createVerificationController(options: ControllerOptions): Controller {
+  const { clock, stores } = options;
+  const caches = {
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+  };
+  const owner = `${clusters.kind} `;
+  return new Controller({
+    ...options,
+    name: "verification",
+    sources: [{ type: clusters, keys: (cluster) => [keyOf(cluster)] }, {
+      type: jobs,
+      keys: (job) =>
+        ownerIndexKeysOf(job).flatMap((key) =>
+          key.startsWith(owner) ? key.slice(owner.length) : []
+        ),
+    }],
+    async reconcile(key, { log }, signal) {
+      const stored = stores.of(clusters).get(key);
+      if (stored === undefined || stored.metadata.deletionTimestamp !== undefined) return {};
+      return await reconcile({ ...options, ...caches, log }, caches.recent.latest(stored), signal);
+    },
+  });
+}
+
+async function reconcile(
+  context: JobReconcileContext,
+  cluster: Cluster,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  const { client, clock, recorder } = context;
+  const { name, namespace } = cluster.metadata;
+  const stored = verificationOf(cluster.status);
+  // The cache may not have a new Job yet, which would then count as deleted.
+  const job = stored?.state === "Running" && stored.job !== undefined
+    ? await client.of(jobs).get({ name: stored.job, namespace }, signal)
+    : undefined;
+  const own = job === undefined ? [] : [job];
+  const planned = planVerification({
+    ...lookUpClusterAndStatefulSet(context, cluster, name),
+    cluster,
+    jobs: own,
+    pods: await listPodsOfJobs(client, own, signal),
+  }, clock.now());
+  const { event, next, recheckAfterMs } = await createJob(context, planned, signal);
+  if (next !== undefined && !sameJson(stored, next)) {
+    // In a merge patch, null removes a field. The patch fails if the Cluster has changed.
+    const fields = Object.entries({ ...stored, ...next })
+      .map(([field]) => [field, Reflect.get(next, field) ?? null]);
+    const body = { status: { verification: { report: null, ...Object.fromEntries(fields) } } };
+    const how = { type: "patch", resource: clusters, subresource: "status" } as const;
+    await write(context, { ...how, object: cluster, body, reason: "a comparison" }, signal);
+    if (event !== undefined) recorder.emit(cluster, event);
+  }
+  return recheckAfterMs === undefined ? {} : { requeueAfterMs: recheckAfterMs };
+}
+
+/** Returns the plan to record, which ends the comparison if its Job is refused. */
+async function createJob(
+  context: JobReconcileContext,
+  plan: VerificationPlan,
+  signal: AbortSignal,
+): Promise<VerificationPlan> {
+  const { create: object, next } = plan;
+  if (object === undefined || next === undefined) return plan;
+  try {
+    const how = { type: "create", resource: jobs, mayExist: true } as const;
+    await write(context, { ...how, object, reason: "a comparison" }, signal);
+    return plan;
+  } catch (error) {
+    if (!(error instanceof ApiError) || !REFUSAL_STATUSES.includes(error.httpStatus)) throw error;
+    return finish({ ...next, job: undefined }, describeError(error), context.clock.now());
+  }
+}
+
+async function write(
+  context: JobReconcileContext,
+  action: KubeWrite,
+  signal: AbortSignal,
+): Promise<void> {
+  const { failure } = await performWrites([action], context, signal);
+  if (failure !== undefined) throw failure.error;
+}

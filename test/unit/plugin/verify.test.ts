@@ -1,0 +1,69 @@
+// What `kubectl mysql verify` requests, prints and exits with.
+
+import t from "tap";
+import type { Cluster } from "../../../src/api/cluster/cluster.ts";
+import { KubectlError } from "../../../src/plugin/kubectl.ts";
+import { verifyCluster } from "../../../src/plugin/verify.ts";
+import { skippingClock } from "../verify/builders.ts";
+
+const report = {
+  ...{ isComplete: false, phase: "members", tables: 4, comparedTables: 1 },
+  ...{ rows: 900, comparedRows: 300, omitted: 0 },
+  ...{ differences: [], undecided: [], different: [], equal: [] },
+};
+const OLD = { state: "Equal", differing: [], request: "old", message: "stale" };
+const RUNNING = { ...OLD, state: "Running", request: "new", job: "j", startedAt: "noon", report };
+
+/** Each read returns the next status, and the last one stays. */
+async function run(statuses: (object | undefined)[], load?: string) {
+  const [annotations, lines]: [string[], string[]] = [[], []];
+  const read = (): Cluster => {
+    const verification = statuses.length > 1 ? statuses.shift() : statuses[0];
+    if (verification instanceof Error) throw verification;
+    return { status: { verification } } as Cluster;
+  };
+  const result = await verifyCluster({
+    read,
+    annotate: (...given) => annotations.push(...given),
+    progress: (line) => lines.push(line),
+    clock: skippingClock(),
+  }, load);
+  return { ...result, annotations, lines };
+}
+
+t.test("it ignores an earlier result, shows progress and outlasts an API error", async (t) => {
+  const equal = { ...RUNNING, state: "Equal", message: "all is well" };
+  const result = await run([OLD, OLD, RUNNING, new KubectlError("away"), RUNNING, equal], "50");
+  t.match(result.annotations, [/^mysql.oracle.com\/verify=\d/, "mysql.oracle.com/verify-load=50"]);
+  t.strictSame(result.lines, ["Comparing the members: 1 of 4 tables, 300 of about 900 rows\n"]);
+  t.strictSame([result.code, result.text], [0, "Equal: all is well\n"]);
+});
+
+t.test("it prints each difference with its key range, and what was not compared", async (t) => {
+  const detail = "rows differ: id from 1 to 9";
+  const differences = [{ object: "table a.b", server: "m-2", differFrom: ["m-0", "m-1"], detail }];
+  const found = { ...report, differences, omitted: 2, undecided: ["Table a.c: lags"] };
+  const result = await run([OLD, { ...RUNNING, state: "Different", message: "m", report: found }]);
+  t.equal(result.code, 1);
+  t.strictSame(result.text.split("\n").filter(Boolean), [
+    "OBJECT     ON   DIFFERS FROM  DETAIL",
+    "table a.b  m-2  m-0,m-1       rows differ: id from 1 to 9",
+    "2 more differences: kubectl logs job/j",
+    "Not compared: Table a.c: lags",
+    "Different: m",
+  ]);
+});
+
+t.test("it follows a running comparison instead of requesting another", async (t) => {
+  const result = await run([RUNNING, { ...RUNNING, state: "Undecided" }]);
+  t.strictSame([result.code, result.annotations], [3, []]);
+  t.strictSame(result.lines, ["Following the comparison that started at noon\n"]);
+});
+
+t.test("it fails without an answer, and refuses a wrong load", async (t) => {
+  t.match(await run([OLD]), { code: 3, text: /^The operator has not started/ });
+  t.match(await run([undefined]), { code: 3 });
+  await t.rejects(run([OLD, new KubectlError("away")]), /away/);
+  const refused = await run([OLD], "20%");
+  t.strictSame([refused.code, refused.annotations], [2, []]);
+});
