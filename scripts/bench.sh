@@ -15,6 +15,9 @@
 #   backup [--mb 200] [--times 10] [--minutes 60]
 #       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
 #       and the time to replay that many minutes of archived binary logs.
+#   verify [--rows 200000] [--runs 3] [--seconds 30] [--load 20]
+#       Time and memory of comparing that many rows and ten times as many, and the throughput that
+#       sysbench keeps meanwhile. Three members without Pods; about 10 minutes.
 #
 # The following take up to about 10 minutes each on a local three-node cluster named PREFIX
 # (default: bench). A running cluster is reused. It is kept after an error or with KEEP_CLUSTER=1.
@@ -145,7 +148,7 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | operator | switchover | watch) ;;
+  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | operator | switchover | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
@@ -160,11 +163,12 @@ case $1 in
     on_cluster "$@" --go "$go_pool" --hikari "$java_pool"
     exit ;;
   backup) need_programs zstd:zstd ;;
+  verify) need_programs sysbench:sysbench ;;
 esac
 name=$1
 shift
 "$HERE/root.sh" >/dev/null
-[ "$name" = backup ] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
+[[ $name = backup || $name = verify ]] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
 if [ "$name" = watch ]; then
   mkdir -p "$CACHE"
   peer_go=$(go_program client-go)

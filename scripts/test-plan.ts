@@ -235,7 +235,15 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     minutes: 10,
     steps: [{
       ...SERIAL_E2E,
-      files: e2e("expelled-primary", "api-down", "chaos", "recovery-plans", "plugin", "pools"),
+      files: e2e(
+        "expelled-primary",
+        "api-down",
+        "chaos",
+        "recovery-plans",
+        "plugin",
+        "pools",
+        "verify",
+      ),
     }],
   },
   {
