@@ -221,7 +221,7 @@ await t.test("a source that is restored from a snapshot has reused GTIDs", async
   await source.stop();
   await cp(data, snapshot, { recursive: true });
   await source.start();
-  await atSource("FLUSH BINARY LOGS", insert(30));
+  await atSource(insert(30));
   const [{ executed } = {}] = await source.query("SELECT @@gtid_executed executed");
   await untilRow(instances, 30);
   await untilRecorded(String(executed));
@@ -233,7 +233,7 @@ await t.test("a source that is restored from a snapshot has reused GTIDs", async
     await atSource(insert(31), insert(32));
   });
   const { replica } = await site.until(/ReplicaDiverged: The source has lost/);
-  t.equal(replica?.errant, String(executed).replace(/:1-/, ":"));
+  t.equal(replica?.errant, String(executed));
   t.notOk((await rowsOf(await primary())).has(32), safety("it does not follow"));
   await copyAgain();
 });

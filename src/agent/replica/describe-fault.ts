@@ -10,8 +10,8 @@ export function describeFault({ cause, gtids }: SiteFault): string {
     case "Anonymous":
       return "The source has committed a transaction without a GTID, which this Cluster cannot receive";
     case "Reused":
-      return `The source has lost ${listed}, which this Cluster has, and gives these GTIDs to ` +
-        "other transactions, which replication would skip";
+      return `The source has lost some or all of ${listed}, which this Cluster has. It gives their ` +
+        "GTIDs to other transactions, which replication would skip";
     case "RolledBack":
       return `This site has lost its transactions ${listed}, which the peer has`;
     case "Errant":

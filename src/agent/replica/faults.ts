@@ -180,6 +180,7 @@ export function deriveSourceSeen(facts: SiteFacts): SourceSeen | undefined {
   return {
     at: time,
     server: source.uuid,
+    bootedAt: history.bootedAt,
     log: history.log,
     position: history.position,
     gtids: foreignGtids(facts, source.executed),

@@ -23,6 +23,7 @@ const sourceSeenSchema = z.object({
   at: z.string(),
   /** The server's UUID, its binary log position, and GTIDs that precede that position. */
   server: z.string(),
+  bootedAt: z.number(),
   log: z.number(),
   position: z.number(),
   gtids: z.string(),

@@ -11,6 +11,8 @@ import { groupStartOf, readSiteRecord, type SourceSeen } from "./site-record.ts"
 import type { SourceState } from "./source-state.ts";
 
 export type SourceHistory = {
+  /** When the server started, in seconds since 1970. */
+  readonly bootedAt: number;
   /** The number of the active binary log, and the offset in it. */
   readonly log: number;
   readonly position: number;
@@ -19,7 +21,10 @@ export type SourceHistory = {
   /** See `groupStartOf`. Empty unless the source is an ONLINE member of a group. */
   readonly start: string;
   readonly restarts: readonly ForcedRestart[];
-  /** The GTID set with which the last seen log ended. Undefined while that log still grows. */
+  /**
+   * The GTID set with which the last seen log ended, or undefined while that log still grows. If the
+   * logs went backwards, only the transactions that precede all of them are certain.
+   */
   readonly keptInLogs: string | undefined;
   readonly hasAnonymous: boolean;
   /** A peer's channel from this site, and then what the peer has recorded about this site. */
@@ -34,6 +39,9 @@ export type HistoryQuery = {
   readonly executed: string;
 };
 
+const SERVER_SQL = `
+  SELECT @@global.gtid_mode mode, @@version version, UNIX_TIMESTAMP() - VARIABLE_VALUE bootedAt
+    FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'`;
 const START_SQL = `
   SELECT VIEW_ID viewId FROM performance_schema.replication_group_member_stats
     JOIN performance_schema.replication_group_members USING (MEMBER_ID)
@@ -47,19 +55,21 @@ export async function readSourceHistory(
   query: HistoryQuery,
 ): Promise<SourceHistory> {
   const { isPeer, seen, source } = query;
-  const [{ mode, version } = {}] = await session.query(
-    "SELECT @@global.gtid_mode mode, @@version version",
-  );
+  const [{ bootedAt, mode, version } = {}] = await session.query(SERVER_SQL);
   const owned = await readOwnedGtids(session);
   const [status] = await session.query(
     /^(5|8\.[01])\./.test(String(version)) ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS",
   );
   if (status === undefined) throw new Error("its binary log is turned off");
-  const at = { log: numberOf(status.File), position: Number(status.Position) };
+  const at = {
+    bootedAt: Number(bootedAt),
+    log: numberOf(status.File),
+    position: Number(status.Position),
+  };
   const isMember = source.groupName !== "";
   const [view] = isMember ? await session.query(START_SQL) : [];
   const last = seen?.server === source.uuid ? seen : undefined;
-  const isRewound = last !== undefined && (at.log - last.log || at.position - last.position) < 0;
+  const isRewound = last !== undefined && isBefore(at, last);
   // Every change of gtid_mode starts a new log.
   const isUnchanged = last?.log === at.log && !isRewound && mode === "ON";
   const logs = isUnchanged
@@ -86,6 +96,14 @@ export async function readSourceHistory(
       },
     },
   };
+}
+
+type LogPosition = Pick<SourceHistory, "bootedAt" | "log" | "position">;
+
+/** A server starts a new log when it starts, so one with the same number has replaced the old one. */
+function isBefore(now: LogPosition, last: LogPosition): boolean {
+  if (now.log !== last.log) return now.log < last.log;
+  return now.position < last.position || Math.abs(now.bootedAt - last.bootedAt) > 1;
 }
 
 /** The GTIDs of the transactions that are committing. Read them before gtid_executed. */

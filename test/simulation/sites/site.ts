@@ -225,6 +225,7 @@ export class Site {
         purged: "",
       };
     const history = !source.isReachable ? undefined : {
+      bootedAt: 0,
       log: 1,
       position: 4,
       committing: source.executed,

@@ -33,6 +33,7 @@ const upTo = (last: number) => `${OTHER}:1-${last}`;
 const SEEN: SourceSeen = {
   at: "2026-01-01T00:00:00Z",
   server: OTHER,
+  bootedAt: 0,
   log: 3,
   position: 100,
   gtids: upTo(9),
@@ -43,6 +44,7 @@ const SEEN: SourceSeen = {
   losses: 0,
 };
 const HISTORY: SourceHistory = {
+  bootedAt: 0,
   log: 3,
   position: 100,
   committing: upTo(9),
@@ -219,7 +221,7 @@ t.test("a site with a lasting fault opens only by a plan that names the fault", 
   const reopening = [peer({ holder: SELF }), holder];
   const rows: [Change[], RegExp][] = [
     [[quiet, fault("Anonymous", "")], /transaction without a GTID/],
-    [[quiet, fault("Reused")], new RegExp(`source has lost ${OTHER}:9`)],
+    [[quiet, fault("Reused")], new RegExp(`source has lost some or all of ${OTHER}:9`)],
     [[away(), fault("Reused")], /source has lost/],
     [[...reopening, fault("RolledBack", `${SELF}:6-7`)], new RegExp(`${SELF}:6-7, which the peer`)],
   ];
