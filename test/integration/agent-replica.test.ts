@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
+import { APPROVE_PLAN_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { quoteSql } from "../../src/mysql/accounts/accounts.ts";
 import { safety } from "../safety.ts";
 import {
@@ -40,7 +40,7 @@ t.test("a standby follows a plain server through faults, and then cuts over", as
   await atSource(
     "SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF, GLOBAL event_scheduler = OFF",
     `CREATE USER mover IDENTIFIED BY ${quoteSql(MOVER.password)}`,
-    "GRANT REPLICATION SLAVE, REPLICATION CLIENT, SELECT, EVENT ON *.* TO mover",
+    "GRANT REPLICATION SLAVE, REPLICATION CLIENT, SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO mover",
     "CREATE DATABASE app",
     "CREATE TABLE app.t (id INT PRIMARY KEY)",
     "CREATE EVENT app.runs ON SCHEDULE EVERY 1 SECOND DO REPLACE INTO app.t VALUES (100)",
@@ -118,6 +118,9 @@ t.test("a standby follows a plain server through faults, and then cuts over", as
   t.strictSame(await primary.sql("SELECT id FROM app.t WHERE id >= 100"), [], "no event has run");
 
   await atSource("INSERT INTO app.t VALUES (4)", "SET GLOBAL super_read_only = ON");
+  // The accounts differ, and the source's event scheduler is off.
+  const held = await site.until(/Standby Following.*has all of the source's transactions/);
+  await site.annotate(APPROVE_PLAN_ANNOTATION, held.plan?.hash);
   await site.until(/Active Active/);
   t.strictSame(
     await primary.sql("SELECT id FROM app.t WHERE id = 4"),

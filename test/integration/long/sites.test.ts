@@ -115,8 +115,21 @@ t.test("two sites switch over, report standby failures and survive the loss of o
     async () => (await west.server.sql("SHOW REPLICA STATUS"))[0]?.SQL_Delay === 3600 || "not yet",
   );
   await writeAsApp(east.server, 7);
+  await waitFor("the row is received", HEAL_MS, async () => {
+    const [row] = await west.server.sql("SHOW REPLICA STATUS");
+    const [sent] = await east.server.sql(
+      "SELECT @@group_replication_group_name name, @@gtid_executed executed",
+    );
+    const last = new RegExp(`${sent?.name}[-:\\d]*?(\\d+)(,|$)`);
+    const numberIn = (gtids: unknown) => last.exec(String(gtids))?.[1];
+    return numberIn(row?.Retrieved_Gtid_Set) === numberIn(sent?.executed) || "not yet";
+  });
+  await west.server.stopAgent();
+  await west.server.sql("STOP REPLICA IO_THREAD");
+  await writeAsApp(east.server, 9);
   await east.server.stopServer();
-  // The restart makes the standby forget its channel, so the plan must come from the binary log.
+  await west.server.startAgent();
+  // The restart removes the standby's channel, so the plan must come from the binary log.
   const before = await groupStart(west.server);
   await west.server.killServer();
   await untilRestarted(world, { namespace: "west", instances: [west.server], before });
@@ -134,8 +147,12 @@ t.test("two sites switch over, report standby failures and survive the loss of o
   t.equal((await stopWriting()).accepted, 0, safety("the returning site takes no write"));
   t.strictSame(
     [...await rowsOf(east.server)],
-    [1, 2, 3, 5, 6, 7, 4444],
+    [1, 2, 3, 5, 6, 7, 9, 4444],
     safety("it keeps its extra row"),
   );
-  t.strictSame([...await rowsOf(west.server)], [1, 2, 3, 5, 6, 8, 4444]);
+  t.strictSame(
+    [...await rowsOf(west.server)],
+    [1, 2, 3, 5, 6, 7, 8, 4444],
+    safety("the received row is applied"),
+  );
 });
