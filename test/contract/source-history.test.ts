@@ -1,6 +1,6 @@
 // What a real source's binary logs show of lost and anonymous transactions.
 
-import { truncate } from "node:fs/promises";
+import { cp, rename, rm } from "node:fs/promises";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
@@ -56,13 +56,17 @@ await t.test("an anonymous transaction counts unless a copied GTID follows it", 
   t.equal((await observe()).hasAnonymous, false);
 });
 
-await t.test("a log that has lost its end shows what was kept, although its GTIDs are reused", async (t) => {
+await t.test("a restored snapshot shows what was kept, although the lost GTIDs are reused", async (t) => {
+  const [data, snapshot] = [`${server.directory}/data`, `${server.directory}/snapshot`];
   const kept = await observe();
+  await server.freeze();
+  await cp(data, snapshot, { recursive: true });
+  server.thaw();
   await run(WRITE);
   const seen = await observe(kept);
   await server.kill();
-  const log = `binlog.${String(seen.log).padStart(6, "0")}`;
-  await truncate(`${server.directory}/data/${log}`, kept.position);
+  await rm(data, { recursive: true });
+  await rename(snapshot, data);
   await server.start();
   await run(WRITE, WRITE);
   t.equal((await observe(seen)).keptInLogs, kept.gtids);

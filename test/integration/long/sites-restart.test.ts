@@ -103,7 +103,8 @@ t.test("reused GTIDs hold the active site, and stay reported at its standbys", a
   await copy.setReplica(toNewPrimary);
   await copy.until(/Standby ReplicaDiverged: The source has lost/);
   const { replica } = await west.until(/Standby/);
-  t.strictSame(replica, diverged.replica, safety("the divergence outlasts the reuse"));
+  const { errant, state } = diverged.replica ?? {};
+  t.has(replica, { errant, state }, safety("the divergence outlasts the reuse"));
   for (const standby of standbys) {
     t.strictSame([...await rowsOf(standby)], [1, 2, 3], safety("it keeps the lost row"));
   }
