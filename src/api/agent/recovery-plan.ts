@@ -60,7 +60,7 @@ export const recoveryPlanSchema = z.object({
     }).describe("One member in the plan."),
   ).max(32).meta({ "x-kubernetes-list-type": "atomic" })
     .describe("The members, by ordinal."),
-  cost: z.string().describe("For RecloneStandby: what is discarded, and what is kept.").optional(),
+  cost: z.string().describe("For a clone: what is discarded, and what is kept.").optional(),
   promotion: z.object({
     cost: z.string().describe("What the promotion may lose."),
     lastTransaction: z.string().describe("GTID of the source's last applied transaction.")
