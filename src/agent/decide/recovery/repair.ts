@@ -145,7 +145,7 @@ export function waitForFitDonors(
     `the clone of this member waits for the repair of ${blockers}, whose data is wrong and must ` +
       "not be copied. Approve that member's plan in status.plans, or run kubectl mysql verify " +
       "again if it has been repaired. If no ONLINE member has intact data, restore a backup, or " +
-      "accept their data by removing status.verification",
+      "accept their data by emptying status.verification.differing",
   );
 }
 
