@@ -39,7 +39,11 @@ for (const { grant, method, name, pod: options } of CASES) {
       const pod = await CopyPod.start(t, { port: 14_881, ...options });
       await underLoad(source, () => pod.copy(requestFor(source.server)));
       t.equal(pod.report?.method, method);
-      t.match(pod.report?.warnings, { length: 1, 0: /run as an administrator.*`zeroth`/ });
+      // This build of 8.4 has another default character set than the next series.
+      const warnings = pod.report?.warnings.filter((text) =>
+        !/(character_set|collation)_server/.test(text)
+      );
+      t.match(warnings, { length: 1, 0: /run as an administrator.*`zeroth`/ });
       await assertFollowsExactly(t, await pod.takeOver(t), source);
     },
   );
