@@ -49,6 +49,15 @@ const MAX_RESTARTS = 5;
 /** The empty key, which selects all rows of a table without a key. */
 const WHOLE_TABLE = "[]";
 
+/** The size of the next piece. The fastest piece so far stands for the network's round trips. */
+export function planPieceRows(
+  rows: number,
+  { elapsedMs, fastestMs }: { readonly elapsedMs: number; readonly fastestMs: number },
+): number {
+  const growth = Math.min(4, (PIECE_MS + fastestMs) / elapsedMs);
+  return Math.min(MAX_PIECE_ROWS, Math.ceil(rows * growth));
+}
+
 export class TableComparison {
   readonly #comparison: Comparison;
   readonly #name: TableName;
@@ -58,6 +67,7 @@ export class TableComparison {
   #table: Table | undefined;
   #starts = 0;
   #pieces = 0;
+  #fastestMs = Infinity;
   /** The last walk is the innermost, and has the lowest keys. */
   #walks: Walk[] = [];
   readonly #suspects = new Set<string>();
@@ -111,7 +121,7 @@ export class TableComparison {
       this.#suspects.clear();
       this.#extents.clear();
     } else if (isRetry && whole !== undefined) {
-      whole.rows = Math.min(whole.rows, FIRST_PIECE_ROWS); // the rows may have become much larger
+      whole.rows = Math.ceil(whole.rows / PIECES_PER_SPLIT); // the piece may have been too large
     }
     [this.#table, this.#servers] = [table, alike];
   }
@@ -132,7 +142,7 @@ export class TableComparison {
     const piece = { after: walk.after, upTo: last ? parseKey(table, last) : walk.upTo };
     const sql = checksumSql(table, rangeSql(table, piece));
     const sums = await onEach(servers, (server) => server.query(sql));
-    const growth = Math.min(4, PIECE_MS / Math.max(1, clock.monotonic() - startedAt));
+    const elapsedMs = Math.max(1, clock.monotonic() - startedAt);
     const countOn = (server: Server): number => Number(sums.get(server)?.[0]?.count);
     const fullest = servers.reduce((a, b) => countOn(b) > countOn(a) ? b : a, guide);
     const readings = new Map([...sums].map(([server, rows]) => [server, checksumOf(rows)]));
@@ -142,7 +152,8 @@ export class TableComparison {
     this.#pieces++;
     if (walk.guide === undefined) {
       findings.progress.comparedRows += countOn(guide);
-      walk.rows = Math.min(MAX_PIECE_ROWS, Math.ceil(walk.rows * growth));
+      this.#fastestMs = Math.min(this.#fastestMs, elapsedMs);
+      walk.rows = planPieceRows(walk.rows, { elapsedMs, fastestMs: this.#fastestMs });
     }
     walk.after = piece.upTo;
     if (last === undefined) this.#walks.pop();
