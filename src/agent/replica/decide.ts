@@ -176,6 +176,9 @@ function decidePromotion(facts: SiteFacts): SiteStep | undefined {
     requestedAt: undefined,
     mayFollow: true,
     fault: undefined,
+    differsFrom: record.peer && record.fault && isDamaged(record)
+      ? { site: record.peer, gtids: record.fault.gtids }
+      : record.differsFrom,
     sourceSeen: undefined,
     restart: record.restart && { id: record.restart.id },
   });

@@ -14,6 +14,8 @@ export function describeFault({ cause, gtids }: SiteFault): string {
         "GTIDs to other transactions, which replication would skip";
     case "RolledBack":
       return `This site has lost its transactions ${listed}, which the peer has`;
+    case "Superseded":
+      return `The peer was promoted although ${listed} may stand for other transactions there`;
     case "Errant":
       return `The source lacks ${listed}, which may have changed data here`;
     case "Purged":

@@ -52,12 +52,14 @@ export function findForcedRestart(
 
 /** The change of the record that needs no answer from the source. */
 export function decideLocalFault(
-  { channel, restart, viewId }: LocalSiteFacts,
+  { channel, restart, spec, viewId }: LocalSiteFacts,
   record: SiteRecord,
 ): SiteRecord | undefined {
   const isOpen = isSiteOpen(record, viewId);
   if (restart !== undefined && restart.id !== record.restart?.id) {
-    const kept = isOpen || !record.peer ? undefined : record.restart?.kept ?? restart.kept;
+    // The restart may have brought back a record from before the sites were peers.
+    const mayHavePeer = record.peer !== undefined || (spec?.peer ?? !isOpen);
+    const kept = mayHavePeer ? record.restart?.kept ?? restart.kept : undefined;
     return { ...record, restart: { id: restart.id, kept } };
   }
   const hasMetAnonymous = /anonymous transaction/i.test(channel?.receiver.error ?? "");
@@ -70,23 +72,29 @@ export function decideLocalFault(
 export function decideRollback(facts: SiteFacts): SiteRecord | undefined {
   const { committing, history, id, record, source, viewId } = facts;
   const peer = peerOf(facts);
-  if (peer === undefined || !source.isReachable || isSiteOpen(record, viewId)) return undefined;
+  if (peer === undefined || !source.isReachable) return undefined;
+  const { restart } = record;
+  const isOpen = isSiteOpen(record, viewId);
+  // The peer of a site that stays open finds the loss itself.
+  if (isOpen && (restart?.kept === undefined || peer.term <= record.term)) {
+    return restart?.kept === undefined ? undefined : { ...record, restart: { id: restart.id } };
+  }
   const { channel, seen } = history?.peer ?? {};
   const atPeer = filterGtidsBySource(unionGtidSets(source.executed, channel?.received ?? ""), id);
   const isHolder = record.holder === id;
-  const { restart } = record;
   // MySQL Shell has reused the first lost GTIDs, and the peer may have received those since.
   const atRestart = seen?.start === groupStartOf(viewId) ? seen.had : atPeer;
   // A site that was a standby throughout has lost only internal transactions.
   const mayHaveWritten = isHolder || peer.term > record.term;
   const gtids = unionGtidSets(
     restart?.kept !== undefined && mayHaveWritten ? subtractGtidSets(atRestart, restart.kept) : "",
-    isHolder ? subtractGtidSets(atPeer, committing ?? facts.executed) : "",
+    isHolder && !isOpen ? subtractGtidSets(atPeer, committing ?? facts.executed) : "",
   );
   const isNew = gtids !== "" && !isDamaged(record);
   if (!isNew && restart?.kept === undefined) return undefined;
   return {
     ...record,
+    openIn: undefined,
     restart: restart && { id: restart.id },
     ...isNew && { fault: { cause: "RolledBack", gtids } },
   };
@@ -120,6 +128,10 @@ function deriveFault(facts: SiteFacts): SiteFault | undefined {
   const { channel, executed, extra, history, record: { fault }, source } = facts;
   if (!source.isReachable) return fault;
   if (history?.hasAnonymous) return { cause: "Anonymous", gtids: "" };
+  const peer = peerOf(facts);
+  if (peer?.differsFrom?.site === facts.id) {
+    return { cause: "Superseded", gtids: peer.differsFrom.gtids };
+  }
   const held = heldGtids(facts);
   const reused = history ? intersectGtidSets(lostAtSource(facts, source, history), held) : "";
   if (reused !== "") return { cause: "Reused", gtids: reused };
@@ -128,7 +140,6 @@ function deriveFault(facts: SiteFacts): SiteFault | undefined {
     : "";
   const errant = extra.errant || stillErrant;
   if (errant !== "") return { cause: "Errant", gtids: errant };
-  const peer = peerOf(facts);
   const skipped = peer ? internalGtids(peer.id, peer, source.executed) : "";
   const purged = subtractGtidSets(source.purged, executed, held, skipped);
   if (purged === "") return undefined;

@@ -13,7 +13,7 @@ import { type Session, sqlErrno } from "../session.ts";
 const faultSchema = z.object({
   /**
    * Errant and Purged end when the source gets or offers the transactions. Only a new copy or an
-   * approved promotion ends Anonymous, Reused and RolledBack, and the causes of newer agents.
+   * approved promotion ends the others: Anonymous, Reused, RolledBack, Superseded and any newer one.
    */
   cause: z.string(),
   gtids: z.string(),
@@ -63,6 +63,8 @@ const siteRecordSchema = z.object({
   internal: z.string(),
   /** Why replication cannot make this site equal to its source. */
   fault: faultSchema.optional(),
+  /** The peer that this site has left behind by opening despite a lasting fault, and its GTIDs. */
+  differsFrom: z.object({ site: z.string(), gtids: z.string() }).optional(),
   /** The source when this site, as a standby, last found its history intact. */
   sourceSeen: sourceSeenSchema.optional(),
   /** This group's last forced restart. `kept` stays until it is compared with the peer. */

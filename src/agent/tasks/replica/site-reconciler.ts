@@ -211,6 +211,9 @@ export class SiteReconciler {
   /** A promotion needs the current spec and approval, not the cached ones. */
   async #isStillWanted(step: SiteStep, local: LocalSiteFacts): Promise<boolean> {
     if (step.type !== "write-record" || step.record.openIn === undefined) return true;
+    // A note in an open record must not delay the lock after a peer's promotion.
+    const { openIn, peer } = step.record;
+    if (openIn === local.record?.openIn && peer === local.record.peer) return true;
     const { approvedPlan, knownDifferences, restart, spec, wanted } = local;
     const request = { approvedPlan, knownDifferences, restart, spec, wanted };
     return sameJson(requestOf(await this.#options.readCluster(), local), request);

@@ -28,7 +28,6 @@ import {
   record,
   SELF,
   set,
-  source,
   spec,
 } from "./builders.ts";
 

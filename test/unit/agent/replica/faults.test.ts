@@ -204,7 +204,20 @@ t.test("a restarted site compares what it has kept with what its peer has", asyn
   }
   const restart = set({ restart: { id: "a", kept: own(5) } });
   t.strictSame(recordAfter(...site, restart).restart, { id: "a", kept: own(5) });
-  t.same(recordAfter(...site, restart, active).restart?.kept, undefined, "it has opened since");
+  t.strictSame(recordAfter(...site, forced, peerHas(7), active).restart, { id: "a" });
+  t.equal(faultAfter(...site, forced, peerHas(7), active), "none", "it has opened since");
+  const superseded = [peer({ term: 2 }), active, set({ executed: own(8) }), forced, peerHas(7)];
+  t.has(recordAfter(...superseded), { openIn: undefined, fault: { cause: "RolledBack" } });
+});
+
+t.test("a promotion despite a lasting fault passes that fault to the peer", async (t) => {
+  const site = [peer(), requested, noChannel, fault("Reused")];
+  const approvedPlan = hashPromotion(factsWith(...site), "Damaged");
+  const { differsFrom } = recordAfter(...site, set({ approvedPlan }));
+  t.strictSame(differsFrom, { site: OTHER, gtids: `${OTHER}:9` });
+  const named = (site: string) => peer({ differsFrom: { site, gtids: `${SELF}:9` } });
+  t.equal(faultAfter(named(SELF)), "Superseded self:9");
+  t.equal(faultAfter(named(THIRD)), "none", "a new copy has another ID");
 });
 
 t.test("only a restart that started the running group counts", async (t) => {
