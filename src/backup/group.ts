@@ -24,7 +24,7 @@ const GROUP_MEMBERS_SQL = `
 /**
  * Asks each server in turn for the list of group members, and passes the list to `choose`. `choose`
  * returns a member, or a string that says why none is suitable. The search stops as soon as
- * `choose` returns a member. Of several primaries, `primary` is the one that the agents compare with.
+ * `choose` returns a member. Of several primaries, `primary` is the coordinating one.
  * @throws if no member is chosen; the error lists the reason for each server
  */
 export async function findMember(

@@ -42,8 +42,19 @@ t.test("the donor of a backup", async (t) => {
   await t.test("is the primary if the secondary lags, which still confirms its GTIDs", async (t) => {
     t.teardown(await secondary.hold("LOCK INSTANCE FOR BACKUP"));
     await primary.query("CREATE TABLE app.late (id INT KEY)");
-    t.equal(await donorPort({ catchUpSeconds: 1 }), primary.port);
-    t.strictSame(problems.splice(0), ["did not catch up with the primary"]);
+    for (const backlog of ["two relay logs", "three relay logs"]) {
+      t.equal(await donorPort({ catchUpSeconds: 1 }), primary.port, backlog);
+      t.strictSame(problems.splice(0), ["did not catch up with the primary"]);
+    }
+  });
+
+  await t.test("is found among several primaries, and after a relay log rotation", async (t) => {
+    const [{ uuid } = {}] = await primary.query("SELECT @@server_uuid uuid");
+    await primary.query("SELECT group_replication_switch_to_multi_primary_mode()");
+    await secondary.query("FLUSH LOCAL RELAY LOGS FOR CHANNEL 'group_replication_applier'");
+    t.equal((await findCaughtUpDonor(options)).donor.role, "PRIMARY");
+    t.strictSame(problems, []);
+    await primary.query(`SELECT group_replication_switch_to_single_primary_mode('${uuid}')`);
   });
 
   await t.test(safety("is no member that the Cluster's status excludes"), async (t) => {

@@ -11,6 +11,7 @@ import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mo
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { BackupResult } from "../../src/api/backup/backup.ts";
 import { cloneMember } from "../../src/backup/create/clone.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
 import { openBackupStore } from "../../src/backup/storage.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -19,6 +20,7 @@ import { waitFor } from "../e2e/wait.ts";
 import { Chance } from "../model/random.ts";
 import { login } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { executed } from "./recovery-stage.ts";
 
 const SEEDS = Number(process.env["BACKUP_SEEDS"] ?? 3);
 const FIRST = Number(process.env["BACKUP_FIRST_SEED"] ?? 1);
@@ -31,8 +33,7 @@ const SCRATCH = {
   "event-scheduler": "OFF",
   "skip-log-bin": "",
 };
-const LOOK =
-  "SELECT REPLACE(@@gtid_executed, '\n', '') gtids, (SELECT SUM(CRC32(said)) FROM shop.t) rows_sum";
+const LOOK = "SELECT SUM(CRC32(said)) rows_sum FROM shop.t";
 
 const STATES =
   "SELECT GROUP_CONCAT(MEMBER_STATE) states FROM performance_schema.replication_group_members";
@@ -183,6 +184,7 @@ t.test("a backup completes after any of its processes is killed", async (t) => {
       await primary.query(
         "INSERT INTO shop.t (said) SELECT SHA2(RAND(), 512) FROM information_schema.COLLATIONS",
       );
+      const before = await executed(primary);
       const tries: string[] = [];
       let result: BackupResult | undefined;
       for (let attempt = 0; result === undefined && attempt < MOST_TRIES; attempt++) {
@@ -201,8 +203,12 @@ t.test("a backup completes after any of its processes is killed", async (t) => {
       t.strictSame(
         await server.query(LOOK),
         await primary.query(LOOK),
-        "the restored server has all rows and GTIDs",
+        "the restored server has all rows",
       );
+      // The primary may also have a probe from after the copy.
+      const restored = new GtidSet(await executed(server));
+      t.ok(restored.contains(new GtidSet(before)), "and their GTIDs");
+      t.ok(new GtidSet(await executed(primary)).contains(restored), "and none of its own");
       const store = openBackupStore({ ...place, clock, env: {} }, 10_000);
       const others: string[] = [];
       for await (const { key } of store.list(`${path}-`, signal)) {

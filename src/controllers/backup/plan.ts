@@ -4,7 +4,7 @@
 //   running    its Job is running or retrying
 //   stored     its Job has succeeded and reported the backup's location
 //   failed     its Job has failed, or has copied a member whose data is wrong
-//   waiting    there is no Job yet, because the Cluster, a fit member or a referenced object is missing
+//   waiting    there is no Job yet, because the Cluster, a donor or a reference is missing
 //   start      a Job is created
 //
 // All state is in Kubernetes and the backup storage, so an interrupted Backup resumes, and no
