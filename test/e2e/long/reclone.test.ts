@@ -2,6 +2,7 @@
 // Cluster in the same namespace.
 
 import t from "tap";
+import { PASSWORD_FOR_LABEL } from "../../../src/api/labels.ts";
 import { caSecretName } from "../../../src/api/names.ts";
 import { safety } from "../../safety.ts";
 import { credentialsOf, grant, readSecret, untilReason, userManifest } from "../applications.ts";
@@ -76,6 +77,13 @@ t.test("one approval repairs a diverged standby", { timeout: TIMEOUT_MS }, async
   await waitForReplica(east, ACTIVE);
   await apply(userManifest(east, "reader", grant("shop", "ReadOnly")));
   await untilReason(east, "mysqlusers/reader");
+  // The cut-over needs the account at both sites, so the copy brings east the account of west's User.
+  const passwordSecret = { name: "reader-connection" };
+  const label = `${PASSWORD_FOR_LABEL}=west`;
+  await kubectl(["-n", namespace, "label", "secret", passwordSecret.name, label]);
+  const reader = { name: "reader", passwordSecret, ...grant("shop", "ReadOnly") };
+  await apply(userManifest(west, "west-reader", reader));
+  await untilReason(west, "mysqlusers/west-reader");
   await switchSites(east, west);
 
   const identity = async () => ({
