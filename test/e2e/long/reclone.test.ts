@@ -98,13 +98,13 @@ t.test("one approval repairs a diverged standby", { timeout: TIMEOUT_MS }, async
   await onPrimary(west, "INSERT INTO shop.items VALUES (2)");
   const { errant = "none" } = (await getClusterStatus(east)).replica ?? {};
 
-  await onPrimary(west, "CREATE TABLE shop.keyless (n INT)");
+  await onPrimary(west, "CREATE TABLE shop.legacy (n INT NOT NULL) ENGINE = CSV");
   const refused = await reclone(east, "Failed");
-  t.match(refused.message, /the source cannot be copied.*keyless/);
+  t.match(refused.message, /the source cannot be copied.*CSV/);
   const title = "after an obstacle, the standby has its previous data";
   await everyMemberHas(t, east, { query: ROWS, rows: ["1", "666"], title });
 
-  await onPrimary(west, "DROP TABLE shop.keyless");
+  await onPrimary(west, "DROP TABLE shop.legacy");
   const { cost, hash } = await reclone(east, "Copied");
   t.match(cost, errant, "the plan named the discarded transaction");
   await waitForReplica(east, FOLLOWING);
