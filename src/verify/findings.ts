@@ -1,6 +1,7 @@
 // Collects what a comparison finds. The report has a bounded size, and the log gets everything.
 
 import type { Difference, VerificationReport } from "../api/cluster/verification.ts";
+import { sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
 
 export type Progress = Pick<
@@ -30,8 +31,10 @@ export class Findings {
 
   /** Replaces an earlier entry for the same part of the object, whose key range has grown. */
   addDifference(part: "definition" | "rows", difference: Difference): void {
+    const id = [difference.object, part, difference.server].join("\0");
+    if (sameJson(this.#differences.get(id), difference)) return;
     this.#log.warn("found a difference", difference);
-    this.#differences.set([difference.object, part, difference.server].join("\0"), difference);
+    this.#differences.set(id, difference);
   }
 
   addUndecided(message: string): void {
