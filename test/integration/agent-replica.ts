@@ -5,13 +5,21 @@ import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/in
 import { clusters } from "../../src/api/group.ts";
 import { pods, secrets } from "../../src/api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import { quoteSql } from "../../src/mysql/accounts/accounts.ts";
+import { hashPassword } from "../../src/mysql/accounts/password-hash.ts";
 import { FORM_MS } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 
 export const MOVER = { username: "mover", password: "it's \\ a ? päss" };
 export const APP = { user: "app", password: "app" };
-export const CREATE_APP = ["CREATE USER app IDENTIFIED BY 'app'", "GRANT ALL ON app.* TO app"];
+/** The salt is fixed, because a cut-over compares the accounts' hashes. */
+export const CREATE_APP = [
+  `CREATE USER app IDENTIFIED WITH caching_sha2_password AS ${
+    quoteSql(hashPassword("app", "app"))
+  }`,
+  "GRANT ALL ON app.* TO app",
+];
 const ER_READ_ONLY = 1290;
 
 export const sourceAt = (port: number) => ({
