@@ -180,14 +180,14 @@ const DEFINITIONS = [
   ["table app.lost", "CREATE TABLE app.lost (id SERIAL)", "DROP TABLE app.lost", "missing on @s"],
   [
     "table app.widened",
-    "CREATE TABLE app.widened (id SERIAL)",
+    "CREATE TABLE app.widened (id INT PRIMARY KEY)",
     "ALTER TABLE app.widened ADD x INT",
     "the definition differs",
   ],
 ] as const;
 
 export const CREATE_CASES: readonly string[] = [
-  "CREATE DATABASE app",
+  "CREATE DATABASE app CHARSET utf8mb4",
   "SET cte_max_recursion_depth = 3000",
   "SET sql_mode = 'ALLOW_INVALID_DATES', time_zone = '+00:00'",
   "CREATE TABLE app.same (id INT PRIMARY KEY)",

@@ -1,0 +1,88 @@
+// The operator and the program of the comparison's Job on a real API server. The test runs that
+// program itself. With one member and no source, it connects to no mysqld.
+
+import t from "tap";
+import { verificationOf } from "../../src/api/cluster/verification.ts";
+import { clusters } from "../../src/api/group.ts";
+import { events, jobs, pods } from "../../src/api/kinds.ts";
+import { VERIFY_ANNOTATION } from "../../src/api/labels.ts";
+import { systemClock as clock } from "../../src/base/clock.ts";
+import { createLogger } from "../../src/base/log.ts";
+import { parseCommandLine } from "../../src/cli/config.ts";
+import { runVerify } from "../../src/run-verify.ts";
+import { LIMIT, waitFor, World } from "./operator-world.ts";
+
+const LIMIT_MS = 120_000;
+t.setTimeout(600_000);
+
+t.test(
+  "an annotation starts a Job, whose report becomes the status",
+  { timeout: 600_000 },
+  async (t) => {
+    const world = await World.start(t);
+    const namespace = await world.namespace("verify");
+    const main = { namespace, name: "main" };
+    world.operator(t);
+    await world.create(namespace, { members: 1 });
+    await waitFor(
+      "a Pod",
+      LIMIT_MS,
+      async () => (await world.list(pods, namespace)).length > 0 || "none",
+    );
+    await world.pretendBootstrapped(namespace);
+    await world.pretendOnline(namespace, "main-0", { role: "primary" });
+    await world.untilCondition(namespace, "Available", "True PrimaryOnline");
+
+    const current = async () => verificationOf((await world.cluster(namespace)).status);
+    const until = async (state: string) => {
+      await waitFor(state, LIMIT_MS, async () => {
+        const now = await current();
+        return now?.state === state || JSON.stringify(now);
+      });
+      return await current();
+    };
+    const request = async (value: string) => {
+      const body = { metadata: { annotations: { [VERIFY_ANNOTATION]: value } } };
+      await world.client.of(clusters).patch(main, { body }, LIMIT);
+      const name = (await until("Running"))?.job ?? "";
+      return { name, namespace };
+    };
+    const runJob = async (ref: typeof main) => {
+      const job = await world.client.of(jobs).get(ref, LIMIT);
+      const command = parseCommandLine({
+        args: [
+          ...job?.spec.template.spec?.containers[0]?.args ?? [],
+          `--kubeconfig=${world.operatorKubeconfig}`,
+          `--result-file=${folder}/result`,
+        ],
+        env: { MYSQL_CLUSTER_NAME: "main", POD_NAMESPACE: namespace },
+        readFile: () => undefined,
+      });
+      if (command.type !== "verify") throw new Error(`not a comparison: ${command.type}`);
+      const log = createLogger({ level: "error", format: "text", clock, write: () => {} });
+      await runVerify({ ...command.config, env: {}, log, clock }, AbortSignal.timeout(LIMIT_MS));
+    };
+    const folder = t.testdir();
+
+    await runJob(await request("1"));
+    const first = await until("Undecided");
+    t.match(first, { request: "1", message: /A single member without a source/ });
+
+    const second = await request("2");
+    t.match(await current(), { report: undefined, completedAt: undefined }, "nothing is left over");
+    const report = { ...first?.report, isComplete: false, undecided: [], different: ["main-0"] };
+    const body = { status: { verification: { report } } };
+    await world.client.of(clusters).patch(main, { body, subresource: "status" }, LIMIT);
+    await world.untilCondition(namespace, "Degraded", "True DataDiffers");
+    await world.client.of(jobs).delete(second, {}, LIMIT);
+    t.match(await until("Different"), { message: /was deleted/, differing: [{ name: "main-0" }] });
+
+    await runJob(await request("3"));
+    t.strictSame((await until("Undecided"))?.differing, [], "a lone member differs from no other");
+    await waitFor("the Events", LIMIT_MS, async () => {
+      const reasons = (await world.list(events, namespace)).map(({ reason }) => reason);
+      const expected = ["Verifying", "VerificationUndecided", "DataDiffers"];
+      return expected.every((reason) => reasons.includes(reason)) || reasons.join();
+    });
+  },
+);
