@@ -93,6 +93,10 @@ export class Instance {
     return `main-${this.#ordinal}`;
   }
 
+  get volumeDirectory(): string {
+    return join(this.#root, "volume");
+  }
+
   async #makeFolders(): Promise<void> {
     for (const folder of ["run", "volume", "config", "bin", "tmp"]) {
       await mkdir(join(this.#root, folder), { recursive: true });
