@@ -36,6 +36,8 @@ export class Waste {
   readonly #writableAt = new Map<Mysqld, number>();
   /** Since when each is ONLINE. */
   readonly #onlineSince = new Map<Mysqld, number>();
+  /** When each was last outside the group and cut off from another server. */
+  readonly #cutOffAt = new Map<Mysqld, number>();
   readonly #failed = new Map<string, number>();
   readonly #rejoins = new Map<string, number>();
   readonly #begun = new Map<string, number[]>();
@@ -49,6 +51,9 @@ export class Waste {
       if (!server.superReadOnly) this.#writableAt.set(server, this.#now);
       if (server.group.state !== "ONLINE") this.#onlineSince.delete(server);
       else if (!this.#onlineSince.has(server)) this.#onlineSince.set(server, this.#now);
+      if (server.group.view === undefined && this.#isCutOff(server)) {
+        this.#cutOffAt.set(server, this.#now);
+      }
       const why = this.#hindrance(server);
       const known = this.#hindered.get(server);
       if (why === undefined) this.#hindered.delete(server);
@@ -130,6 +135,8 @@ export class Waste {
   clones(target: Mysqld): void {
     const { podUid = "" } = this.#world.instances.find(({ server }) => server === target) ?? {};
     if ((this.#rejoins.get(podUid) ?? 0) >= CLONE_AFTER) return;
+    // Its agent may have decided before it could reach the donor.
+    if (this.#now - (this.#cutOffAt.get(target) ?? -Infinity) < SILENT_MS) return;
     const donor = this.#donors(target).find((one) =>
       // MySQL Shell has been at it for a second.
       this.#now - (this.#onlineSince.get(one) ?? this.#now) > SEEN_MS &&
@@ -139,6 +146,11 @@ export class Waste {
     this.#blame(
       `${target.address} is cloned, and ${donor.address} has all that it lacks in its logs`,
     );
+  }
+
+  #isCutOff({ place }: Mysqld): boolean {
+    const { instances, network } = this.#world;
+    return instances.some((other) => !network.connects(place, other.place));
   }
 
   #agentOf(server: Mysqld): AgentRun | undefined {
