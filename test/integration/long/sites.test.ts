@@ -115,14 +115,15 @@ t.test("two sites switch over, report standby failures and survive the loss of o
     async () => (await west.server.sql("SHOW REPLICA STATUS"))[0]?.SQL_Delay === 3600 || "not yet",
   );
   await writeAsApp(east.server, 7);
+  const [sent] = await east.server.sql("SELECT @@global.gtid_executed gtids");
   await waitFor("the row is received", HEAL_MS, async () => {
-    const [row] = await west.server.sql("SHOW REPLICA STATUS");
-    const [sent] = await east.server.sql(
-      "SELECT @@group_replication_group_name name, @@gtid_executed executed",
+    const [row] = await west.server.sql(
+      `SELECT GTID_SUBTRACT(GTID_SUBTRACT('${sent?.gtids}', @@global.gtid_executed),
+                            RECEIVED_TRANSACTION_SET) missing, RECEIVED_TRANSACTION_SET received
+         FROM performance_schema.replication_connection_status
+        WHERE CHANNEL_NAME = 'mysql_operator_source'`,
     );
-    const last = new RegExp(`${sent?.name}[-:\\d]*?(\\d+)(,|$)`);
-    const numberIn = (gtids: unknown) => last.exec(String(gtids))?.[1];
-    return numberIn(row?.Retrieved_Gtid_Set) === numberIn(sent?.executed) || "not yet";
+    return row?.missing === "" || JSON.stringify({ sent, row });
   });
   await west.server.stopAgent();
   await west.server.sql("STOP REPLICA IO_THREAD");
