@@ -1848,7 +1848,7 @@ spec:
                               description: 'For an unreachable member (fate "Absent"): whether its mysqld is known to have stopped. The plan waits until this is true.'
                       cost:
                         type: string
-                        description: "For RecloneStandby: what is discarded, and what is kept."
+                        description: "For a clone: what is discarded, and what is kept."
                       promotion:
                         type: object
                         description: Details of the action Promote.
