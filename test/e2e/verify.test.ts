@@ -16,6 +16,7 @@ import {
   waitUntilRight,
 } from "./database.ts";
 import { kubectl, type Result } from "./kubectl.ts";
+import { writeUnlogged } from "./out-of-band.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { standingCluster } from "./shared-cluster.ts";
 import { waitFor } from "./wait.ts";
@@ -50,12 +51,13 @@ t.test("kubectl mysql verify", { timeout }, async (t) => {
     clients: 4,
     pauseMs: 20,
   });
+  const first = await primaryOf(database);
+  await sql(database, first, "CREATE TABLE app.stock (id INT PRIMARY KEY, n INT)");
   await sql(
     database,
-    await primaryOf(database),
-    `CREATE TABLE app.stock (id INT PRIMARY KEY, n INT); SET cte_max_recursion_depth = 50000;
-     INSERT INTO app.stock WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)
-       SELECT i, i FROM n`,
+    first,
+    `INSERT INTO app.stock WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 199)
+       SELECT 200 * a.i + b.i, 200 * a.i + b.i FROM n a, n b`,
   );
 
   for (let run = 0; run < RUNS; run++) {
@@ -74,8 +76,8 @@ t.test("kubectl mysql verify", { timeout }, async (t) => {
     }
     const { status, stderr, stdout } = await running;
     t.notMatch(stdout, /Different/, safety(`run ${run + 1} finds no false difference${during}`));
-    t.equal(stdout, "Equal: The data is equal on main-0, main-1, main-2\n", stderr.slice(-200));
-    t.equal(status, 0);
+    t.equal(stdout, "Equal: The data is equal on main-0, main-1, main-2\n", "its result");
+    t.equal(status, 0, "its exit code", { stderr });
     await waitUntilRight(database, 3);
   }
   await everyRowIsEverywhere(t, database, await writer.stop());
@@ -86,13 +88,7 @@ t.test("kubectl mysql verify", { timeout }, async (t) => {
   t.match(await cancelled, { status: 3, stdout: /^Undecided: .* was deleted/ });
 
   const [odd = ""] = await secondariesOf(database);
-  // The agent makes the member read-only again within seconds.
-  await waitFor(`a change on ${odd}`, LIMIT_MS, async () => {
-    const change = "UPDATE app.stock SET n = 0 WHERE id IN (17, 4711)";
-    const lift = "SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF";
-    await sql(database, odd, `${lift}; ${change}; SET GLOBAL super_read_only = ON`);
-    return true;
-  });
+  await writeUnlogged(database, odd, "UPDATE app.stock SET n = 0 WHERE id IN (17, 4711)");
   const line = new RegExp(`^table app.stock +${odd} +\\S+ +rows differ: id from 17 to 4711$`, "m");
   t.match(await verify(database, 100), { status: 1, stdout: line });
   let hash = "";
