@@ -79,7 +79,17 @@ export async function copySource(
   }
   await beforeCopy();
   const point = await copy();
-  t.equal(pod.report?.method, migration.method, `the copy is a ${migration.method}`);
+  // CLONE refuses a donor with another collation_server.
+  const fallsBack = migration.method === "Clone" && migration.traits.includes("collation");
+  const method = fallsBack ? "Dump" : migration.method;
+  t.equal(pod.report?.method, method, `the copy is a ${method}`);
+  if (fallsBack) {
+    t.match(
+      pod.report?.warnings.join("\n"),
+      /The method is Dump, .*collation/i,
+      "a warning says why",
+    );
+  }
   if (migration.administrator === "repairs") {
     Object.assign(spec.mysqld, ...pod.report?.warnings.map(settingIn) ?? []);
   }
