@@ -85,6 +85,7 @@ const LONG_E2E = {
     API_DOWN_SECONDS: "600",
     MEMORY_LIMITS: "1 2 4",
     MEMORY_SECONDS: "600",
+    VERIFY_RUNS: "20",
   },
 };
 /** These remove the operator, or start a cluster of their own. */
@@ -266,6 +267,11 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       { runtime: NODE24, files: [CLIENT] },
       ...[NODE22, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
       { ...SERVERS, files: ["{contract,integration}/long/*"] },
+      {
+        files: ["integration/agent-migration"],
+        limitSeconds: 3600,
+        env: { MIGRATION_SEEDS: "20" },
+      },
     ],
   },
   {
@@ -282,7 +288,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       { ...LONG_E2E, jobs: 3, files: e2e("history", "creation", "disk") },
       {
         ...LONG_E2E,
-        files: e2e("api-down", "changes", "long/*", "memory"),
+        files: e2e("api-down", "changes", "long/*", "memory", "verify"),
         except: [MANUAL, OWN_KUBERNETES],
       },
       { command: ["scripts/chaos.sh", "1", "20m"] },
