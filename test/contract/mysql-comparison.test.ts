@@ -1,9 +1,12 @@
-// What a comparison of two servers reads: schema objects, settings and privileged accounts.
+// What a comparison of two servers reads: schema objects, settings, privileged accounts and
+// heartbeats.
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { SourceWriteWatcher } from "../../src/agent/tasks/replica/source-writes.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
 import {
   findMissingSchemaPrivileges,
   parseSchemaObjectKey,
@@ -12,6 +15,7 @@ import {
 } from "../../src/mysql/schemas.ts";
 import { readReadOnlyOverriders } from "../../src/mysql/source/overriders.ts";
 import { compareSettings, readSettings } from "../../src/mysql/source/settings.ts";
+import { readSourceState } from "../../src/mysql/source/source-state.ts";
 import { openTestSession } from "./mysql-session.ts";
 
 t.setTimeout(600_000);
@@ -137,4 +141,28 @@ t.test("every way to override read_only is found", async (t) => {
   t.strictSame(await added(), ["by_role", "by_super", "locked_definer"]);
   await run("SET GLOBAL mandatory_roles = 'viewer, `outer_role`@`%`'");
   t.ok((await added()).includes("plain"), "a mandatory role reaches every account");
+});
+
+t.test("only an application's write restarts a locked source's quiet period", async (t) => {
+  await run("CREATE TABLE mysql.heartbeat (id INT PRIMARY KEY)", "SET GLOBAL read_only = ON");
+  const observe = async (watcher: SourceWriteWatcher, taken?: string) => {
+    const readAt = systemClock.monotonic();
+    const state = await readSourceState(session, false);
+    const writes = await watcher.update(session, state, { isPeer: false, readAt, taken });
+    return { ...writes, executed: state.executed, beats: new GtidSet(writes.heartbeats).size };
+  };
+  const watcher = new SourceWriteWatcher(systemClock);
+  const { executed, quietSince } = await observe(watcher);
+  await run(
+    "INSERT INTO mysql.heartbeat VALUES (1)",
+    "FLUSH BINARY LOGS",
+    "INSERT INTO mysql.heartbeat VALUES (2)",
+  );
+  t.has(await observe(watcher), { quietSince, beats: 2 });
+  await run("BEGIN", "DELETE FROM mysql.heartbeat", "INSERT INTO d.parent VALUES (7)", "COMMIT");
+  const written = await observe(watcher);
+  t.ok(written.quietSince > quietSince);
+  t.equal(written.beats, 2, "a transaction that changes both kinds of table is a write");
+  const restarted = await observe(new SourceWriteWatcher(systemClock), executed);
+  t.equal(restarted.heartbeats, written.heartbeats, "a new agent finds the same in the logs");
 });

@@ -60,12 +60,22 @@ export class SourceWriteWatcher {
       return UNLOCKED;
     }
     const key = `${state.uuid} ${state.isReadOnly}`;
-    const now = this.#clock.monotonic();
     if (this.#watch?.key !== key) {
+      // The quiet period begins after this position, so no earlier part of a log has to be read.
+      const start = isPeer ? undefined : await readScanStart(session).catch(ifRefused(undefined));
       const known = new GtidSet(taken ?? state.executed);
       const heartbeats = this.#watch?.heartbeats ?? new GtidSet();
       known.addAll(heartbeats);
-      this.#watch = { key, since: now, quietSince: now, known, heartbeats, starts: [] };
+      if (start !== undefined && taken === undefined) known.addAll(start.before);
+      const since = this.#clock.monotonic();
+      this.#watch = {
+        key,
+        since,
+        quietSince: since,
+        known,
+        heartbeats,
+        starts: start ? [start] : [],
+      };
     }
     const watch = this.#watch;
     if (!isPeer) await this.#classify(session, watch, new GtidSet(state.executed));
@@ -75,26 +85,31 @@ export class SourceWriteWatcher {
     return {
       heartbeats,
       quietSince,
-      lockedMs: now - since,
+      lockedMs: this.#clock.monotonic() - since,
       quietMs: Math.max(0, readAt - quietSince),
     };
   }
 
   async #classify(session: Session, watch: Watch, executed: GtidSet): Promise<void> {
     const added = executed.minus(watch.known);
-    if (added.size === 0 && watch.starts.length > 0) return;
-    const internal = new GtidSet();
-    try {
-      if (added.size > 0 && added.size <= MAX_TRANSACTIONS_TO_READ) {
-        internal.addAll(await findInternalTransactions(session, added, watch.starts[0]));
-      }
-      watch.starts = [...watch.starts.slice(-1), await readScanStart(session)];
-    } catch (error) {
-      // If the source refuses to show its log, the transactions count as writes.
-      if (sqlErrno(error) === undefined) throw error;
-    }
+    if (added.size === 0) return;
+    const internal = added.size > MAX_TRANSACTIONS_TO_READ
+      ? new GtidSet()
+      : await findInternalTransactions(session, added, watch.starts[0]).catch(
+        ifRefused(new GtidSet()),
+      );
+    const start = await readScanStart(session).catch(ifRefused(undefined));
+    if (start !== undefined) watch.starts = [...watch.starts.slice(-1), start];
     watch.known.addAll(added);
     watch.heartbeats.addAll(internal);
     if (!internal.contains(added)) watch.quietSince = this.#clock.monotonic();
   }
+}
+
+/** If the source refuses to show its log, its transactions count as writes. */
+function ifRefused<T>(fallback: T): (error: unknown) => T {
+  return (error) => {
+    if (sqlErrno(error) === undefined) throw error;
+    return fallback;
+  };
 }

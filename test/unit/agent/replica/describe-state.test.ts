@@ -205,6 +205,12 @@ t.test("changesApplicationData() classifies binary log events", async (t) => {
     ["Query", "use `a``b`; /* note */ alter user x ACCOUNT LOCK", false],
     ["Query", "FLUSH OPTIMIZER_COSTS", false],
     ["Query", "BEGIN", false],
+    [
+      "Query",
+      "INSERT INTO mysql.rds_heartbeat2(id, value) values (1,17) ON DUPLICATE KEY UPDATE value = 17",
+      false,
+    ],
+    ["Query", "INSERT INTO mysql.rds_heartbeat2(id) SELECT app.change_rows()", true],
   ] as const;
   for (const [type, info, expected] of rows) {
     t.equal(changesApplicationData({ type, info }), expected, info);
