@@ -1,7 +1,8 @@
 // Reads when a clone last replaced a server's data.
 
-import type { Session } from "../session.ts";
+import { type Session, sqlErrno } from "../session.ts";
 
+const ER_NO_SUCH_TABLE = 1146;
 const LAST_CLONE_SQL = `
   SELECT MAX(UNIX_TIMESTAMP(END_TIME)) seconds FROM performance_schema.clone_status
    WHERE STATE = 'Completed'`;
@@ -13,6 +14,10 @@ const LAST_CLONE_SQL = `
  * @throws SqlError
  */
 export async function readLastCloneTime(session: Session): Promise<number> {
-  const [row] = await session.query(LAST_CLONE_SQL);
+  const [row] = await session.query(LAST_CLONE_SQL).catch((error: unknown) => {
+    // The table belongs to the clone plugin, without which the agent must still observe the server.
+    if (sqlErrno(error) === ER_NO_SUCH_TABLE) return [];
+    throw error;
+  });
   return Math.round(Number(row?.seconds ?? 0) * 1000);
 }
