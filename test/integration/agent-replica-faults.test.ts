@@ -25,7 +25,7 @@ t.setTimeout(1_500_000);
 const world = await World.start(t);
 world.operator(t);
 const source = await startMysqld({
-  port: 15269,
+  port: 15979,
   serverId: 7,
   options: { "read-only": "OFF", "super-read-only": "OFF", "offline-mode": "OFF" },
 });
@@ -44,7 +44,7 @@ await atSource(
 );
 const namespace = "faults";
 const spec = { replica: { enabled: true, source: sourceAt(source.port) } };
-const instances = await startInstances(t, world, { namespace, members: 2, port: 15261, spec });
+const instances = await startInstances(t, world, { namespace, members: 2, port: 15971, spec });
 const site = siteIn(world, namespace);
 await site.createSecret();
 
