@@ -233,7 +233,10 @@ await t.test("a source that is restored from a snapshot has reused GTIDs", async
     await atSource(insert(31), insert(32));
   });
   const { replica } = await site.until(/ReplicaDiverged: The source has lost/);
-  t.equal(replica?.errant, String(executed));
+  const [{ logged } = {}] = await source.query(
+    `SELECT GTID_SUBTRACT('${executed}', @@gtid_purged) logged`,
+  );
+  t.equal(replica?.errant, logged, "only what precedes all of the source's logs is certain");
   t.notOk((await rowsOf(await primary())).has(32), safety("it does not follow"));
   await copyAgain();
 });
