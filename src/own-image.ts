@@ -18,15 +18,16 @@ const RETRY_MS = 2_000;
  * therefore has to change the full image only in the operator's Deployment.
  */
 export async function readOwnImage(
-  own: OwnPod,
+  { name, namespace }: OwnPod,
   client: KubeClient,
   signal: AbortSignal,
 ): Promise<string> {
-  const pod = `Pod ${own.namespace}/${own.name}`;
+  const pod = `Pod ${namespace}/${name}`;
   const remedy = "set --mysql-agent-image or OPERATOR_IMAGE";
-  const image = await readImage(own, client, signal).catch((cause) => {
+  const found = await client.of(pods).get({ name, namespace }, signal).catch((cause) => {
     throw new Error(`cannot read ${pod} to find the agents' image; ${remedy}`, { cause });
   });
+  const image = found?.spec.containers.find((container) => container.name === "operator")?.image;
   if (image === undefined) {
     throw new Error(`there is no ${pod} with a container "operator"; ${remedy}`);
   }
@@ -47,7 +48,8 @@ export async function refuseOwnImage(
   let own: string | undefined;
   while (!signal.aborted) {
     try {
-      own = await readImage(pod, client, signal);
+      const containers = (await client.of(pods).get(pod, signal))?.spec.containers ?? [];
+      own = (containers.find(({ name }) => name === "operator") ?? containers[0])?.image;
       break;
     } catch (error) {
       log.warn("cannot read the operator's Pod to check that the agents' image is another one", {
@@ -61,14 +63,4 @@ export async function refuseOwnImage(
   throw new Error(
     `The agents' image ${agentImage} is the operator's minimal image, which cannot run agents: ${FULL_IMAGE_REMEDY}`,
   );
-}
-
-/** A container with another name counts only if it is the Pod's only one. */
-async function readImage(
-  pod: OwnPod,
-  client: KubeClient,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  const containers = (await client.of(pods).get(pod, signal))?.spec.containers ?? [];
-  return containers.find(({ name }) => name === "operator" || containers.length === 1)?.image;
 }
