@@ -259,6 +259,11 @@ export function schemaObjectKey({ kind, name, schema }: SchemaObject): string {
   return [schema, name, kind].join("\0");
 }
 
+/** The keys of the objects that differ or that one side lacks, sorted. */
+export function findDifferingKeys(a: SchemaObjectChecksums, b: SchemaObjectChecksums): string[] {
+  return [...new Set([...a.keys(), ...b.keys()])].filter((key) => a.get(key) !== b.get(key)).sort();
+}
+
 export function parseSchemaObjectKey(key: string): SchemaObject {
   const [schema = "", name = "", kind = ""] = key.split("\0");
   return { kind, schema, name };

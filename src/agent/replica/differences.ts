@@ -47,14 +47,6 @@ const MAX_NAMED_PER_TOPIC = 20;
 
 export const formatAccount = ({ host, user }: AccountName): string => `${user}@${host}`;
 
-export function findDifferingKeys(
-  source: SchemaObjectChecksums,
-  cluster: SchemaObjectChecksums,
-): string[] {
-  return [...new Set([...source.keys(), ...cluster.keys()])]
-    .filter((key) => source.get(key) !== cluster.get(key)).sort();
-}
-
 /** A database that one side lacks stands for all its objects. */
 export function describeObjectDifferences(
   keys: readonly string[],

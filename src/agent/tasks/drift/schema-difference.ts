@@ -6,6 +6,7 @@
 // other member. The difference is real only if the object's checksums never change.
 
 import {
+  findDifferingKeys,
   parseSchemaObjectKey,
   type SchemaObject,
   type SchemaObjectChecksums,
@@ -52,8 +53,7 @@ export async function findSchemaDifferences(
   const localChecksums = await own.read();
   await peer.catchUp();
   const peerChecksums = await peer.read();
-  const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
-    .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
+  const differing = findDifferingKeys(localChecksums, peerChecksums);
   const kept = known.map(schemaObjectKey).filter((key) => differing.includes(key));
   // The loop below rereads at most MAX_OBJECTS_TO_CONFIRM objects. During a schema migration, many
   // objects differ briefly, and they could crowd out a real difference. So if there are too many

@@ -6,6 +6,7 @@ import { AGENT_USER } from "../../../api/names.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import {
+  findDifferingKeys,
   parseSchemaObjectKey,
   readDdlStatementCount,
   readSchemaObjectChecksums,
@@ -15,11 +16,7 @@ import {
 import type { Session } from "../../../mysql/session.ts";
 import { isProgramKind, requestProgramChecksums } from "../../../mysql/source/program-checksums.ts";
 import type { SourceState } from "../../../mysql/source/source-state.ts";
-import {
-  describeObjectDifferences,
-  type Difference,
-  findDifferingKeys,
-} from "../../replica/differences.ts";
+import { describeObjectDifferences, type Difference } from "../../replica/differences.ts";
 
 export type Sessions = { readonly source: Session; readonly local: Session };
 type Read = (only?: readonly SchemaObject[]) => Promise<SchemaObjectChecksums>;

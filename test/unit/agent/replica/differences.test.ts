@@ -3,9 +3,8 @@ import {
   compareInventories,
   describeDifferences,
   describeObjectDifferences,
-  findDifferingKeys,
 } from "../../../../src/agent/replica/differences.ts";
-import { schemaObjectKey } from "../../../../src/mysql/schemas.ts";
+import { findDifferingKeys, schemaObjectKey } from "../../../../src/mysql/schemas.ts";
 import type { Inventory, InventoryAccount } from "../../../../src/mysql/source/inventory.ts";
 
 const EMPTY: Inventory = { settings: {}, accounts: [], runsEvents: true, enabledEvents: [] };
