@@ -1,5 +1,5 @@
 // `kubectl mysql verify`: requests a comparison of the data, follows it, and prints its result. The
-// comparison runs in a Job, so it goes on if this command is interrupted.
+// comparison runs in a Job, so it continues if this command is interrupted.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import {

@@ -16,7 +16,7 @@ export class Approvals {
 
   /** It was carried out: nothing is allowed by it any more. */
   spend(hash: string): void {
-    // A plan for differing members clones them one after the other.
+    // A plan for differing members clones them one at a time.
     const { action, members = [] } = this.#plans.get(hash) ?? {};
     if (action !== "Reclone" || members.length === 1) this.#plans.delete(hash);
   }

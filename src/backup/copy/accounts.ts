@@ -21,7 +21,7 @@ const DEFAULT_ROLES = new RegExp(` DEFAULT ROLE (?:${NAME}@${NAME},?)+(?= REQUIR
 
 /** What follows the plugin and its hash in SHOW CREATE USER. */
 const ACCOUNT_OPTIONS = / REQUIRE (NONE|SSL|X509|SUBJECT|ISSUER|CIPHER)\b.*/s;
-/** Nobody learns this password, so the account stays closed even if it is unlocked. */
+/** The random password is discarded, so no client can log in even if the account is unlocked. */
 const UNKNOWN_PASSWORD = "IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD";
 
 async function readLogins(session: Session): Promise<Login[]> {

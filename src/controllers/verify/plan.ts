@@ -1,6 +1,6 @@
 // Plans one reconcile of a Cluster's `status.verification`. Pure. The first case that applies decides:
 //
-//   running    the Job's report is complete, or the Job has ended without one, or it goes on
+//   running    the Job's report is complete, or the Job has ended without one, or it still runs
 //   requested  the annotation has a new value, so a Job starts or the request is refused
 //   cloned     a differing server was cloned, so a Job starts once the Cluster is healthy
 

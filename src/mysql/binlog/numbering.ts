@@ -53,7 +53,7 @@ export async function readProbeGtids(
 
 /**
  * Starts a new relay log, which keeps the search short, and returns its name. No table has that
- * name: performance_schema.log_status goes on showing a deleted log for this channel.
+ * name: performance_schema.log_status keeps showing a deleted log for this channel.
  */
 async function startRelayLog(session: Session): Promise<string> {
   await rotateRelayLog(session);

@@ -51,7 +51,7 @@ t.test("set up, switch and lose a site", { timeout: TIMEOUT_MS }, async (t) => {
       await follow("deploy/docs/disaster-recovery.md#request-the-switchover", adapt),
       /Cut-over: +The peer has not passed on the right to write[^:]*To take writes anyway/,
     );
-    t.match(await follow("deploy/docs/disaster-recovery.md#hand-over-the-writes", adapt), ACTIVE);
+    t.match(await follow("deploy/docs/disaster-recovery.md#demote-the-active-site", adapt), ACTIVE);
   };
   await switchSites();
   await replicatesRow(west, east);
