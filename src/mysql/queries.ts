@@ -8,6 +8,7 @@ import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
+import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 import { HAS_SOURCE_CHANNEL_SQL } from "./source/channel.ts";
 import {
@@ -110,6 +111,7 @@ export type DataFacts = {
 export type AdminApiMetadata = {
   readonly clusters: readonly { readonly name: string; readonly groupName: string }[];
   readonly site?: SiteRecord;
+  readonly reboots?: readonly ForcedReboot[];
   readonly instances: readonly {
     readonly uuid: string;
     /** The instance's address as `host:port`. */
@@ -222,7 +224,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
 
 const CLUSTERS_SQL =
   `SELECT cluster_name name, attributes->>'$.group_replication_group_name' groupName,
-          ${SITE_RECORD_SQL} site
+          ${SITE_RECORD_SQL} site, ${REBOOTS_SQL} reboots
          FROM ${METADATA_SCHEMA}.clusters`;
 const INSTANCES_SQL =
   `SELECT mysql_server_uuid uuid, addresses->>'$.mysqlClassic' address, instance_name label
@@ -233,8 +235,10 @@ async function readMetadata(session: Session): Promise<AdminApiMetadata | undefi
     const clusters = await session.query(CLUSTERS_SQL);
     const instances = await session.query(INSTANCES_SQL);
     const site = parseSiteRecord(clusters[0]?.site);
+    const reboots = parseForcedReboots(clusters[0]?.reboots);
     return {
       ...site && { site },
+      ...reboots.length > 0 && { reboots },
       clusters: clusters.map((row) => ({ name: text(row.name), groupName: text(row.groupName) })),
       instances: instances.map((row) => ({
         uuid: text(row.uuid),

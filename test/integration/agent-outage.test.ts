@@ -4,6 +4,7 @@
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
 import { services } from "../../src/api/kinds.ts";
+import { REBOOTS_SQL } from "../../src/mysql/replication/reboot-record.ts";
 import { approve, isProven, noteStopped, untilPlan } from "./agent-plans.ts";
 import {
   actionsSince,
@@ -155,6 +156,12 @@ t.test("outages of a group of three", async (t) => {
     await third.startAgent();
     third.startServer();
     await untilRestarted(world, { namespace, instances, before });
+    const { status } = await world.client.of(clusters).get(ref, LIMIT) ?? {};
+    const [{ tag }] = await third.sql(
+      `SELECT ${REBOOTS_SQL} tag FROM mysql_innodb_cluster_metadata.clusters`,
+    );
+    t.match(status?.recovery?.restarts, { length: 1 });
+    t.same(JSON.parse(tag), status?.recovery?.restarts, "every member has the reboot's record");
   });
 });
 

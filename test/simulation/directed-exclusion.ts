@@ -60,7 +60,12 @@ export const EXCLUSION_DAYS: readonly Day[] = [
     ],
     tries: 40,
   },
-  // status.recovery is lost with the Cluster.
+  // status.recovery is lost with the Cluster before main-2 has returned.
+  {
+    guards: ["only the status remembers a forced reboot"],
+    faults: [...WITHOUT_MAIN_2, ["recreate", { at: 70_000, forMs: 9_000 }]],
+  },
+  // status.recovery is lost with the Cluster afterwards.
   {
     guards: ["a member that a reboot left behind does not mark itself"],
     faults: [...WITHOUT_MAIN_2, ["recreate", { at: 110_000, forMs: 9_000 }]],

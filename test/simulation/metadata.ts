@@ -9,8 +9,16 @@ export class Metadata {
   readonly name: string | undefined;
   readonly groupName: string;
   readonly entries: readonly Entry[];
+  /** The tag with the forced reboots. */
+  readonly reboots: string | undefined;
 
-  private constructor(name: string | undefined, groupName: string, entries: readonly Entry[]) {
+  private constructor(
+    name: string | undefined,
+    groupName: string,
+    entries: readonly Entry[],
+    reboots?: string,
+  ) {
+    this.reboots = reboots;
     this.name = name;
     this.groupName = groupName;
     this.entries = entries;
@@ -32,7 +40,7 @@ export class Metadata {
   }
 
   private with(entries: readonly Entry[]): Metadata {
-    return new Metadata(this.name, this.groupName, entries);
+    return new Metadata(this.name, this.groupName, entries, this.reboots);
   }
 
   static after(before: Metadata | undefined, effect: Effect): Metadata | undefined {
@@ -43,6 +51,9 @@ export class Metadata {
         const { address, groupName, name, uuid } = effect;
         return new Metadata(name, groupName, [{ uuid, address, label: address }]);
       }
+      case "recordReboots":
+        return before &&
+          new Metadata(before.name, before.groupName, before.entries, effect.reboots);
       case "addInstance": {
         const { address, label, uuid } = effect;
         return before?.with([...before.entries, { uuid, address, label }]);

@@ -105,6 +105,17 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     };
     wait();
   }],
+  [/^SELECT attributes->>'\$.tags.operator_restarts/, ({ server }, answer) => {
+    answer([{ site: server.volume.metadata?.reboots }]);
+  }],
+  [/^UPDATE .*metadata\.clusters/, ({ server, values }, answer) => {
+    if (server.superReadOnly) return answer(new Refusal(1290, "super_read_only is on"));
+    const [source = "", number] = server.gtidNext.split(":");
+    const reboots = JSON.parse(String(values[0])).tags.operator_restarts;
+    const effect = { type: "recordReboots", reboots } as const;
+    server.volume.execute({ source, number: Number(number), effect });
+    answer([]);
+  }],
   [/metadata\.clusters/, ({ server }, answer) => answer(clusterRows(server))],
   [/metadata\.instances/, ({ server }, answer) => answer(instanceRows(server))],
   [/^(START|STOP) REPLICA SQL_THREAD/, ({ server, sql }, answer) => {
@@ -326,8 +337,8 @@ function dataRow(server: Mysqld): Row {
 
 function clusterRows({ volume: { metadata } }: Mysqld): Row[] | Refusal {
   if (metadata === undefined) return new Refusal(1049, "Unknown database");
-  const { groupName, name } = metadata;
-  return name === undefined ? [] : [{ name, groupName }];
+  const { groupName, name, reboots } = metadata;
+  return name === undefined ? [] : [{ name, groupName, reboots }];
 }
 
 function instanceRows({ volume: { metadata } }: Mysqld): Row[] | Refusal {

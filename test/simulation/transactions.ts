@@ -5,6 +5,7 @@ export type Effect =
   | { readonly type: "row"; readonly row: number }
   /** `passwords`: those of the recovery accounts, from then on. */
   | { readonly type: "account"; readonly passwords?: number }
+  | { readonly type: "recordReboots"; readonly reboots: string }
   | { readonly type: "createSchema" }
   | {
     readonly type: "createMetadata";

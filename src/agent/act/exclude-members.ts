@@ -10,7 +10,7 @@ import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid
 import { type Facts, stateOf } from "../decide/facts.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
 import { openPeerSession } from "../observe/peers.ts";
-import { findDiscardedGtids } from "../observe/restarts.ts";
+import { findDiscardedGtids, listForcedReboots } from "../observe/restarts.ts";
 import { type ActionContext, ActionError, assertLeaseHeld } from "./call.ts";
 
 type Reboot = { readonly plan: RecoveryPlan; readonly facts: Facts } & ActionContext;
@@ -66,7 +66,8 @@ async function watch(address: string, reboot: Reboot, signal: AbortSignal): Prom
 // Marks the server if it has transactions of this group that the seed lacks, and no mark yet.
 async function markIfAhead(address: string, { facts, options, plan }: Reboot): Promise<void> {
   const theirs = plan.members.find(({ fate }) => fate === "Seed")?.gtids ?? "";
-  const { bootstrap, restarts = [] } = facts.cluster ?? {};
+  const { bootstrap } = facts.cluster ?? {};
+  const restarts = listForcedReboots(facts);
   const pod = podNameOf(facts, address);
   const session = await openPeerSession(address, options.heartbeat);
   try {

@@ -3,9 +3,14 @@
 // in status.recovery when it starts and when it completes.
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
-import { sameJson } from "../../base/json.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
 import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
+import {
+  type ForcedReboot,
+  isSameReboot,
+  MAX_RECORDED_REBOOTS,
+  recordForcedReboot,
+} from "../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../mysql/session.ts";
 import { formatEndpoint } from "../../mysql/shell/request.ts";
 import { discardRelayLog, enableSuperReadOnly } from "../../mysql/statements.ts";
@@ -24,19 +29,20 @@ import {
 import { withMembersExcluded } from "./exclude-members.ts";
 import type { DataToDiscard } from "./save-errant.ts";
 
-/** The maximum length of status.recovery.restarts. */
-const MAX_RECORDED_REBOOTS = 32;
-
 export async function rebootCluster(
   { force, plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
   facts: Facts,
   context: ActionContext,
 ): Promise<void> {
-  if (plan !== undefined) await recordReboot(plan, facts, context);
+  const record = plan && await recordReboot(plan, facts, context);
   const name = context.options.identity.clusterName;
   const seed = ownEndpoint(context.options.identity);
   const beyond = plan?.members.find(({ fate }) => fate === "Seed")?.beyond;
   if (beyond !== undefined) await discardReceived(beyond, context);
+  if (record !== undefined) {
+    assertLeaseHeld(context.permit);
+    await context.options.local.withSession((session) => recordForcedReboot(session, record));
+  }
   const reboot = () =>
     callMysqlShell({ type: "reboot-cluster", name, seed, force }, formatEndpoint(seed), context);
   await (plan === undefined ? reboot() : withMembersExcluded({ ...context, facts, plan }, reboot));
@@ -71,7 +77,7 @@ async function recordReboot(
   plan: RecoveryPlan,
   facts: Facts,
   context: ActionContext,
-): Promise<void> {
+): Promise<ForcedReboot> {
   const { data, member: { uuid: serverUuid } } = requireServerUp(facts);
   const leftOut = plan.members.filter(({ fate }) => fate === "Absent" || fate === "Diverges")
     .map(({ name }) => name);
@@ -86,17 +92,14 @@ async function recordReboot(
     ...leftOut.filter((pod) => !answers(pod)),
   ];
   const gtids = plan.members.find(({ fate }) => fate === "Seed")?.gtids ?? "";
-  await context.options.cluster.writeStatus("recovery", ({ restarts }, at) => {
-    const record = { at, serverUuid, gtids, without };
+  const record = { at: "", serverUuid, gtids, without };
+  await context.options.cluster.writeStatus("recovery", ({ restarts }, now) => {
     // The retries of one reboot must not push older records out of the list.
-    const last = restarts.at(-1);
-    if (
-      last?.serverUuid === serverUuid && last.gtids === gtids && sameJson(last.without, without)
-    ) {
-      return undefined;
-    }
-    return { restarts: [...restarts, record].slice(-MAX_RECORDED_REBOOTS) };
+    const earlier = restarts.slice(-1).find((last) => isSameReboot(last, record));
+    record.at = earlier?.at ?? now;
+    return earlier ? undefined : { restarts: [...restarts, record].slice(-MAX_RECORDED_REBOOTS) };
   }, context.permit.signal);
+  return record;
 }
 
 export async function recloneInstance(

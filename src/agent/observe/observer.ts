@@ -27,7 +27,7 @@ import {
 } from "../decide/facts.ts";
 import { findRunningGroup, type RunningGroup } from "../decide/group.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
-import { findDiscardedGtids, findDiscardedGtidsInOutage } from "./restarts.ts";
+import { findDiscardedGtids, findDiscardedGtidsInOutage, listForcedReboots } from "./restarts.ts";
 import type { ContextFields } from "../context.ts";
 import type { ClusterResourceClient } from "./cluster.ts";
 import type { DiskObserver } from "./disk.ts";
@@ -114,7 +114,7 @@ export class ObservationCollector {
     const relation = await this.#compareWithGroup(local, peers, cluster);
     const outage = cluster?.bootstrap.at === undefined
       ? undefined
-      : await this.#compareMembers(local, peers, cluster.restarts);
+      : await this.#compareMembers(local, peers, listForcedReboots({ cluster, local, peers }));
     const before = await this.#bootstrapFacts(cluster, request);
     return {
       ...this.localFacts(local, history),
@@ -155,7 +155,8 @@ export class ObservationCollector {
     cluster: ClusterFacts | undefined,
   ): Promise<GtidDifference | undefined> {
     const self = this.#self;
-    const { errantMembers = [], restarts = [] } = cluster ?? {};
+    const { errantMembers = [] } = cluster ?? {};
+    const restarts = listForcedReboots({ cluster, local, peers });
     const session = this.#options.local.session;
     const group = findRunningGroup({ peers });
     if (local.server !== "up" || local.data === undefined || session === undefined) {

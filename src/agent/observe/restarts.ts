@@ -15,7 +15,9 @@ import {
   unionGtidSets,
 } from "../../mysql/replication/gtid.ts";
 import { subtractGtids } from "../../mysql/queries.ts";
+import { withoutRebootRecords } from "../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../mysql/session.ts";
+import type { Facts } from "../decide/facts.ts";
 
 /** One server's server_uuid, Pod and GTID set (`mine`), and the group's GTID set (`theirs`). */
 export type GtidSetsToCompare = {
@@ -24,6 +26,26 @@ export type GtidSetsToCompare = {
   readonly mine: string;
   readonly theirs: string;
 };
+
+/**
+ * Lists the group's forced reboots, oldest first. A Cluster that was recreated on its volumes has
+ * lost them from its status, so the servers' metadata counts too.
+ */
+export function listForcedReboots(
+  { cluster, local, peers }: Pick<Facts, "cluster" | "local" | "peers">,
+): GroupRebootRecord[] {
+  const inStatus = cluster?.restarts ?? [];
+  const onServers = [
+    local.server === "up" ? local.data?.metadata : undefined,
+    ...peers.map((peer) => peer.reachable ? peer.data.metadata : undefined),
+  ].flatMap((metadata) =>
+    metadata?.clusters[0]?.groupName === cluster?.bootstrap.groupName ? metadata?.reboots ?? [] : []
+  );
+  const keyOf = ({ at, gtids, serverUuid }: GroupRebootRecord): string => at + serverUuid + gtids;
+  const forgotten = new Map(onServers.map((reboot) => [keyOf(reboot), reboot]));
+  for (const reboot of inStatus) forgotten.delete(keyOf(reboot));
+  return [...[...forgotten.values()].toSorted((a, b) => a.at < b.at ? -1 : 1), ...inStatus];
+}
 
 /**
  * Returns the GTIDs of the transactions that the server still has, although a reboot of the group
@@ -48,7 +70,8 @@ export async function findDiscardedGtids(
       countTransactions(missingMarkers) === countTransactions(markers);
     if (predatesReboot) parts.push(await subtractGtids(session, mine, gtids));
   }
-  return unionGtidSets(...parts);
+  // A joining server receives the record of the reboot before the markers.
+  return withoutRebootRecords(unionGtidSets(...parts));
 }
 
 /**

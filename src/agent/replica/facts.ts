@@ -4,7 +4,7 @@ import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Channel, ChannelAddress } from "../../mysql/source/channel.ts";
-import type { ForcedRestart } from "../../mysql/source/restart-record.ts";
+import type { ForcedRestart } from "../../mysql/source/source-history.ts";
 import type { SavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
 import { recordUuidOf, type SiteRecord, type SourceSeen } from "../../mysql/source/site-record.ts";
 import type { SourceHistory } from "../../mysql/source/source-history.ts";

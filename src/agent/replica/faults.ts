@@ -6,7 +6,7 @@
 import { parseTime } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
-import type { ForcedRestart } from "../../mysql/source/restart-record.ts";
+import type { ForcedRestart } from "../../mysql/source/source-history.ts";
 import {
   groupStartOf,
   isSiteOpen,
@@ -159,7 +159,7 @@ function lostAtSource(facts: SiteFacts, source: ReachableSource, history: Source
     subtractGtidSets(held, history.committing),
     subtractGtidSets(seen?.gtids ?? "", history.keptInLogs ?? history.committing),
   );
-  // A restart may be published only after the standby has connected again.
+  // A recovering member of the source may show the new start before it has the record of the restart.
   const beforeRestart = isRestarted ? filterGtidsBySource(held, source.groupName) : seen?.had ?? "";
   const known = history.restarts.findIndex(({ id }) => id === seen?.restart);
   const restarts = seen?.group !== source.groupName || history.start === ""

@@ -46,7 +46,6 @@ import { MissingDefinerObserver } from "./replica/missing-definers.ts";
 import { PeerAccountSync } from "./replica/peer-account.ts";
 import { readPeerSiteGtids } from "./replica/peer-position.ts";
 import { ProgramPublisher } from "./replica/program-publisher.ts";
-import { ForcedRestartPublisher } from "./replica/restart-publisher.ts";
 import { SavedRelayLogCleaner } from "./replica/saved-log-cleaner.ts";
 import { SiteTask } from "./replica/site-task.ts";
 import { SourceCredentials } from "./replica/source-credentials.ts";
@@ -164,9 +163,7 @@ export function createBackgroundTasks(
       new PeerAccountSync({ ...context, credentials, local, root: rootRotation }),
       new ProgramPublisher({ local, root: rootRotation }),
       new MissingDefinerObserver(rootRotation),
-      ...deps.volume === undefined
-        ? []
-        : [new ForcedRestartPublisher(local), new SavedRelayLogCleaner({ local, dataDirectory })],
+      ...deps.volume === undefined ? [] : [new SavedRelayLogCleaner({ local, dataDirectory })],
       new ApplicationSync({ ...context, root: rootRotation, openAs, references, site }),
       new RevokedConnectionCloser({ ...context, local }),
       exporter,

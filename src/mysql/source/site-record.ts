@@ -75,7 +75,7 @@ export type SiteRecord = z.infer<typeof siteRecordSchema>;
 
 const CLUSTERS_TABLE = "mysql_innodb_cluster_metadata.clusters";
 const SITE_TAG = "operator_site";
-const tagSql = (tag: string): string => `attributes->>'$.tags.${tag}'`;
+export const tagSql = (tag: string): string => `attributes->>'$.tags.${tag}'`;
 export const SITE_RECORD_SQL = tagSql(SITE_TAG);
 /** Unknown schema, unknown table and invalid view. Other errors do not prove absent metadata. */
 export const NO_METADATA_ERRORS = [1049, 1146, 1356];

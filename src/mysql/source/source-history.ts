@@ -4,11 +4,17 @@
 
 import { gtidOfEvent, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import { GtidSet } from "../replication/gtid-set.ts";
+import { readForcedReboots } from "../replication/reboot-record.ts";
 import type { Session } from "../session.ts";
 import { type Channel, readChannel } from "./channel.ts";
-import { type ForcedRestart, readForcedRestarts } from "./restart-record.ts";
 import { groupStartOf, readSiteRecord, type SourceSeen } from "./site-record.ts";
 import type { SourceState } from "./source-state.ts";
+
+export type ForcedRestart = {
+  readonly id: string;
+  /** The GTIDs with which the group restarted. */
+  readonly kept: string;
+};
 
 export type SourceHistory = {
   /** When the server started, in seconds since 1970. */
@@ -81,7 +87,8 @@ export async function readSourceHistory(
     ...at,
     committing: unionGtidSets(String(status.Executed_Gtid_Set), owned),
     start: groupStartOf(String(view?.viewId ?? "")),
-    restarts: isMember ? await readForcedRestarts(session) : [],
+    restarts: (isMember ? await readForcedReboots(session) : [])
+      .map(({ at, gtids }) => ({ id: at, kept: gtids })),
     keptInLogs: next && unionGtidSets((await readHead(session, next)).before, source.purged),
     // A group cannot run without GTIDs.
     hasAnonymous: !isPeer && await hasAnonymousTransaction(

@@ -17,7 +17,7 @@ import { replicaSchema } from "../../../src/api/cluster/replica-fields.ts";
 import { formatTime } from "../../../src/base/clock.ts";
 import { filterGtidsBySource } from "../../../src/mysql/replication/gtid.ts";
 import { formatGtid, GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
-import type { ForcedRestart } from "../../../src/mysql/source/restart-record.ts";
+import type { ForcedRestart } from "../../../src/mysql/source/source-history.ts";
 import {
   isSiteOpen,
   nextRecordGtid,

@@ -13,6 +13,7 @@ import {
   withoutExclusionMarks,
 } from "../../../mysql/replication/exclusion-mark.ts";
 import { countTransactions } from "../../../mysql/replication/gtid.ts";
+import { withoutRebootRecords } from "../../../mysql/replication/reboot-record.ts";
 import type { AdminApiMetadata, DataFacts, MemberFacts } from "../../../mysql/queries.ts";
 import {
   type ClusterFacts,
@@ -130,11 +131,16 @@ export function planReboot(
     const stopped = why === "replaced" || cluster.stopped.includes(name);
     return { name, fate: "Absent" as const, stopped };
   });
-  return withPlanHash({
-    action: "RestartGroup",
+  const plan = {
+    action: "RestartGroup" as const,
     seed: podNameOf(facts, holdings[seed]?.address ?? ""),
     members: [...present, ...absentEntries].toSorted((a, b) => a.name < b.name ? -1 : 1),
-  });
+  };
+  // Nor must the record that the plan writes on the seed change the hash.
+  const members = plan.members.map((one) =>
+    one.fate === "Seed" ? { ...one, gtids: withoutRebootRecords(one.gtids) } : one
+  );
+  return { ...withPlanHash({ ...plan, members }), ...plan };
 }
 
 function serversOf({ local, peers, self }: Facts): Server[] {
@@ -174,7 +180,10 @@ function rankExclusion({ beyond, holdings }: OutageFacts, index: number): number
  * `seed`. A lost transaction is counted once for each server that has it.
  */
 function countLost({ beyond }: OutageFacts, seed: number): number {
-  return beyond.reduce((sum, row) => sum + countTransactions(row[seed] ?? ""), 0);
+  return beyond.reduce(
+    (sum, row) => sum + countTransactions(withoutRebootRecords(row[seed] ?? "")),
+    0,
+  );
 }
 
 // Lists the members whose data cannot be inspected. Members are identified by server_uuid, because

@@ -14,7 +14,13 @@ import { approved, out, outage } from "../decide/case-builders.ts";
 function agent(ordinal: number, clones = false) {
   const recovery: Record<string, unknown> = {};
   let seconds = 5;
-  const session = { query: async () => [{ seconds }] };
+  const tags: string[] = [];
+  const session = {
+    async query(sql: string, [patch = ""]: string[] = []) {
+      if (sql.startsWith("UPDATE")) tags.push(JSON.parse(patch).tags.operator_restarts);
+      return [{ seconds, site: tags.at(-1) }];
+    },
+  };
   const options = {
     identity: a.identity(ordinal),
     log,
@@ -31,14 +37,14 @@ function agent(ordinal: number, clones = false) {
     },
   };
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
-  return { context: { options, permit } as unknown as ActionContext, recovery };
+  return { context: { options, permit } as unknown as ActionContext, recovery, tags };
 }
 
 t.test("a reboot records a silent member by name too, and only once for all retries", async (t) => {
   const facts = approved(
     outage(1, { 0: 10, 1: 12 }, { cluster: a.cluster({ stopped: ["main-2"] }) }),
   );
-  const { context, recovery } = agent(1);
+  const { context, recovery, tags } = agent(1);
   await perform(decide(facts), facts, context);
   await perform(decide(facts), facts, context);
   t.strictSame(recovery.restarts, [{
@@ -47,6 +53,18 @@ t.test("a reboot records a silent member by name too, and only once for all retr
     gtids: `${a.GROUP}:1-12`,
     without: [a.uuidOf(2), "main-2"],
   }]);
+  t.strictSame(tags, [JSON.stringify(recovery.restarts)], "the seed's metadata has a copy");
+});
+
+t.test("an approval stays valid after the seed has recorded the reboot", async (t) => {
+  const facts = approved(
+    outage(1, { 0: 10, 1: 12 }, { cluster: a.cluster({ stopped: ["main-2"] }) }),
+  );
+  const holdings = facts.outage.holdings.with(1, {
+    ...facts.outage.holdings[1],
+    gtids: `00000000-0000-0000-7265-626f6f746564:77,${a.GROUP}:1-12`,
+  });
+  t.equal(decide({ ...facts, outage: { ...facts.outage, holdings } }).type, "reboot-cluster");
 });
 
 t.test("a plan is completed only if the server reports a new clone", async (t) => {
