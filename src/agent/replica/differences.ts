@@ -15,7 +15,8 @@ const REMEDIES = {
   Hosts: "The Cluster resolves no host names and has no local clients. Run RENAME USER here with " +
     "an address or '%', or lock these accounts here",
   Settings: "Set the source's values in spec.mysqld, with time_zone as default_time_zone. For a " +
-    "variable that mysqld has no option for, let the applications set it in their sessions",
+    "variable that spec.mysqld cannot set, such as auto_increment_increment, change it at the " +
+    "source, or let the applications set it in their sessions and approve the plan",
   Events: "Disable these events at the source, or give event_scheduler the source's value in " +
     "spec.mysqld",
   Writers:

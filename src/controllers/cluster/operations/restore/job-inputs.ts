@@ -16,7 +16,10 @@ export function hashJobInputs(
   copy: CopyRequest | undefined,
 ): string {
   const { initFrom, mysqld, volumeClaimTemplate } = spec;
-  return fingerprint({ initFrom, mysqld, volumeClaimTemplate, userText, image, copy });
+  // These set the time zone, which the check before a copy compares with the source's.
+  const { env, volumeMounts } = copy && spec.server || {};
+  const inputs = { initFrom, mysqld, volumeClaimTemplate, userText, image, copy };
+  return fingerprint({ ...inputs, env, volumeMounts });
 }
 
 /**

@@ -99,6 +99,9 @@ t.test("a corrected source starts a new Job, and a requested cut-over does not",
     pass({ ...SOURCE, replica: { ...replica, ...change } }, { job }).job?.metadata.name;
   t.equal(next({ source: { ...replica.source, host: "older" } }), "main-restore-2");
   t.equal(next({ enabled: false }), undefined);
+  const server = { env: [{ name: "TZ", value: "Europe/Berlin" }] };
+  const withZone = pass({ ...SOURCE, server }, { job }).job;
+  t.equal(withZone?.metadata.name, "main-restore-2", "so does the remedy for another time zone");
 });
 
 t.test("a running copy is ended when its source is corrected", async (t) => {
