@@ -157,11 +157,15 @@ t.test("outages of a group of three", async (t) => {
     third.startServer();
     await untilRestarted(world, { namespace, instances, before });
     const { status } = await world.client.of(clusters).get(ref, LIMIT) ?? {};
-    const [{ tag }] = await third.sql(
+    const [row] = await third.sql(
       `SELECT ${REBOOTS_SQL} tag FROM mysql_innodb_cluster_metadata.clusters`,
     );
     t.match(status?.recovery?.restarts, { length: 1 });
-    t.same(JSON.parse(tag), status?.recovery?.restarts, "every member has the reboot's record");
+    t.same(
+      JSON.parse(String(row?.tag)),
+      status?.recovery?.restarts,
+      "every member has the reboot's record",
+    );
   });
 });
 

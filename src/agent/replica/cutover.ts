@@ -3,6 +3,7 @@
 
 import { shortHash } from "../../base/hash.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { Difference } from "./differences.ts";
 import {
   foreignGtids,
@@ -12,7 +13,6 @@ import {
   shouldFollow,
   type SiteFacts,
   SOURCE_GRACE_MS,
-  subtractGtidSets,
 } from "./facts.ts";
 
 export type CutoverObstacle =

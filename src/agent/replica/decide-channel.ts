@@ -1,5 +1,6 @@
 // Pure: decides how the primary of a standby keeps its channel from the source running.
 
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import { sameJson } from "../../base/json.ts";
 import type { Channel } from "../../mysql/source/channel.ts";
 import { isSiteOpen } from "../../mysql/source/site-record.ts";
@@ -14,7 +15,6 @@ import {
   type SiteFacts,
   type SiteStep,
   SOURCE_GRACE_MS,
-  subtractGtidSets,
 } from "./facts.ts";
 
 export function decideChannel(facts: SiteFacts): SiteStep | undefined {

@@ -3,12 +3,13 @@
 import { type RecoveryPlan, renderApprovalCommand } from "../../api/agent/recovery-plan.ts";
 import { formatTime } from "../../base/clock.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { AppliedTransaction } from "../../mysql/source/last-applied.ts";
 import type { Identity } from "../settings.ts";
 import { type Cutover, type CutoverObstacle, hashPromotion, listReservations } from "./cutover.ts";
 import { describeDifferences } from "./differences.ts";
 import { describeKnownLoss } from "./describe-fault.ts";
-import { isPeerWritable, peerOf, type SiteFacts, subtractGtidSets } from "./facts.ts";
+import { isPeerWritable, peerOf, type SiteFacts } from "./facts.ts";
 
 const WAITS: Readonly<Record<Extract<Cutover, { type: "waiting" }>["on"], string>> = {
   Source: "The source has not answered yet",

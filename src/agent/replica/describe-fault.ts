@@ -1,8 +1,9 @@
 // Pure: says what a recorded fault means, and which transactions a standby is known to lack.
 
 import { describeGtidSet, unionGtidSets } from "../../mysql/replication/gtid.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { SiteFault } from "../../mysql/source/site-record.ts";
-import { type SiteFacts, subtractGtidSets } from "./facts.ts";
+import type { SiteFacts } from "./facts.ts";
 
 export function describeFault({ cause, gtids }: SiteFault): string {
   const listed = describeGtidSet(gtids);

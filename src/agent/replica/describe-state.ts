@@ -1,5 +1,6 @@
 // Pure: derives the state of replication from the source, with the cause and the remedy.
 
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { ReplicaReport, ReplicaState } from "../../api/agent/replica.ts";
 import { isSiteOpen, type SiteFault } from "../../mysql/source/site-record.ts";
 import { describeFault, describeUnreceived } from "./describe-fault.ts";
@@ -12,7 +13,6 @@ import {
   shouldFollow,
   type SiteFacts,
   SOURCE_GRACE_MS,
-  subtractGtidSets,
 } from "./facts.ts";
 
 type Description = Pick<ReplicaReport, "state" | "message" | "errant" | "needsCopy">;

@@ -2,7 +2,7 @@
 
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { Channel, ChannelAddress } from "../../mysql/source/channel.ts";
 import type { ForcedRestart } from "../../mysql/source/source-history.ts";
 import type { SavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
@@ -96,10 +96,6 @@ export type SiteStep =
 export const SOURCE_GRACE_MS = 10_000;
 /** A greater lag, in addition to any delay, is reported as a failure. */
 export const MAX_LAG_SECONDS = 30;
-
-export function subtractGtidSets(set: string, ...others: readonly string[]): string {
-  return new GtidSet(set).minus(new GtidSet(unionGtidSets(...others))).toString();
-}
 
 export function intersectGtidSets(one: string, other: string): string {
   return subtractGtidSets(one, subtractGtidSets(one, other));

@@ -6,6 +6,7 @@
 import { parseTime } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { ForcedRestart } from "../../mysql/source/source-history.ts";
 import {
   groupStartOf,
@@ -27,7 +28,6 @@ import {
   type ReachableSource,
   shouldFollow,
   type SiteFacts,
-  subtractGtidSets,
 } from "./facts.ts";
 
 const SEEN_INTERVAL_MS = 10_000;

@@ -1,13 +1,8 @@
 // Pure: says at the active site why its standby would not have its writes after a disaster.
 
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import type { Finding } from "../../api/agent/findings.ts";
-import {
-  internalGtids,
-  MAX_LAG_SECONDS,
-  peerOf,
-  type SiteFacts,
-  subtractGtidSets,
-} from "./facts.ts";
+import { internalGtids, MAX_LAG_SECONDS, peerOf, type SiteFacts } from "./facts.ts";
 
 export type PeerLag = {
   /** The age of the oldest write that the peer has not applied. */

@@ -103,3 +103,7 @@ function findRangeEndingAtOrAfter(ranges: readonly Range[], number: bigint): num
   }
   return low;
 }
+
+export function subtractGtidSets(set: string, ...others: readonly string[]): string {
+  return new GtidSet(set).minus(new GtidSet(unionGtidSets(...others))).toString();
+}

@@ -8,7 +8,7 @@
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { DifferingServer } from "../../../api/cluster/verification.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
@@ -31,7 +31,7 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
   const { cluster, self } = facts;
   if (cluster?.bootstrap.at === undefined) return undefined;
   const { clonedAt = 0, data, member } = local;
-  const logged = errant && minus(errant, data?.purged);
+  const logged = errant && subtractGtidSets(errant, data?.purged ?? "");
   const listed = membersAwaitingClone(facts).find(({ name }) => name === self.pod);
   // If every member differs, none can be the donor.
   const hasDonor = differingMembers(facts).length < cluster.members;
@@ -41,7 +41,7 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
     return { plan, isApproved, errant: logged, conflict: data?.conflict || VERIFY_EVIDENCE };
   }
   if (errant === "" || data?.conflict) return undefined;
-  const unlogged = minus(errant, logged);
+  const unlogged = subtractGtidSets(errant, logged);
   const conflict = unlogged && `the errant transactions ${unlogged} are not in its binary logs`;
   // After a clone, a server can give the same GTIDs to new errant transactions.
   const plan = withPlanHash({
@@ -50,10 +50,6 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
     members: [{ name: self.pod, fate: conflict === "" ? "Reclone" : "Differs", beyond: errant }],
   }, [member.uuid, clonedAt]);
   return { plan, isApproved: isPlanApproved(plan, cluster), errant: logged, conflict };
-}
-
-function minus(gtids: string, others: string | undefined): string {
-  return new GtidSet(gtids).minus(new GtidSet(others)).toString();
 }
 
 function differingMembers(facts: Facts): DifferingServer[] {

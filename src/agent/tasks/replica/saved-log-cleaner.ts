@@ -1,6 +1,7 @@
 // Deletes saved relay logs that no longer hold the only local copy of a transaction. It runs on every
 // member of a site, because a former primary keeps its saved logs.
 
+import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import { readChannel } from "../../../mysql/source/channel.ts";
 import {
   deleteSavedRelayLogs,
@@ -8,7 +9,7 @@ import {
 } from "../../../mysql/source/saved-relay-logs.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import { isReplayable, subtractGtidSets } from "../../replica/facts.ts";
+import { isReplayable } from "../../replica/facts.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type CleanerOptions = {

@@ -1,6 +1,7 @@
 // Observes the site and its source, and performs the steps that agent/replica/ decides. An instance
 // lives as long as its session to the local primary, and keeps nothing that it cannot read again.
 
+import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { assertNever } from "../../../base/errors.ts";
@@ -47,7 +48,6 @@ import {
   shouldFollow,
   type SiteFacts,
   type SiteStep,
-  subtractGtidSets,
 } from "../../replica/facts.ts";
 import { findForcedRestart } from "../../replica/faults.ts";
 import { endClientSessions, type EndSessionsOptions } from "./end-sessions.ts";

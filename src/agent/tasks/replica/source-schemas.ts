@@ -5,6 +5,7 @@
 import { AGENT_USER } from "../../../api/names.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import {
   findDifferingKeys,
   parseSchemaObjectKey,
@@ -124,10 +125,5 @@ export class SchemaComparer {
 }
 
 async function catchUp({ local, source }: Sessions): Promise<boolean> {
-  const [row] = await local.query(
-    `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_SECONDS}) late`,
-    [await readExecutedGtids(source)],
-    2_000 * CATCH_UP_SECONDS,
-  );
-  return Number(row?.late) === 0;
+  return await waitForExecutedGtids(local, await readExecutedGtids(source), CATCH_UP_SECONDS);
 }

@@ -60,11 +60,12 @@ t.test("an approval stays valid after the seed has recorded the reboot", async (
   const facts = approved(
     outage(1, { 0: 10, 1: 12 }, { cluster: a.cluster({ stopped: ["main-2"] }) }),
   );
-  const holdings = facts.outage.holdings.with(1, {
-    ...facts.outage.holdings[1],
+  const before = facts.outage!;
+  const holdings = before.holdings.with(1, {
+    ...before.holdings[1]!,
     gtids: `00000000-0000-0000-7265-626f6f746564:77,${a.GROUP}:1-12`,
   });
-  t.equal(decide({ ...facts, outage: { ...facts.outage, holdings } }).type, "reboot-cluster");
+  t.equal(decide({ ...facts, outage: { ...before, holdings } }).type, "reboot-cluster");
 });
 
 t.test("a plan is completed only if the server reports a new clone", async (t) => {
