@@ -74,7 +74,7 @@ export class MetadataDamageObserver {
 /** Describes how the metadata is damaged. Undefined if it is intact or need not exist yet. */
 export function describeMetadataDamage(
   { cluster, local }: MetadataCheckInput,
-  { groupName, metadata, userSchemas }: DataFacts,
+  { executed, groupName, metadata, userSchemas }: DataFacts,
   identity: Identity,
 ): string | undefined {
   if (local.server !== "up" || cluster?.bootstrap.at === undefined) return undefined;
@@ -83,7 +83,8 @@ export function describeMetadataDamage(
   const state = stateOf(local.member);
   if (groupName !== cluster.bootstrap.groupName || state === "RECOVERING") return undefined;
   const isMissing = metadata === undefined || metadata.clusters.length === 0;
-  if (isMissing && state !== "ONLINE" && userSchemas === 0) return undefined;
+  // A failed clone leaves some databases behind, but no GTIDs.
+  if (isMissing && state !== "ONLINE" && (userSchemas === 0 || executed === "")) return undefined;
   const damage = isMissing
     ? "was dropped or emptied"
     : describeForeignMetadata(metadata, groupName, identity);

@@ -35,6 +35,7 @@ const CASES: readonly [title: string, MemberFacts, Partial<DataFacts>, says?: Re
   ["overwritten, after a restart", outside(0), OTHER, /was overwritten/],
   ["not received yet", outside(1, "RECOVERING"), DROPPED],
   ["not received before a join was interrupted", outside(1), { ...DROPPED, userSchemas: 0 }],
+  ["dropped by a clone that then failed", outside(1), { ...DROPPED, executed: "" }],
   ["the volume of another group", outside(1), { ...OTHER, groupName: "other" }],
 ];
 
