@@ -27,6 +27,8 @@ t.test("differences hold a cut-over until they are cured or approved", async (t)
     "DROP TABLE app.doomed, mysql.scratch",
     "CREATE USER joiner",
     "CREATE USER named@'%.example.com'",
+    "CREATE USER rotated IDENTIFIED BY 'old'",
+    "ALTER USER rotated IDENTIFIED BY 'new' RETAIN CURRENT PASSWORD",
     "CREATE ROLE cloudsqlsuperuser",
     "GRANT CONNECTION_ADMIN ON *.* TO cloudsqlsuperuser",
     "CREATE USER cloudapp DEFAULT ROLE cloudsqlsuperuser",
@@ -39,6 +41,7 @@ t.test("differences hold a cut-over until they are cured or approved", async (t)
   await member.session([
     ...CREATE_APP,
     "CREATE USER leaver",
+    "CREATE USER rotated IDENTIFIED BY 'new'",
     "CREATE USER named@'%.example.com'",
     // As after a dump or a clone, the event is enabled here.
     "SET sql_log_bin = 0",
@@ -49,6 +52,7 @@ t.test("differences hold a cut-over until they are cured or approved", async (t)
     "joiner@% is missing here",
     "leaver@% exists only here",
     "named@%.example.com cannot log in here",
+    "rotated@% has one that works only at the source",
     "time_zone is 'UTC+09:00' at the source",
     "transaction_isolation is 'READ-COMMITTED' at the source, but 'REPEATABLE-READ' here",
     "app.purge_all would run here, but not at the source",

@@ -10,8 +10,12 @@ const REMEDIES = {
   Data: "Repair that first",
   Schemas: "Repeat the statement at the source so that it replicates, or reclone the standby",
   Accounts:
-    "Accounts do not replicate. Declare them as Users, or run the output of the source's SHOW " +
-    "CREATE USER and SHOW GRANTS here",
+    "Accounts do not replicate. Declare them as Users. Or run DROP USER IF EXISTS here, and then " +
+    "the output of the source's SHOW CREATE USER, with print_identified_with_as_hex on, and of " +
+    "SHOW GRANTS",
+  "Old passwords":
+    "Move these accounts' clients to the current password, and run ALTER USER with " +
+    "DISCARD OLD PASSWORD on both sides",
   Hosts: "The Cluster resolves no host names and has no local clients. Run RENAME USER here with " +
     "an address or '%', or lock these accounts here",
   Settings: "Set the source's values in spec.mysqld, with time_zone as default_time_zone. For a " +
@@ -129,6 +133,10 @@ function compareAccounts(
     }
     const how = describeAccountChange(original, copy, isDeclared(copy));
     if (how !== undefined) found.push({ topic: "Accounts", text: `${name} ${how}` });
+    if (!isDeclared(copy) && original.oldPassword !== copy.oldPassword) {
+      const where = original.oldPassword === undefined ? "here" : "at the source";
+      found.push({ topic: "Old passwords", text: `${name} has one that works only ${where}` });
+    }
   }
   const extra = [...here].filter(([name, copy]) =>
     !there.has(name) && !isDeclared(copy) && !renamed.has(copy.user)

@@ -9,6 +9,8 @@ export type InventoryAccount = AccountName & {
   readonly isLocked: boolean;
   /** A digest of the plugin, the password, the TLS requirements and the account's limits. */
   readonly login: string;
+  /** A digest of the password that RETAIN CURRENT PASSWORD has kept valid, if there is one. */
+  readonly oldPassword?: string | undefined;
   /** The privileges, partial revokes, roles and default roles, sorted. */
   readonly rights: readonly string[];
   /** The UID of the Cluster whose User manages the account. Empty if an older agent left it out. */
@@ -28,7 +30,9 @@ const ACCOUNTS_SQL = `
   SELECT CONVERT(User USING utf8mb4) user, Host host, account_locked = 'Y' locked,
       SHA2(CONCAT_WS(0x00, plugin, authentication_string, password_expired, ssl_type, ssl_cipher,
         x509_issuer, x509_subject, max_questions, max_updates, max_connections, max_user_connections,
-        password_lifetime, User_attributes->>'$.Password_locking'), 256) login,
+        password_lifetime, User_attributes->>'$.Password_locking',
+        User_attributes->>'$.multi_factor_authentication'), 256) login,
+      SHA2(User_attributes->>'$.additional_password', 256) oldPassword,
       User_attributes->>'$.Restrictions' revokes,
       (SELECT GROUP_CONCAT(DEFAULT_ROLE_USER, '@', DEFAULT_ROLE_HOST ORDER BY DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST)
          FROM mysql.default_roles r WHERE r.USER = u.User AND r.HOST = u.Host) roles,
@@ -48,6 +52,7 @@ export async function readInventory(session: Session, agentUser: string): Promis
     host: String(row.host),
     isLocked: Number(row.locked) === 1,
     login: String(row.login),
+    ...row.oldPassword !== null && { oldPassword: String(row.oldPassword) },
     rights: [
       ...privileges.get(`'${row.user}'@'${row.host}'`) ?? [],
       ...row.revokes === null ? [] : [`partial revokes ${row.revokes}`],

@@ -29,6 +29,11 @@ t.test("accounts are compared unless a User or the user has decided", async (t) 
     [[app], [], ["app@% is missing here"]],
     [[], [app], ["app@% exists only here"]],
     [[app], [account("app", { login: "b" })], ["app@% has another password, plugin or limit"]],
+    [[account("app", { oldPassword: "a" })], [account("app", { oldPassword: "a" })], []],
+    [[account("app", { oldPassword: "a" })], [app], [
+      "app@% has one that works only at the source",
+    ]],
+    [[app], [account("app", { oldPassword: "a" })], ["app@% has one that works only here"]],
     [[app], [account("app", { rights: ["SELECT"] })], ["app@% has other privileges or roles"]],
     [[app], [account("app", { isLocked: true })], ["app@% is locked only here"]],
     [[account("app", { isLocked: true })], [app], ["app@% is locked only at the source"]],
