@@ -71,6 +71,8 @@ export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
 export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
 /** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */
 export const VERIFY_LOAD_ANNOTATION = "mysql.oracle.com/verify-load";
+/** On a data volume claim, set by the operator: its entries of `status.verification.differing`. */
+export const DIFFERING_ANNOTATION = "mysql.oracle.com/differing";
 /**
  * On the temporary Pod that tests a spec change before a rolling restart: the hash of the change.
  */

@@ -4,8 +4,8 @@
 import t from "tap";
 import { verificationOf } from "../../src/api/cluster/verification.ts";
 import { clusters } from "../../src/api/group.ts";
-import { events, jobs, pods } from "../../src/api/kinds.ts";
-import { VERIFY_ANNOTATION } from "../../src/api/labels.ts";
+import { events, jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.ts";
+import { DIFFERING_ANNOTATION, VERIFY_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { parseCommandLine } from "../../src/cli/config.ts";
@@ -86,3 +86,36 @@ t.test(
     });
   },
 );
+
+t.test("a Cluster that is recreated on its volumes still knows a difference", async (t) => {
+  const world = await World.start(t);
+  const namespace = await world.namespace("recreated");
+  const main = { namespace, name: "main" };
+  const storage = {
+    accessModes: ["ReadWriteOnce" as const],
+    resources: { requests: { storage: "1Gi" } },
+  };
+  const spec = { members: 2, volumeClaimTemplate: { metadata: { name: "data" }, spec: storage } };
+  const claim = { namespace, name: "data-main-1" };
+  const claims = world.client.of(persistentVolumeClaims);
+  const type = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
+  await claims.create({ ...type, metadata: claim, spec: storage }, LIMIT);
+  const setDiffering = (differing: object[]) => {
+    const body = { status: { verification: { state: "Different", differing } } };
+    return world.client.of(clusters).patch(main, { body, subresource: "status" }, LIMIT);
+  };
+  const differing = [{ name: "main-1", since: "2026-01-02T00:00:00Z" }];
+  world.operator(t);
+  await world.create(namespace, spec);
+  await setDiffering(differing);
+  await waitFor("the claim's record", LIMIT_MS, async () => {
+    const { annotations } = (await claims.get(claim, LIMIT))?.metadata ?? {};
+    return annotations?.[DIFFERING_ANNOTATION] !== undefined || "none";
+  });
+
+  await world.client.of(clusters).delete(main, {}, LIMIT);
+  await world.create(namespace, spec);
+  const current = async () => verificationOf((await world.cluster(namespace)).status);
+  await waitFor("the result", LIMIT_MS, async () => await current() !== undefined || "none");
+  t.strictSame((await current())?.differing, differing);
+});

@@ -2,6 +2,7 @@
 // compares a Cluster's data. The Job writes only `report`. The operator derives the rest from it.
 
 import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
 import { replicaSchema } from "./replica-fields.ts";
 
 /** The name under which a standby's source appears among the differing servers. */
@@ -92,6 +93,10 @@ export function verificationOf(status: Status): Verification | undefined {
 
 export function differingServersOf(status: Status): readonly DifferingServer[] {
   return verificationOf(status)?.differing ?? [];
+}
+
+export function parseDifferingServers(json = "[]"): DifferingServer[] {
+  return z.array(differingServerSchema).safeParse(parseJson(json)).data ?? [];
 }
 
 /** Returns undefined unless the text is a whole number from 1 to 100. */

@@ -10,6 +10,7 @@ import { sameJson } from "../../base/json.ts";
 import { ApiError } from "../../kube/api-error.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
+import { fetchNamedClaims } from "../cluster/observe/claims.ts";
 import {
   type JobReconcileContext,
   lookUpClusterAndStatefulSet,
@@ -20,6 +21,12 @@ import type { ControllerOptions } from "../options.ts";
 import { type KubeWrite, performWrites } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
+import {
+  deriveInheritedResult,
+  listDifferencesToRecord,
+  namesOfDataClaims,
+  planClaimRecords,
+} from "./claim-record.ts";
 import { finish, planVerification, type VerificationPlan } from "./plan.ts";
 
 /** An admission policy or a quota has refused the Job. */
@@ -63,13 +70,22 @@ async function reconcile(
     ? await client.of(jobs).get({ name: stored.job, namespace }, signal)
     : undefined;
   const own = job === undefined ? [] : [job];
-  const planned = planVerification({
+  const readClaims = () =>
+    fetchNamedClaims(client, { namespace, names: namesOfDataClaims(cluster) }, signal);
+  const isNew = stored === undefined && cluster.status?.bootstrap?.at === undefined;
+  const inherited = isNew ? deriveInheritedResult(await readClaims()) : undefined;
+  const planned = inherited ? { next: inherited } : planVerification({
     ...lookUpClusterAndStatefulSet(context, cluster, name),
     cluster,
     jobs: own,
     pods: await listPodsOfJobs(client, own, signal),
   }, clock.now());
   const { event, next, recheckAfterMs } = await createJob(context, planned, signal);
+  const differing = listDifferencesToRecord(cluster, next);
+  // The claims come first, because only the stored status shows that they need to be cleared.
+  const { failure } = differing.length > 0 || stored?.differing.length
+    ? await performWrites(planClaimRecords(await readClaims(), differing), context, signal)
+    : {};
   if (next !== undefined && !sameJson(stored, next)) {
     // In a merge patch, null removes a field. The patch fails if the Cluster has changed.
     const fields = Object.entries({ ...stored, ...next })
@@ -79,6 +95,7 @@ async function reconcile(
     await write(context, { ...how, object: cluster, body, reason: "a comparison" }, signal);
     if (event !== undefined) recorder.emit(cluster, event);
   }
+  if (failure !== undefined) throw failure.error;
   return recheckAfterMs === undefined ? {} : { requeueAfterMs: recheckAfterMs };
 }
 
