@@ -91,7 +91,14 @@ t.test("differences hold a cut-over until they are cured or approved", async (t)
   );
 
   // A source disables a finished event without a log entry, so the copy of it stays enabled.
-  await member.session(["SET sql_log_bin = 0", "ALTER EVENT app.purge_all ENABLE"]);
+  const definition = "SELECT DEFINER definer, TIME_ZONE, SQL_MODE FROM information_schema.EVENTS";
+  const [event] = await source.query(definition);
+  const definer = String(event?.definer).replace(/(.*)@(.*)/, "'$1'@'$2'");
+  await member.session([
+    "SET sql_log_bin = 0",
+    `ALTER DEFINER = ${definer} EVENT app.purge_all ENABLE`,
+  ]);
+  t.same(await member.sql(definition), [event], "only the event's status differs");
   await site.annotate(APPROVE_PLAN_ANNOTATION, plan?.hash);
   await site.until(/Active Active/);
   await waitFor("the scheduler runs", HEAL_MS, async () => {

@@ -65,7 +65,9 @@ function world(...servers: Server[]) {
     if (/metadata\.\w+/.test(sql) && instances === null) throw new SqlError("", { errno: 1049 });
     if (sql.includes("metadata.clusters")) return [{ name: "main", groupName: GROUP }];
     if (sql.includes("metadata.instances")) return instances?.map((address) => ({ address })) ?? [];
-    if (sql.includes("gtid_purged")) return [{ groupName: GROUP, userSchemas: 1 }];
+    if (sql.includes("gtid_purged")) {
+      return [{ executed: `${GROUP}:1-9`, groupName: GROUP, userSchemas: 1 }];
+    }
     if (sql.includes("clone_progress")) return server.isCloning ? [{ stage: "DROP DATA" }] : [];
     if (sql.includes("handler commit")) return server.hasStalledCommit ? [{}] : [];
     if (sql.includes("gtid_owned")) return [{ unknown_gtids: server.lacks?.() }];
