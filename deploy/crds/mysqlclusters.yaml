@@ -1901,6 +1901,9 @@ spec:
                         enum:
                           - primary
                           - secondary
+                      node:
+                        type: string
+                        description: The node on which its Pod was last scheduled.
                       version:
                         type: string
                         description: Version that the server reports.

@@ -1,5 +1,6 @@
 // The subcommands of `kubectl mysql`. Each runs with the user's own permissions.
 
+import { listUnprovenMembers } from "../api/agent/recovery-plan.ts";
 import process from "node:process";
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
@@ -209,10 +210,14 @@ function annotate(kubectl: Kubectl, cluster: string, ...pairs: string[]): void {
  */
 function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): PluginCommandResult {
   const plans = getCluster(kubectl, name).status?.plans ?? [];
-  if (!plans.some((plan) => plan.hash === hash)) {
+  const named = plans.find((plan) => plan.hash === hash);
+  if (named === undefined) {
     const waiting = plans.map((plan) => renderRecoveryPlan(name, plan)).join("\n\n") ||
       "no plan is awaiting approval";
     return { text: `there is no plan ${hash}: ${waiting}\n`, code: 1 };
+  }
+  if (listUnprovenMembers(named).length > 0) {
+    return { text: `not approved. ${renderRecoveryPlan(name, named)}\n`, code: 1 };
   }
   annotate(kubectl, name, `${APPROVE_PLAN_ANNOTATION}=${hash}`);
   return { text: `approved; follow the recovery with kubectl mysql status ${name}\n` };

@@ -5,7 +5,7 @@ import type { ReplicaStatus } from "../api/cluster/status.ts";
 import { type Verification, verificationOf } from "../api/cluster/verification.ts";
 import type { ConditionType } from "../api/conditions.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
-import type { RecoveryPlan } from "../api/agent/recovery-plan.ts";
+import { listUnprovenMembers, type RecoveryPlan } from "../api/agent/recovery-plan.ts";
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
 
 export type EventSummary = {
@@ -111,8 +111,16 @@ export function renderRecoveryPlan(
     fate,
     beyond === "" ? "" : `the group would lack ${beyond}`,
   ]);
+  const title = `${action}${seed === "" ? "" : ` from ${seed}`}`;
+  const unproven = listUnprovenMembers({ members });
+  if (unproven.length > 0) {
+    return `A plan waits for proof that ${unproven.join(", ")} has stopped: ${title}\n` +
+      `${
+        columns(rows)
+      }\n  Bring that member back, or give the proof; see deploy/docs/troubleshooting.md`;
+  }
   return [
-    `A plan waits for approval: ${action}${seed === "" ? "" : ` from ${seed}`}`,
+    `A plan waits for approval: ${title}`,
     promotion === undefined
       ? columns(cost === undefined ? rows : [["", "Cost:", cost]])
       : renderPromotion(promotion),

@@ -4,7 +4,9 @@
 import t, { type Test } from "tap";
 import { safety } from "../safety.ts";
 import {
+  condition,
   type Database,
+  getCluster,
   getPods,
   primaryOf,
   secondariesOf,
@@ -14,6 +16,7 @@ import {
 import { approve, approveSomethingElse, changesNothing, errantFile, planFor } from "./approval.ts";
 import { writeByHand } from "./out-of-band.ts";
 import { loseVolume, nodeOf, powerOff, powerOn } from "./faults.ts";
+import { kubectl } from "./kubectl.ts";
 import { operatorPods } from "./operator.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { standingCluster } from "./shared-cluster.ts";
@@ -72,10 +75,14 @@ async function isFenced(database: Database, pod: string): Promise<void> {
 
 async function majorityLost(t: Test, database: Database): Promise<void> {
   const { survivor, lost } = await survivorAndLost(database);
+  const [tainted, replaced] = lost;
+  if (!tainted || !replaced) throw new Error("the members do not run on three nodes");
   await powerOff(...lost.map(({ node }) => node));
   let off = true;
   const on = async () => {
-    if (off) await powerOn(...lost.map(({ node }) => node));
+    if (!off) return;
+    await kubectl(["patch", "node", tainted.node, "--patch", '{"spec":{"taints":[]}}']);
+    await powerOn(...lost.map(({ node }) => node));
     off = false;
   };
   t.teardown(on);
@@ -85,7 +92,16 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
   await approveSomethingElse(database, stuck.hash);
   await changesNothing(t, database, survivor);
 
-  for (const { pod } of lost) await loseVolume(database, pod);
+  t.match(
+    await runPlugin(database.namespace, ["plan", "approve", database.name, stuck.hash]),
+    { status: 1, stdout: /waits for proof/ },
+  );
+
+  await kubectl(["taint", "node", tainted.node, "node.kubernetes.io/out-of-service=off:NoExecute"]);
+  await waitFor(`Kubernetes has replaced ${tainted.pod}`, 90_000, async () => {
+    return await nodeOf(database, tainted.pod).catch(String) === "" || "not yet";
+  });
+  await loseVolume(database, replaced.pod);
   const offered = await planFor(database, { reason: "CompleteOutage" });
   const fates = {
     [survivor]: "Seed",
@@ -101,8 +117,12 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
 
   const start = Date.now();
   await approve(offered);
+  await waitFor("the survivor takes writes", 120_000, async () => {
+    return condition(await getCluster(database), "Available")?.status === "True" || "not yet";
+  });
+  t.pass(`approved: available again after ${seconds(Date.now() - start)} s`);
+  await on();
   await waitUntilRight(database, 3, 180_000);
-  t.pass(`approved: healthy again after ${seconds(Date.now() - start)} s`);
   for (const { metadata: { name } } of await getPods(database)) {
     t.strictSame(
       await sql(database, name, ALL_IDS),
@@ -110,7 +130,6 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
       safety(`${name} has every row of the survivor`),
     );
   }
-  await on();
 }
 
 /** The survivor is where the operator runs: Kubernetes would move that only after five minutes. */

@@ -71,6 +71,11 @@ export const recoveryPlanSchema = z.object({
   "A recovery plan. To approve it, set the annotation mysql.oracle.com/approve-plan to its hash.",
 );
 
+/** The absent members that may still be running. An approval has no effect while there is one. */
+export function listUnprovenMembers({ members }: Pick<RecoveryPlan, "members">): string[] {
+  return members.filter(({ stopped }) => stopped === false).map(({ name }) => name);
+}
+
 /** The exact command that approves the plan with this hash. */
 export function renderApprovalCommand(
   hash: string,

@@ -84,6 +84,7 @@ const instanceSchema = z.object({
   state: z.enum(INSTANCE_STATES).describe("State of the instance, as its agent reports it."),
   role: z.enum(["primary", "secondary"]).describe("Role in the group; absent unless ONLINE.")
     .optional(),
+  node: z.string().describe("The node on which its Pod was last scheduled.").optional(),
   version: z.string().describe("Version that the server reports.").optional(),
   since: timestampSchema("When the instance was first seen in its current state.").optional(),
   message: z.string().describe("What the instance is doing, or why it is blocked.").optional(),

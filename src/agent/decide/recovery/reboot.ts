@@ -4,6 +4,7 @@
 // transaction that any member has executed or received. Otherwise the user must approve the
 // recovery plan that the seed's agent publishes.
 
+import { listUnprovenMembers } from "../../../api/agent/recovery-plan.ts";
 import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
@@ -196,12 +197,13 @@ function rebootWithApproval(
     return first ??
       wait("CompleteOutage", `${reason}. Approve the recovery plan that ${plan.seed} reports`);
   }
-  const running = plan.members.filter(({ stopped }) => stopped === false).map(({ name }) => name);
+  const running = listUnprovenMembers(plan);
   if (running.length > 0) {
     const message =
-      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. If that member ` +
-      "is permanently lost, delete its volume claim and Pod. The member is then recreated empty, " +
-      "and you can approve a recovery plan";
+      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. A recovery plan ` +
+      "needs proof that such a member has stopped. If its node is powered off, give the node the " +
+      "taint node.kubernetes.io/out-of-service. If its data is permanently lost, delete its " +
+      "volume claim and Pod";
     return { ...wait("CompleteOutage", message), plan };
   }
   if (!isPlanApproved(plan, cluster)) {

@@ -22,7 +22,11 @@ import {
   podReadyCondition,
 } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
-import { findEvidenceThatMysqldExited, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
+import {
+  findEvidenceThatMysqldExited,
+  lastNodeOf,
+  membersMarkedAbsentInRecoveryPlans,
+} from "./stop-proof.ts";
 import { findPodStartWarning } from "./pod-warnings.ts";
 
 /** One MySQL instance: its derived state, Pod and agent report. Input for the conditions. */
@@ -32,6 +36,8 @@ export type Instance = {
   readonly state: InstanceState;
   readonly message?: string;
   readonly pod?: Pod;
+  /** See `lastNodeOf`. */
+  readonly node?: string | undefined;
   readonly report?: InstanceReport;
   /** The reason that Kubernetes gives for the Pod not running. */
   readonly problem?: string;
@@ -63,9 +69,9 @@ type ReportedState = { readonly state: InstanceState; readonly message?: string 
 export function deriveInstances(
   clusterName: string,
   members: number,
-  { now, pods, reports, nodes, warnings }: Pick<
+  { cluster, now, pods, reports, nodes, warnings }: Pick<
     ClusterSnapshot,
-    "now" | "pods" | "reports" | "nodes" | "warnings"
+    "cluster" | "now" | "pods" | "reports" | "nodes" | "warnings"
   >,
 ): Instance[] {
   const byOrdinal = new Map(pods.flatMap((pod) => {
@@ -79,7 +85,8 @@ export function deriveInstances(
     const name = podName(clusterName, ordinal);
     const pod = byOrdinal.get(ordinal);
     const warning = findPodStartWarning({ name, pod }, clusterName, warnings);
-    return deriveFromPod({ name, ordinal }, { now, pod, warning, report: reports.get(name) });
+    const node = lastNodeOf(name, { cluster, pods });
+    return deriveFromPod({ name, ordinal, node }, { now, pod, warning, report: reports.get(name) });
   });
   const absent = membersMarkedAbsentInRecoveryPlans(
     unverified.flatMap(({ report }) => report ?? []),
@@ -91,14 +98,14 @@ export function deriveInstances(
 }
 
 function withStopEvidence(instance: Instance, nodes: ReadonlyMap<string, Node>): Instance {
-  const { pod } = instance;
-  const stopped = findEvidenceThatMysqldExited(pod, nodes.get(pod?.spec.nodeName ?? ""));
+  const { node = "", pod } = instance;
+  const stopped = findEvidenceThatMysqldExited(pod, nodes.get(node));
   return stopped === undefined ? instance : { ...instance, stopped };
 }
 
 /** Builds an entry of status.instances. `since` changes only when the state changes. */
 export function buildInstanceStatus(
-  { name, ordinal, state, message, report, stopped }: Instance,
+  { name, ordinal, node, state, message, report, stopped }: Instance,
   previous: readonly InstanceStatus[] | undefined,
   now: number,
 ): InstanceStatus {
@@ -110,6 +117,7 @@ export function buildInstanceStatus(
     ordinal,
     state,
     ...(role !== undefined && { role }),
+    ...(node !== undefined && { node }),
     ...(report?.serverVersion !== undefined && { version: report.serverVersion }),
     since,
     ...(message !== undefined && { message }),
@@ -137,7 +145,7 @@ type InstanceObservation = {
 };
 
 function deriveFromPod(
-  identity: Pick<Instance, "name" | "ordinal">,
+  identity: Pick<Instance, "name" | "ordinal" | "node">,
   { now, pod, report, warning }: InstanceObservation,
 ): Instance {
   if (pod === undefined) {

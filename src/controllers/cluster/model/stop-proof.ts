@@ -6,16 +6,29 @@
 // see may still form a majority and accept writes.
 
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 
 const OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service";
+
+/**
+ * The node on which a member's Pod was last scheduled. The status remembers it, because Kubernetes
+ * deletes the Pods of an out-of-service node, and the next Pod may never be scheduled.
+ */
+export function lastNodeOf(
+  member: string,
+  { cluster, pods }: { readonly cluster: Cluster; readonly pods: readonly Pod[] },
+): string | undefined {
+  return pods.find(({ metadata }) => metadata.name === member)?.spec.nodeName ??
+    cluster.status?.instances?.find(({ name }) => name === member)?.node;
+}
 
 /** Describes the evidence that mysqld has exited; undefined if there is none. */
 export function findEvidenceThatMysqldExited(
   pod: Pod | undefined,
   node: Node | undefined,
 ): string | undefined {
-  if (pod === undefined || node === undefined) return undefined;
+  if (node === undefined) return undefined;
   const { name } = node.metadata;
   const alive = node.status?.conditions?.some(({ type, status }) =>
     type === "Ready" && status === "True"
@@ -24,7 +37,7 @@ export function findEvidenceThatMysqldExited(
   if (!alive && node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE_TAINT)) {
     return `node ${name} is not Ready and has the taint ${OUT_OF_SERVICE_TAINT}`;
   }
-  const container = pod.status?.containerStatuses?.find(({ name }) => name === "mysql");
+  const container = pod?.status?.containerStatuses?.find(({ name }) => name === "mysql");
   const { state = {}, lastState = {} } = container ?? {};
   const ended = state.terminated ?? (state.waiting && lastState.terminated);
   if (alive !== true || ended === undefined) return undefined;

@@ -58,7 +58,7 @@ import { describePodProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
 import { fetchClaimsToDelete, fetchNamedClaims, fetchPodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
-import { membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
+import { lastNodeOf, membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
 import { agentReportsByPod, dropPendingSettingsOfOutdatedConfig } from "./reports.ts";
@@ -220,13 +220,15 @@ async function observeRestartInputs(
 
 async function observeNodes(
   client: KubeClient,
-  { pods, reports }: Pick<ClusterSnapshot, "pods" | "reports">,
+  seen: Pick<ClusterSnapshot, "cluster" | "pods" | "reports">,
   signal: AbortSignal,
 ): Promise<Map<string, Node>> {
-  const absent = membersMarkedAbsentInRecoveryPlans([...reports.values()]);
-  const names = pods.filter(({ metadata }) => absent.has(metadata.name))
-    .flatMap(({ spec }) => spec.nodeName ?? []);
-  return await getNodes(client, names, signal);
+  const absent = membersMarkedAbsentInRecoveryPlans([...seen.reports.values()]);
+  return await getNodes(
+    client,
+    [...absent].flatMap((name) => lastNodeOf(name, seen) ?? []),
+    signal,
+  );
 }
 
 async function getNodes(

@@ -107,6 +107,24 @@ t.test("the status shows an agent's recovery plan, and the evidence that an abse
   t.end();
 });
 
+t.test("the taint stays a proof after Kubernetes has deleted the Pod, until the next is scheduled", async (t) => {
+  const reporting = aPod(0, { report: { state: "Offline", plan } });
+  const nodes = new Map([["node-2", node("Unknown", OUT_OF_SERVICE)]]);
+  let instances = statusWith([reporting, container(RUNNING)]).status.instances ?? [];
+  const next = (...pods: Pod[]) => {
+    const cluster = aCluster({}, { ...bootstrapped(), instances });
+    const snapshot = aSnapshot({ cluster, pods: [reporting, ...pods], nodes });
+    const plan = planCluster(snapshot, OPTIONS);
+    instances = deriveClusterStatus({ snapshot, plan, now: NOW }).instances ?? [];
+    return instances[2]?.stopped;
+  };
+  const { nodeName: _, ...spec } = aPod(2).spec;
+  t.match(next(), /has the taint/, "no Pod");
+  t.match(next({ ...aPod(2), spec }), /has the taint/, "a Pod without a node");
+  t.equal(next({ ...aPod(2), spec: { ...spec, nodeName: "node-3" } }), undefined);
+  t.equal(next(), undefined, "that Pod may still run after it is deleted");
+});
+
 t.test("an instance's message shows its current action and clone progress", (t) => {
   const action = { type: "add-instance", since: "", attempt: 2 };
   const joining = aPod(0, { report: { state: "Recovering", action, progress: "clone: X 40 %" } });
