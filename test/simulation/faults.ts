@@ -105,7 +105,8 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
     world.idleSince ??= world.clock.monotonic();
     world.clock.setTimer(forMs, () => {
       world.changeSpec({ paused: false });
-      world.idleSince = undefined;
+      const isDeleting = world.api.get(PATHS.cluster)?.metadata.deletionTimestamp !== undefined;
+      if (!isDeleting) world.idleSince = undefined;
     });
   },
   recreate: (world, _, { forMs }) => recreate(world, Math.min(forMs, 20_000)),

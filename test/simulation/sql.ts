@@ -109,9 +109,10 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     answer([{ site: server.volume.metadata?.reboots }]);
   }],
   [/^UPDATE .*metadata\.clusters/, ({ server, values }, answer) => {
+    const reboots = JSON.parse(String(values[0])).tags.operator_restarts;
+    if (reboots === undefined) return answer([]); // the other tags are not modelled
     if (server.superReadOnly) return answer(new Refusal(1290, "super_read_only is on"));
     const [source = "", number] = server.gtidNext.split(":");
-    const reboots = JSON.parse(String(values[0])).tags.operator_restarts;
     const effect = { type: "recordReboots", reboots } as const;
     server.volume.execute({ source, number: Number(number), effect });
     answer([]);
