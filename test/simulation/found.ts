@@ -334,4 +334,20 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // The label's removal was retried only after a tick had queried every peer: loop.ts.
+    name: "a slow server outside the group loses its role label",
+    plan: {
+      seed: 2_000_956,
+      members: 3,
+      formed: true,
+      rejoinTries: 3,
+      faults: [
+        fault("slowServer", { at: 11114, forMs: 60000, ordinal: 1, dice: 0.8226 }),
+        fault("isolate", { at: 11955, forMs: 30000, ordinal: 1, dice: 0.49 }),
+        fault("killServer", { at: 14694, forMs: 28240, ordinal: 0, dice: 0.07 }),
+        fault("killServer", { at: 37200, forMs: 42720, ordinal: 1, other: 2, dice: 0.85 }),
+      ],
+    },
+  },
 ];
