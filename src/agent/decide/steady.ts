@@ -120,6 +120,10 @@ function scaleDown(facts: Facts, local: RunningServer): AgentAction | undefined 
   const remaining = self.addresses.slice(0, cluster.members);
   const online = isOnlineAt(local, address);
   if (online && !remaining.every((candidate) => isOnlineAt(local, candidate))) return undefined;
+  const differs = (one: string): boolean =>
+    cluster.differing?.some(({ name }) => name === podNameOf(facts, one)) === true;
+  // The repair of the remaining members needs an intact donor.
+  if (remaining.every(differs) && !differs(address)) return undefined;
   const [to = ""] = remaining.filter((candidate) => isOnlineAt(local, candidate))
     .toSorted((a, b) => Number(isKnownUnfit(facts, a)) - Number(isKnownUnfit(facts, b)));
   const isSelf = address === self.address;

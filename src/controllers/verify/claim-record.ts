@@ -64,5 +64,11 @@ export function deriveInheritedResult(
   const differing = [...new Map(entries.map((one) => [one.name, one])).values()]
     .toSorted((a, b) => a.name < b.name ? -1 : 1);
   if (differing.length === 0) return undefined;
-  return { state: "Different", differing, message: describeDifferingServers(differing) };
+  const completedAt = differing.map(({ since }) => since).sort().at(-1);
+  return {
+    state: "Different",
+    differing,
+    completedAt,
+    message: describeDifferingServers(differing),
+  };
 }

@@ -68,8 +68,12 @@ function planRunning(
   const { report, startedAt = formatTime(now) } = current;
   const { different = [], equal = [], isComplete = false } = report ?? {};
   const members = cluster.status?.members ?? Infinity;
+  // A primary that no other member agrees with counts as right, but that proves nothing.
+  const isMember = (name: string): boolean => name !== SOURCE_SERVER;
+  const isAlone = equal.filter(isMember).length === 1 && different.some(isMember);
   const isCleared = (name: string): boolean =>
-    isComplete && (equal.includes(name) || (ordinalOf(name) ?? -1) >= members);
+    isComplete &&
+    (equal.includes(name) && !(isAlone && isMember(name)) || (ordinalOf(name) ?? -1) >= members);
   const differing = [
     ...current.differing.filter(({ name }) => !different.includes(name) && !isCleared(name)),
     ...relevant(cluster, different.map((name) => ({ name, since: startedAt }))),

@@ -5,6 +5,7 @@
 // deletion would look like a member failure, and the group could lose its quorum. The member's
 // volume is kept, so that the member needs no clone if it is added again.
 
+import { differingServersOf } from "../../../api/cluster/verification.ts";
 import { podName } from "../../../api/names.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
@@ -45,8 +46,13 @@ export function planScaleDown(
     { length: members - wanted },
     (_, n) => podName(name, members - 1 - n),
   );
+  const differing = differingServersOf(cluster.status).map((one) => one.name);
+  const keepsOnlyWrongData = Array.from({ length: wanted }, (_, n) => podName(name, n))
+    .every((pod) => differing.includes(pod));
   const precondition = primaryReport === undefined
     ? "Waiting for a primary with an up-to-date agent to report the group's members"
+    : keepsOnlyWrongData
+    ? "The data of every remaining member differs, so the intact members stay. Set spec.members back, and repair the others first"
     : "Members are removed one at a time, while all remaining members are ONLINE";
   const message =
     `spec.members is ${wanted}: removing ${membersToRemove.join(", ")} from the group. ` +

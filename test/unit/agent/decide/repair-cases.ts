@@ -244,6 +244,11 @@ export const REPAIR: readonly Row[] = [
     expect: { type: "set-primary", to: a.addressOfOrdinal(1) },
   },
   {
+    name: "a scale-down does not remove the last member with intact data",
+    facts: a.facts(0, { cluster: a.cluster({ members: 2, ...listing(0, 1) }) }),
+    expect: { type: "steady" },
+  },
+  {
     name: "a differing member is not the seed if another has every transaction",
     facts: outage(1, { 0: 10, 1: 10, 2: 10 }, { cluster: a.cluster(listing(0)) }),
     expect: { type: "reboot-cluster" },

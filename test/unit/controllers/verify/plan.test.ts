@@ -113,6 +113,13 @@ t.test("a report decides the state and the differing servers", async (t) => {
   const fresh = [{ name: "main-1", since: ago(1) }];
   const rows: [string, Verification, string, string, object[]][] = [
     ["all equal", running({ equal: MEMBERS }, listed("main-2")), "Equal", "DataEqual", []],
+    [
+      "a differing primary that no member agrees with",
+      running({ equal: ["main-0"], different: ["main-1"] }, listed("main-0")),
+      "Different",
+      "DataDiffers",
+      [...listed("main-0"), ...fresh],
+    ],
     ["a removed member", running({ equal: MEMBERS }, listed("main-4")), "Equal", "DataEqual", []],
     ["a difference", running({ different: ["main-1"] }), "Different", "DataDiffers", fresh],
     [
