@@ -122,7 +122,9 @@ export function renderRecoveryPlan(
   return [
     `A plan waits for approval: ${title}`,
     promotion === undefined
-      ? columns(cost === undefined ? rows : [["", "Cost:", cost]])
+      ? columns(
+        cost === undefined ? rows : [...rows.map((row) => row.slice(0, 3)), ["", "Cost:", cost]],
+      )
       : renderPromotion(promotion),
     `  kubectl mysql plan approve ${cluster} ${hash}    (sets ${APPROVE_PLAN_ANNOTATION})`,
   ].join("\n");

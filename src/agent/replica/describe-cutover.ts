@@ -48,7 +48,8 @@ const OBSTACLES: Readonly<Record<CutoverObstacle, string>> = {
 };
 
 const PEER_WAS_PROMOTED = "The peer was promoted by an approved plan and takes writes. If this " +
-  "site has just returned, set spec.replica.enabled to true here, and approve nothing";
+  "site has just returned, set spec.replica.enabled to true here, and approve nothing. " +
+  "For a planned site switchover, this applies instead";
 
 export function describeCutover(
   facts: SiteFacts,
@@ -59,7 +60,7 @@ export function describeCutover(
   if (cutover.type === "waiting") return WAITS[cutover.on];
   const command = renderApprovalCommand(hashPromotion(facts, cutover.obstacle), identity);
   const isSuperseded = isPeerWritable(facts) && peerOf(facts)?.openedBy !== undefined;
-  const reason = (isSuperseded ? `${PEER_WAS_PROMOTED}. ` : "") + OBSTACLES[cutover.obstacle];
+  const reason = (isSuperseded ? `${PEER_WAS_PROMOTED}: ` : "") + OBSTACLES[cutover.obstacle];
   const reasons = [reason, ...describeDifferences(listReservations(facts))];
   return `${
     reasons.join(". ")

@@ -82,6 +82,7 @@ t.test("fencing keeps working while a peer hangs", async (t) => {
   const loop = new AgentLoop({
     tasks: { pollEarly: () => {} },
     ...{ local, expulsion: calm, clock, log: silentLogger },
+    ...{ identity: a.identity(1), roles: { want: () => {} } },
     observer: { allFacts: hangs },
     disk: { poll: () => undefined },
     cluster: { read: () => Promise.resolve(), facts: { bootstrap: { at: "then" } } },
