@@ -41,6 +41,8 @@ const manifestSchema = z.object({
    */
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
+  /** The rules of the primary's system time zone (see mysql/time-zones.ts). Older manifests lack it. */
+  systemZone: z.array(z.object({ since: z.int(), offset: z.int() })).optional(),
   gtidExecuted: z.string(),
   /** The subfolder of the binary log archive that holds the logs written after this backup. */
   epoch: z.string().optional(),

@@ -1,6 +1,7 @@
 // Identifies a server's time zone by its rules. Its name cannot: SYSTEM may be any zone, and
 // system_time_zone is only today's abbreviation, which several zones share.
 
+import { formatTime } from "../base/clock.ts";
 import type { Session } from "./session.ts";
 
 /** A zone's offsets from UTC, each with the time from which it applies. Both are in seconds. */
@@ -41,6 +42,30 @@ export async function readSystemZoneRules(session: Session): Promise<ZoneRules> 
 export function findZoneDifference(a: ZoneRules, b: ZoneRules): number | undefined {
   return [...a, ...b].map(({ since }) => since).sort((x, y) => x - y)
     .find((time) => offsetAt(a, time) !== offsetAt(b, time));
+}
+
+/**
+ * Pure. Says when another server's system zone differs from the Cluster's, and how the Cluster gets
+ * that zone. Undefined if they are equal.
+ */
+export function describeZoneDifference(
+  theirs: ZoneRules,
+  ours: ZoneRules,
+  abbreviation = "",
+): string | undefined {
+  const time = findZoneDifference(theirs, ours);
+  if (time === undefined) return undefined;
+  const [there, here] = [theirs, ours].map((rules) => formatOffset(offsetAt(rules, time)));
+  const fact = `At ${formatTime(time * 1000)}, the offset is ${there} there and ${here} here.`;
+  if (theirs.length > 1) {
+    return `${fact} In spec.server.env, set TZ to the name of that zone, such as Europe/Berlin. ` +
+      "If the image has other rules for that name, mount that server's /etc/localtime with " +
+      "spec.server.volumeMounts, and set TZ to its path.";
+  }
+  // This form needs no zone files. It counts hours west of Greenwich.
+  const name = /^[A-Z]{3,}$/.test(abbreviation) ? abbreviation : "LOCAL";
+  const value = name + formatOffset(-offsetAt(theirs, time));
+  return `${fact} Add { name: TZ, value: "${value}" } to spec.server.env.`;
 }
 
 /** Pure. */

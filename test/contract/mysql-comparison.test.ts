@@ -111,6 +111,12 @@ t.test("time zones are compared by their offsets, and limits by their size", asy
     { name: "time_zone", source: "UTC-03:30", cluster: "UTC+00:00" },
     { name: "local_infile", source: "ON", cluster: "OFF" },
   ]);
+  await run("SET GLOBAL time_zone = SYSTEM, GLOBAL local_infile = OFF");
+  t.strictSame(
+    compareSettings(await readSettings(session), { ...cluster, system_time_zone: "UTC-05:00" }),
+    [{ name: "system_time_zone", source: "UTC+00:00", cluster: "UTC-05:00" }],
+    "an equal default zone does not hide another system zone that the source uses",
+  );
   const [{ year } = {}] = await session.query("SELECT YEAR(UTC_DATE()) year");
   await run(
     "INSERT INTO mysql.time_zone VALUES (9000, 'N')",

@@ -161,12 +161,12 @@ export class Recovery {
   }
 
   /** A server on the unpacked backup. `replay` ends with that server running on the result. */
-  async unpack(t: { teardown(cleanup: () => unknown): unknown }, path: string) {
+  async unpack(t: { teardown(cleanup: () => unknown): unknown }, path: string, env = {}) {
     const volume = `${this.#folder}/volume`;
     await rm(volume, { recursive: true, force: true });
     const options = { ...this.place, path, volumeDirectory: volume };
     await this.#programs.restoreBackup({ ...options, until: "latest" }, this.#signal);
-    const server = await createMysqld({ port: this.#port, serverId: 3001, options: SCRATCH });
+    const server = await createMysqld({ port: this.#port, serverId: 3001, options: SCRATCH, env });
     t.teardown(() => server.destroy());
     const data = `${server.directory}/data`;
     await rm(data, { recursive: true });

@@ -195,6 +195,17 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
     const differs = /differs from the backup's manifest.*extra transactions bbbbbbbb/;
     await t.rejects(replay(""), { message: differs }, "a server with other transactions");
   });
+  await t.test(safety("another system time zone is refused if it would shift times"), async (t) => {
+    const latest = await current.backUp(second);
+    const rows = await write(second, "INSERT INTO shop.t VALUES (HOUR(NOW()) + 100)");
+    await second.query("ALTER TABLE shop.t ADD made DATETIME DEFAULT CURRENT_TIMESTAMP");
+    await current.archive(second);
+    const { replay } = await current.unpack(t, latest, { TZ: "JST-9" });
+    const message =
+      /offset is \+00:00 there and \+09:00 here. Add { name: TZ, value: "LOCAL\+00:00"/;
+    await t.rejects(replay("latest"), { code: "TERMINAL", message });
+    t.equal((await replay(rows.after)).point.warning, undefined, "rows do not depend on the zone");
+  });
   await t.test("a statement that needs the group's metadata is refused with a remedy", async (t) => {
     const view = "CREATE VIEW shop.v AS SELECT 1 one FROM mysql_innodb_cluster_metadata.clusters";
     const { gtid } = await write(second, view);

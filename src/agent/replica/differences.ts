@@ -21,6 +21,8 @@ const REMEDIES = {
   Settings: "Set the source's values in spec.mysqld, with time_zone as default_time_zone. For a " +
     "variable that spec.mysqld cannot set, such as auto_increment_increment, change it at the " +
     "source, or let the applications set it in their sessions and approve the plan",
+  "Time zone": "Replicated schema changes store shifted times. Set TZ in spec.server.env to the " +
+    "source's zone, and then run kubectl mysql verify",
   Events: "Disable these events at the source, or give event_scheduler the source's value in " +
     "spec.mysqld",
   Writers:
@@ -79,7 +81,10 @@ export function compareInventories(
   scope: InventoryScope,
 ): Difference[] {
   const settings = compareSettings(source.settings, cluster.settings)
-    .map((one): Difference => ({ topic: "Settings", text: describeSettingDifference(one) }));
+    .map((one): Difference => ({
+      topic: one.name === "system_time_zone" ? "Time zone" : "Settings",
+      text: describeSettingDifference(one),
+    }));
   return [
     ...compareAccounts(source, cluster, scope),
     ...settings,

@@ -4,9 +4,8 @@
 // means something else there, the standby stores other times without any error.
 
 import type { CopyMethod } from "../../api/backup/initial-copy.ts";
-import { formatTime } from "../../base/clock.ts";
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
-import { findZoneDifference, formatOffset, offsetAt } from "../../mysql/time-zones.ts";
+import { describeZoneDifference } from "../../mysql/time-zones.ts";
 import type { ServerFacts, SourceFacts } from "./facts.ts";
 import { when } from "./messages.ts";
 
@@ -18,27 +17,12 @@ function zonesInUse({ events, variables }: ServerFacts): string[] {
 export function classifySystemZone({ source, target }: SourceFacts): string[] {
   // The rules are empty for a version that cannot be followed anyway.
   if (source.systemZone.length === 0 || !zonesInUse(source).includes("SYSTEM")) return [];
-  const time = findZoneDifference(source.systemZone, target.systemZone);
-  if (time === undefined) return [];
-  const [theirs, ours] = [source, target]
-    .map(({ systemZone }) => formatOffset(offsetAt(systemZone, time)));
-  return [
+  const name = source.variables.system_time_zone;
+  const difference = describeZoneDifference(source.systemZone, target.systemZone, name);
+  return difference === undefined ? [] : [
     "The source uses its system's time zone, and this Cluster's differs, which would shift times " +
-    `in schema changes and events. At ${formatTime(time * 1000)}, the offset is ${theirs} there ` +
-    `and ${ours} here. ${describeZoneChange(source)}`,
+    `in schema changes and events. ${difference}`,
   ];
-}
-
-function describeZoneChange({ systemZone, variables }: ServerFacts): string {
-  const [{ offset } = { offset: 0 }, ...changes] = systemZone;
-  if (changes.length > 0) {
-    return "In spec.server.env, set TZ to the name of the source's zone, such as Europe/Berlin. " +
-      "If the image has other rules for that name, mount the source's /etc/localtime with " +
-      "spec.server.volumeMounts, and set TZ to its path.";
-  }
-  // This form needs no zone files. It counts hours west of Greenwich.
-  const name = /^[A-Z]{3,}$/.exec(variables.system_time_zone ?? "")?.[0] ?? "LOCAL";
-  return `Add { name: TZ, value: "${name}${formatOffset(-offset)}" } to spec.server.env.`;
 }
 
 /** The copy gets the donor's time zone tables, except that a dump does not copy empty ones. */

@@ -45,10 +45,9 @@ export function classifyWarnings(facts: SourceFacts): string[] {
 }
 
 function describeSettings({ source, target }: SourceFacts): string[] {
-  const isSystemZone = [source, target].every(({ variables }) => variables.time_zone === "SYSTEM");
   return compareSettings(source.settings, target.settings)
     // These differences are obstacles.
-    .filter(({ name }) => !(name in REQUIRED_SETTINGS) && !(name === "time_zone" && isSystemZone))
+    .filter(({ name }) => !(name in REQUIRED_SETTINGS) && name !== "system_time_zone")
     .map((difference) =>
       `The setting ${describeSettingDifference(difference)}, which will hold the cut-over. ` +
       describeSettingRemedy(difference.name, source)

@@ -11,6 +11,7 @@ import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
+import { readSystemZoneRules, type ZoneRules } from "../../mysql/time-zones.ts";
 import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
 import { type CloneProgressOptions, logCloneProgress } from "./clone-progress.ts";
 import {
@@ -43,6 +44,7 @@ export type CloneResult = {
   readonly serverVersion: string;
   readonly lowerCaseTableNames: number;
   readonly innodbPageSize: number;
+  readonly systemZone: ZoneRules;
   readonly gtidExecuted: string;
   /** When the clone ended, in RFC 3339. The copy contains no write made after this time. */
   readonly at: string;
@@ -78,6 +80,7 @@ export async function cloneMember(
   const completeUntil = formatTime(caughtUp.completeUntil);
   await assertCopyable(options, session, { donor, primary });
   const before = await withMemberSession(options, primary, readScheduledEventVersions);
+  const systemZone = await withMemberSession(options, primary, readSystemZoneRules);
   log.info("copying", { from: donor.host, role: donor.role });
   await runClone(options, { session, donor, login }, signal);
   const at = formatTime(clock.now() + 1000); // round up, as formatTime() truncates to seconds
@@ -97,6 +100,7 @@ export async function cloneMember(
     at,
     completeUntil,
     files,
+    systemZone,
     donor: podOf(donor),
     serverVersion: String(identity?.version),
     lowerCaseTableNames: Number(identity?.lowerCase),

@@ -141,6 +141,7 @@ async function copyAndStore(
     serverVersion: copy.serverVersion,
     lowerCaseTableNames: copy.lowerCaseTableNames,
     innodbPageSize: copy.innodbPageSize,
+    systemZone: [...copy.systemZone],
     gtidExecuted: copy.gtidExecuted,
     ...(options.epoch && { epoch: options.epoch }),
     copiedAt: copy.at,

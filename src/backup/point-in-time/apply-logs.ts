@@ -113,7 +113,9 @@ function applierError(errno: number, text: string): Error {
   // hash or user data, and this message is published in a status condition.
   const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
-  if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);
+  if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) {
+    return new Error(`${message}. If this recurs, give the Cluster the original's spec.mysqld`);
+  }
   return new TerminalError(
     `${message}. The failing transaction is ${gtid}. Setting until.gtid ${gtid} restores everything before it. To restore later writes, use a later backup`,
   );

@@ -30,7 +30,7 @@ export type LogDownloadOptions = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly keys: readonly EncryptionKey[];
-  readonly backup: RecoveryBaseBackup & Pick<Manifest, "donorChecked" | "epoch">;
+  readonly backup: RecoveryBaseBackup & Pick<Manifest, "donorChecked" | "epoch" | "systemZone">;
   readonly until: ParsedRecoveryTarget;
   /**
    * Returns the local path for the n-th downloaded log (n starts at 1). If this function is not
@@ -51,6 +51,9 @@ export type DownloadedLogs = PointInTimeRecoveryPlan & {
 const UNCHECKED_DONOR_WARNING =
   "an older release took the backup without checking its member's GTID numbering. If that " +
   "member had applied a transaction twice, the replay skips one. Prefer a newer backup";
+const UNKNOWN_ZONE_WARNING =
+  "replayed schema changes depend on the system time zone, which this backup does not record. " +
+  "Their times are right only if the original server had the same TZ";
 
 /**
  * How many bytes of log chunks are downloaded ahead. Most chunks are small, so fetching them one by
@@ -106,9 +109,13 @@ export async function downloadArchivedLogs(
     else if (path !== undefined) await rm(path);
   }
   const logs = { ...chain.finish(), count, bytes };
-  if (backup.donorChecked) return logs;
-  logger.warn(UNCHECKED_DONOR_WARNING);
-  return { ...logs, warning: UNCHECKED_DONOR_WARNING };
+  const warning = [
+    ...backup.donorChecked ? [] : [UNCHECKED_DONOR_WARNING],
+    ...logs.usesSystemZone && backup.systemZone === undefined ? [UNKNOWN_ZONE_WARNING] : [],
+  ].join("; ");
+  if (warning === "") return logs;
+  logger.warn(warning);
+  return { ...logs, warning };
 }
 
 type Chunk = ArchivedLog["chunks"][number];

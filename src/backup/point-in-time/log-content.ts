@@ -25,6 +25,8 @@ export class BinaryLogTransactionCollector {
    */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: ScheduledEventChange[] = [];
+  /** Whether a schema change in `added` gives other times in another system time zone. */
+  usesSystemZone = false;
   first: Gtid | undefined;
   /** Whether the log has a transaction after the recovery target. */
   isCut = false;
@@ -76,5 +78,8 @@ export class BinaryLogTransactionCollector {
     const special = statement && classifyStatementForReplay(statement);
     if (special?.type === "ofOldGroup") this.skipped.push(gtid);
     else if (special !== undefined) this.eventChanges.push(special);
+    // BEGIN is followed by rows, which hold their final values.
+    this.usesSystemZone ||= statement?.usesSystemZone === true &&
+      !/^(BEGIN$|XA )/.test(statement.text);
   }
 }

@@ -33,6 +33,8 @@ export type PointInTimeRecoveryPlan = {
    */
   readonly skipped: readonly Gtid[];
   readonly eventChanges: readonly ScheduledEventChange[];
+  /** Whether the replay needs the original server's system time zone. */
+  readonly usesSystemZone?: boolean;
 };
 
 export class PointInTimeRecoveryPlanner {
@@ -119,6 +121,7 @@ export class PointInTimeRecoveryPlanner {
       time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
       skipped: this.#contents.flatMap(({ skipped }) => skipped),
       eventChanges: this.#contents.flatMap(({ eventChanges }) => eventChanges),
+      ...this.#contents.some((one) => one.usesSystemZone) && { usesSystemZone: true },
     };
   }
 

@@ -17,6 +17,11 @@ import {
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
+import {
+  describeZoneDifference,
+  readSystemZoneRules,
+  type ZoneRules,
+} from "../../mysql/time-zones.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
 import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
 import { prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
@@ -58,6 +63,7 @@ export async function replayLogs(
     const fileOf = (number: number): string => `${dataDirectory}/${relayLogName(number)}`;
     const plan = await prepareRecovery({ ...options, fileOf }, signal);
     await verifyGtids(session, new GtidSet(plan.backup.gtidExecuted), "the backup's manifest");
+    if (plan.usesSystemZone) await verifySystemZone(session, plan.backup.systemZone);
     const before = await readScheduledEventStates(session);
     await applyBinaryLogs(session, plan, options, signal);
     await removeGroupReplicationState(session);
@@ -80,6 +86,17 @@ export async function replayLogs(
   } finally {
     session.close();
   }
+}
+
+/** @throws if the server's system time zone differs from the one that the backup records */
+async function verifySystemZone(session: Session, original: ZoneRules | undefined): Promise<void> {
+  const difference = original &&
+    describeZoneDifference(original, await readSystemZoneRules(session));
+  if (difference === undefined) return;
+  throw new TerminalError(
+    "the archived logs have schema changes that depend on the original server's system time zone, " +
+      `and this Cluster's differs, which would shift times. ${difference}`,
+  );
 }
 
 /** Returns the server's gtid_executed. @throws if it differs from `expected` */

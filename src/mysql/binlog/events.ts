@@ -136,7 +136,12 @@ export type QueryEvent = {
   /** The session's default schema; "" if it had none. */
   readonly schema: string;
   readonly text: string;
+  /** Set if the statement's result depends on the time zone of the system that runs it. */
+  readonly usesSystemZone?: true;
 };
+
+/** The status variable Q_TIME_ZONE_CODE. MySQL logs it only if the statement has used the zone. */
+const SYSTEM_ZONE_VARIABLE = Buffer.from("\x05\x06SYSTEM");
 
 /**
  * Decodes a Query event. Pass `event` without its trailing checksum.
@@ -148,5 +153,7 @@ export function decodeQueryEvent(event: Buffer): QueryEvent {
   return {
     schema: event.toString("utf8", schemaAt, schemaEnd),
     text: event.toString("utf8", schemaEnd + 1),
+    ...event.subarray(EVENT_HEADER_BYTES + 13, schemaAt).includes(SYSTEM_ZONE_VARIABLE) &&
+      { usesSystemZone: true },
   };
 }

@@ -14,7 +14,7 @@ export type SettingDifference = {
 };
 
 const MUST_BE_EQUAL = `
-  time_zone sql_mode transaction_isolation autocommit completion_type init_connect
+  system_time_zone time_zone sql_mode transaction_isolation autocommit completion_type init_connect
   character_set_server collation_server default_collation_for_utf8mb4 lc_time_names
   mandatory_roles activate_all_roles_on_login partial_revokes automatic_sp_privileges
   lower_case_table_names explicit_defaults_for_timestamp auto_increment_increment
@@ -31,17 +31,21 @@ const MUST_NOT_BE_LOWER = `
 
 const WEEKS_PER_YEAR = 52;
 /**
- * The default zone's offsets from UTC in this year, and the weeks in which they begin. Names do not
+ * A zone's offsets from UTC in this year, and the weeks in which they begin. Names do not
  * identify a zone: SYSTEM can be any, and GMT is also London in winter.
  */
 const OFFSETS_SQL = `WITH RECURSIVE weeks (n, at) AS (
     SELECT 0, MAKEDATE(YEAR(UTC_DATE()), 1) + INTERVAL 12 HOUR
     UNION ALL SELECT n + 1, at + INTERVAL 1 WEEK FROM weeks WHERE n < ${WEEKS_PER_YEAR - 1})
   SELECT DATE_FORMAT(at, '%b %e') day,
-      TIME_FORMAT(TIMEDIFF(CONVERT_TZ(at, '+00:00', @@global.time_zone), at), '%H:%i') shift
+      TIME_FORMAT(TIMEDIFF(CONVERT_TZ(at, '+00:00', ?), at), '%H:%i') shift
     FROM weeks ORDER BY n`;
 
-/** Reads the compared settings. `time_zone` is given as its offsets from UTC. @throws SqlError */
+/**
+ * Reads the compared settings. The two zones are given as their offsets from UTC, and
+ * `default_time_zone` is the name in `time_zone`.
+ * @throws SqlError
+ */
 export async function readSettings(session: Session): Promise<Settings> {
   const names = [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER];
   const rows = await session.query(
@@ -49,20 +53,33 @@ export async function readSettings(session: Session): Promise<Settings> {
     names,
   );
   await session.query("SET SESSION lc_time_names = 'en_US', cte_max_recursion_depth = 1000");
-  const zone = (await session.query(OFFSETS_SQL))
+  const settings = Object.fromEntries(
+    rows.map((row) => [row.Variable_name, String(row.Value ?? "")]),
+  );
+  return {
+    ...settings,
+    time_zone: await readOffsets(session, settings.time_zone),
+    system_time_zone: await readOffsets(session, "SYSTEM"),
+    default_time_zone: settings.time_zone,
+  };
+}
+
+async function readOffsets(session: Session, zone: string): Promise<string> {
+  return (await session.query(OFFSETS_SQL, [zone]))
     .filter(({ shift }, index, all) => shift !== all[index - 1]?.shift)
     .map(({ day, shift }, index) =>
       `UTC${String(shift).replace(/^(?!-)/, "+")}${index === 0 ? "" : ` by ${day}`}`
-    );
-  return {
-    ...Object.fromEntries(rows.map((row) => [row.Variable_name, String(row.Value ?? "")])),
-    time_zone: zone.join(", "),
-  };
+    ).join(", ");
 }
 
 /** Pure. A variable that one of the servers lacks is not compared. */
 export function compareSettings(source: Settings, cluster: Settings): SettingDifference[] {
+  // A source that uses its system's zone logs the name SYSTEM, which no setting here can redefine.
+  const hasOtherSystemZone = source.default_time_zone === "SYSTEM" &&
+    source.system_time_zone !== cluster.system_time_zone;
+  const skipped = hasOtherSystemZone ? "time_zone" : "system_time_zone";
   return [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER].flatMap((name) => {
+    if (name === skipped) return [];
     const [there, here] = [source, cluster].map((settings) => comparableValue(name, settings));
     if (there === undefined || here === undefined || there === here) return [];
     const isEnough = MUST_NOT_BE_LOWER.includes(name) && levelOf(here) >= levelOf(there);

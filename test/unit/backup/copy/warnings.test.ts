@@ -61,7 +61,9 @@ const QUIET: Record<string, SourceFacts> = {
   "an ordinary definer": facts({ programs: [{ ...ACCOUNT, object: "p" }] }),
   "recurring and finished events": facts({ events: [EVENT, { ...ONCE, isEnabled: false }] }),
   "a setting that is an obstacle": differing("log_bin_trust_function_creators", "ON"),
-  "system zones, which are an obstacle": differing("time_zone", "UTC+09:00", set({})),
+  "system zones, which are an obstacle": differing("system_time_zone", "UTC+09:00", {
+    settings: { system_time_zone: "UTC+09:00", default_time_zone: "SYSTEM" },
+  }),
 };
 
 t.test("each warning is reported with its remedy", async (t) => {

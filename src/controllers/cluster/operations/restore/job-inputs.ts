@@ -16,8 +16,8 @@ export function hashJobInputs(
   copy: CopyRequest | undefined,
 ): string {
   const { initFrom, mysqld, volumeClaimTemplate } = spec;
-  // These set the time zone, which the check before a copy compares with the source's.
-  const { env, volumeMounts } = copy && spec.server || {};
+  // These set the time zone, which a copy and a replay compare with the original server's.
+  const { env, volumeMounts } = spec.server ?? {};
   const inputs = { initFrom, mysqld, volumeClaimTemplate, userText, image, copy };
   return fingerprint({ ...inputs, env, volumeMounts });
 }
