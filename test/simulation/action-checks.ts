@@ -204,10 +204,10 @@ export class Deeds {
     );
   }
 
-  // True if some member's data cannot be observed.
+  // True if another member's data cannot be observed. The seed's own Pod may just have been replaced.
   #isUnseen(seed: Mysqld): boolean {
     return (seed.volume.metadata?.entries ?? []).some(({ address, uuid }) =>
-      this.#world.at(address)?.uuid !== uuid
+      uuid !== seed.uuid && this.#world.at(address)?.uuid !== uuid
     );
   }
 

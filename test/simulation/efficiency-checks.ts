@@ -138,6 +138,8 @@ export class Waste {
     // Its agent may have decided before it could reach the donor.
     if (this.#now - (this.#cutOffAt.get(target) ?? -Infinity) < SILENT_MS) return;
     const donor = this.#donors(target).find((one) =>
+      // A slow server does not answer the agent in time.
+      one.slowMs === 0 &&
       // MySQL Shell has been at it for a second.
       this.#now - (this.#onlineSince.get(one) ?? this.#now) > SEEN_MS &&
       subtractSets(one.volume.purged, target.volume.executed.text) === ""

@@ -290,8 +290,9 @@ function recreate(world: World, ms: number): void {
   world.clock.setTimer(ms, () => {
     const volumes = world.instances.map(({ server }) => server.volume);
     const wasRecorded = world.recorded;
-    // Who makes it again after all data was lost has given that up.
-    forget(world, () => true);
+    // Recreating the Cluster gives up the lost data. A joiner that has executed nothing lacks the
+    // tables for the rows that it has received.
+    forget(world, ({ executed }) => executed.size > 0);
     // Unreachable instances too: a one-member group on a lost machine belongs to the deleted
     // Cluster.
     for (const instance of [...world.instances, ...world.strays]) instance.remove();
