@@ -26,6 +26,8 @@ const START =
   `set -- --no-defaults --datadir=/data/mysql --socket=/tmp/socket --secure-file-priv=NULL
 [ -d /data/mysql ] || mysqld "$@" --initialize-insecure --init-file=/init/init.sql
 exec mysqld "$@" --server-id=1 --gtid-mode=ON --enforce-gtid-consistency=ON --skip-name-resolve`;
+/** This build of 8.4 defaults to utf8mb3. Another default than the Cluster's holds the cut-over. */
+const DUMP_OPTIONS = " --character-set-server=utf8mb4 --collation-server=utf8mb4_0900_ai_ci";
 
 /** Starts the server, with an account that has only the privileges for this method. */
 export async function startPlainSource(namespace: string, method: CopyMethod): Promise<Database> {
@@ -38,7 +40,7 @@ GRANT ALL ON *.* TO root WITH GRANT OPTION;\n`;
   await apply(
     secret(namespace, "source-root-password", { "password": rootPassword, "init.sql": init }),
     secret(namespace, SOURCE_USER, { username: SOURCE_USER, password }),
-    ...manifests(namespace),
+    ...manifests(namespace, method === "Dump" ? START + DUMP_OPTIONS : START),
   );
   await waitForSource(source);
   const statements = [
@@ -80,7 +82,7 @@ function waitForSource(source: Database): Promise<void> {
   }, 1000);
 }
 
-function manifests(namespace: string): object[] {
+function manifests(namespace: string, script: string): object[] {
   const labels = { app: "source" };
   const pod = {
     automountServiceAccountToken: false,
@@ -92,7 +94,7 @@ function manifests(namespace: string): object[] {
     containers: [{
       name: "mysql",
       image: IMAGE,
-      command: ["/bin/sh", "-ec", START],
+      command: ["/bin/sh", "-ec", script],
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
       resources: { requests: { cpu: "100m" } },
       volumeMounts: [{ name: "data", mountPath: "/data" }, { name: "init", mountPath: "/init" }],
