@@ -94,7 +94,7 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
 
   t.match(
     await runPlugin(database.namespace, ["plan", "approve", database.name, stuck.hash]),
-    { status: 1, stdout: /waits for proof/ },
+    { status: 1, stderr: /waits for proof/ },
   );
 
   await kubectl(["taint", "node", tainted.node, "node.kubernetes.io/out-of-service=off:NoExecute"]);
