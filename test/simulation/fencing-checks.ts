@@ -49,8 +49,9 @@ export class Entrance {
     if (before === undefined) return this.#blame(`${address} lets clients in as soon as it runs`);
     // Who is not there, or was told to keep away, closes nothing.
     if (left || agent?.process.runs !== true) return;
-    // It may have lost the majority a moment ago, after its agent looked: a look, and letting in, take what its server takes.
-    if (now - insideAt > STEP_MS + 2 * server.slowMs) {
+    // It may have lost the majority since its agent looked. Admitting clients takes three statements:
+    // the observation, the check of a standby's write lock, and the change itself.
+    if (now - insideAt > STEP_MS + 3 * server.slowMs) {
       this.#blame(`${address} begins to let clients in outside the majority`);
     }
     // A person may have given some of them up since.
