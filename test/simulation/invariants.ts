@@ -20,6 +20,8 @@ const PROMPT_MS = 4_500;
 const READY_MS = 6_500;
 /** After the end of a pause, until it is seen. */
 const IDLE_MS = 7_000;
+/** Until the agent of a member that has just failed to join reads the Cluster again. */
+const SEEN_MS = 1_500;
 /** So long a report may ask for a person who is not needed. */
 const ALARM_MS = 5_500;
 /** Until one that it reaches has told its agent, after a connection that could not be opened has timed out. */
@@ -37,6 +39,7 @@ export class Judge {
   readonly #person: Person;
   readonly #troubleAt = new Map<number, number>();
   #idleAt = -Infinity;
+  #pausedAt = -Infinity;
   /** When a server was last slow. */
   #slowAt = -Infinity;
   /** Then: how long a statement took. */
@@ -74,13 +77,15 @@ export class Judge {
       this.#slowAt = this.#world.clock.monotonic();
       this.#slowMs = Math.max(...servers.map(({ slowMs }) => slowMs));
     }
+    if (this.#world.paused) this.#pausedAt = this.#world.clock.monotonic();
     const [writer] = writers;
     const primary = this.#world.instances.find(({ server }) => server === writer);
     for (const instance of this.#world.instances) {
       this.#fenced(instance);
       this.#open(instance);
       this.#expelled(instance);
-      this.#entrance.look(instance, this.#believesPaused(instance));
+      const wasPaused = this.#world.clock.monotonic() - this.#pausedAt < SEEN_MS;
+      this.#entrance.look(instance, this.#believesPaused(instance) || wasPaused);
       this.#labelled(instance, primary);
       this.#explained(instance);
       this.#rightly(instance, writer);
