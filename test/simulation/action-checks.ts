@@ -78,7 +78,8 @@ export class Deeds {
       this.#blame("acts though replaced", `${ordinal}: ${what}`);
     }
     if (!byShell) return;
-    if (changing.size > 0 && !apiTrouble) this.#blame("two at once", `${ordinal}: ${what}`);
+    const mayLoseLease = apiTrouble || this.#world.hasClockJumped;
+    if (changing.size > 0 && !mayLoseLease) this.#blame("two at once", `${ordinal}: ${what}`);
     this.#hasLease(ordinal, what);
   }
 

@@ -88,6 +88,7 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
   },
   clock: (world, { place }, { dice }) => {
     world.machineOf(place).wallOffsetMs += dice < 0.5 ? 3_600_000 : -3_600_000;
+    world.hasClockJumped = true;
   },
   stray: (world, instance, { forMs }) => {
     const heal = isolate(world, instance, false);
@@ -115,8 +116,10 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
       if (one.status === "up") one.volume.purged = one.volume.executed.text;
     }
   },
-  writeByHand: (world, { server }) => {
+  writeByHand: (world, { agent, server }) => {
     if (!server.active || server.volume.metadata === undefined) return;
+    // Nothing can save an administrator's write to a server whose clone has already been started.
+    if (agent?.isCloning) return;
     const { executed } = server.volume;
     const { uuid: source } = server;
     world.note(`${server.address} is written by hand`);

@@ -47,6 +47,8 @@ export class World {
   readonly notes: string[] = [];
   /** The Cluster was deleted and made again over its volumes. */
   recreated = false;
+  /** An agent takes a jump of its clock for a suspension, and gives up the Lease during its step. */
+  hasClockJumped = false;
   /** And they hold a group that was whole. */
   kept = false;
   /** Since when nothing may be done: paused, or being deleted. */
