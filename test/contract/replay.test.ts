@@ -197,7 +197,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   });
   await t.test(safety("another system time zone is refused if it would shift times"), async (t) => {
     const latest = await current.backUp(second);
-    const rows = await write(second, "INSERT INTO shop.t VALUES (HOUR(NOW()) + 100)");
+    const rows = await write(second, "INSERT INTO shop.t VALUES (-1 - HOUR(NOW()))");
     await second.query("ALTER TABLE shop.t ADD made DATETIME DEFAULT CURRENT_TIMESTAMP");
     await current.archive(second);
     const { replay } = await current.unpack(t, latest, { TZ: "JST-9" });
