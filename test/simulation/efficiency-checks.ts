@@ -49,7 +49,8 @@ export class Waste {
   step(): void {
     for (const server of this.#world.servers) {
       if (!server.superReadOnly) this.#writableAt.set(server, this.#now);
-      if (server.group.state !== "ONLINE") this.#onlineSince.delete(server);
+      const isOnline = server.group.state === "ONLINE" && this.#world.groups.seesMajority(server);
+      if (!isOnline) this.#onlineSince.delete(server);
       else if (!this.#onlineSince.has(server)) this.#onlineSince.set(server, this.#now);
       if (server.group.view === undefined && this.#isCutOff(server)) {
         this.#cutOffAt.set(server, this.#now);

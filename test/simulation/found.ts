@@ -350,4 +350,21 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // main-4 was cloned first, so main-0 counted as repaired and became a donor: repair.ts.
+    name: "a differing member that is down keeps its turn in the repair",
+    plan: {
+      seed: 3_009_559,
+      members: 5,
+      formed: true,
+      rejoinTries: 0,
+      faults: [
+        fault("changeRows", { at: 6600, ordinal: 4 }),
+        fault("changeRows", { at: 6600, ordinal: 0 }),
+        fault("powerOff", { at: 27200, forMs: 9198, ordinal: 0 }),
+        fault("approve", { at: 31600, forMs: 25000, ordinal: 4 }),
+        fault("killServer", { at: 41300, ordinal: 4 }),
+      ],
+    },
+  },
 ];

@@ -125,14 +125,13 @@ export function waitForFitDonors(
   { view }: RunningGroup,
   plan?: RecoveryPlan,
 ): AgentAction | undefined {
-  const { cluster, peers, self } = facts;
+  const { cluster, self } = facts;
   const awaiting = membersAwaitingClone(facts).map(({ name }) => name);
   const unfit = [...awaiting, ...plan === undefined ? [] : cluster?.errantMembers ?? []];
   const donors = view.map((row) => podNameOf(facts, addressOf(row)))
     .filter((pod) => pod !== self.pod && unfit.includes(pod));
-  const earlier = peers.filter(({ reachable }) => reachable)
-    .map(({ address }) => podNameOf(facts, address))
-    .filter((pod) => pod < self.pod && awaiting.includes(pod))
+  // Even an absent member keeps its turn. Once this clone starts, the earlier ones count as done.
+  const earlier = awaiting.filter((pod) => pod < self.pod)
     .filter((pod) => plan?.members.some(({ name }) => name === pod));
   const blockers = [...new Set([...donors, ...earlier])].join(", ");
   if (blockers === "") return undefined;
