@@ -114,10 +114,11 @@ export function renderRecoveryPlan(
   const title = `${action}${seed === "" ? "" : ` from ${seed}`}`;
   const unproven = listUnprovenMembers({ members });
   if (unproven.length > 0) {
-    return `A plan waits for proof that ${unproven.join(", ")} has stopped: ${title}\n` +
-      `${
-        columns(rows)
-      }\n  Bring that member back, or give the proof; see deploy/docs/troubleshooting.md`;
+    return [
+      `A plan waits for proof that ${unproven.join(", ")} has stopped: ${title}`,
+      columns(rows),
+      "  Bring that member back, or give the proof; see deploy/docs/troubleshooting.md",
+    ].join("\n");
   }
   return [
     `A plan waits for approval: ${title}`,

@@ -1,5 +1,5 @@
 import t from "tap";
-import { renderClusterStatus } from "../../../src/plugin/status-text.ts";
+import { renderClusterStatus, renderRecoveryPlan } from "../../../src/plugin/status-text.ts";
 
 const metadata = { namespace: "db", name: "main" };
 const none = { lag: new Map(), events: [], missing: [] };
@@ -78,4 +78,16 @@ t.test("status shows the recovery window, and Archiving only if it is unhealthy"
   const lacking = text(condition("Archiving", "False", "NoBackup", "create one"), { latest: "B" });
   t.match(lacking, /Recovery window: none .* up to B\n\nArchiving +NoBackup +create one\n$/);
   t.notMatch(text(condition("Archiving", "False", "NoArchive", "off")), /Archiving|window/);
+});
+
+t.test("a plan that lacks a proof offers no approval", async (t) => {
+  const members = [{ name: "main-2", fate: "Absent" as const, stopped: false }];
+  const text = renderRecoveryPlan("main", {
+    hash: "abc",
+    action: "RestartGroup",
+    seed: "main-0",
+    members,
+  });
+  t.match(text, /^A plan waits for proof that main-2 has stopped/);
+  t.notMatch(text, "plan approve");
 });

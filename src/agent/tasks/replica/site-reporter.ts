@@ -10,6 +10,7 @@ import {
 import { sameJson } from "../../../base/json.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { withoutRebootRecords } from "../../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../../mysql/session.ts";
 import {
   type AppliedTransaction,
@@ -179,7 +180,8 @@ export class SiteReporter {
     const { dataDirectory, log } = this.#options;
     const applied = await readLastApplied(session);
     if (applied !== undefined || !LOSING_OBSTACLES.includes(obstacle)) return applied;
-    const among = foreignGtids(facts, facts.executed);
+    // The record of a forced reboot may be this site's own, and then has no time of the source.
+    const among = withoutRebootRecords(foreignGtids(facts, facts.executed));
     if (this.#lastLogged?.among !== among) {
       const found = await findLastLogged(session, dataDirectory, new GtidSet(among))
         .catch((err: unknown) =>

@@ -52,7 +52,8 @@ export function planScaleDown(
   const precondition = primaryReport === undefined
     ? "Waiting for a primary with an up-to-date agent to report the group's members"
     : keepsOnlyWrongData
-    ? "The data of every remaining member differs, so the intact members stay. Set spec.members back, and repair the others first"
+    ? "The data of every remaining member differs, so the intact members stay. " +
+      "Set spec.members back, and repair the others first"
     : "Members are removed one at a time, while all remaining members are ONLINE";
   const message =
     `spec.members is ${wanted}: removing ${membersToRemove.join(", ")} from the group. ` +

@@ -8,6 +8,7 @@ import {
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
+import { planScaleDown } from "../../../../../src/controllers/cluster/operations/scale-down.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
 import {
@@ -179,4 +180,11 @@ t.test("a switchover request is cleared once it is fulfilled", async (t) => {
     look("main-2", group([0, 1], 2, out(2))).message,
     /switchover to main-2, which is not ONLINE/,
   );
+});
+
+t.test("the status says why the last intact member stays", async (t) => {
+  const differing = names(0, 1).map((name) => ({ name, since: "" }));
+  const cluster = aCluster({}, { verification: { state: "Different", differing } });
+  const { message } = planScaleDown(aSnapshot({ cluster, pods: group([0, 1, 2], 3) }), 2, 3);
+  t.match(message, /The data of every remaining member differs/);
 });
