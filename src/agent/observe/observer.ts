@@ -111,10 +111,11 @@ export class ObservationCollector {
     const addresses = this.#peerAddresses(local, cluster);
     const [own, ...peers] = await observer.observe([self.address, ...addresses], request.fresh);
     const uuidAtOwnAddress = this.#resolveOwnAddress(local, own);
-    const relation = await this.#compareWithGroup(local, peers, cluster);
+    const restarts = listForcedReboots({ cluster, local, peers });
+    const relation = await this.#compareWithGroup(local, peers, cluster, restarts);
     const outage = cluster?.bootstrap.at === undefined
       ? undefined
-      : await this.#compareMembers(local, peers, listForcedReboots({ cluster, local, peers }));
+      : await this.#compareMembers(local, peers, restarts);
     const before = await this.#bootstrapFacts(cluster, request);
     return {
       ...this.localFacts(local, history),
@@ -153,10 +154,10 @@ export class ObservationCollector {
     local: LocalServerState,
     peers: readonly PeerState[],
     cluster: ClusterFacts | undefined,
+    restarts: readonly GroupRebootRecord[],
   ): Promise<GtidDifference | undefined> {
     const self = this.#self;
     const { errantMembers = [] } = cluster ?? {};
-    const restarts = listForcedReboots({ cluster, local, peers });
     const session = this.#options.local.session;
     const group = findRunningGroup({ peers });
     if (local.server !== "up" || local.data === undefined || session === undefined) {

@@ -7,7 +7,6 @@ import { parseTime } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
-import type { ForcedRestart } from "../../mysql/source/source-history.ts";
 import {
   groupStartOf,
   isSiteOpen,
@@ -15,7 +14,7 @@ import {
   type SiteRecord,
   type SourceSeen,
 } from "../../mysql/source/site-record.ts";
-import type { SourceHistory } from "../../mysql/source/source-history.ts";
+import type { ForcedRestart, SourceHistory } from "../../mysql/source/source-history.ts";
 import type { ClusterFacts } from "../decide/facts.ts";
 import {
   foreignGtids,

@@ -6,7 +6,7 @@
 
 import { randomInt } from "node:crypto";
 import type { Session } from "../session.ts";
-import { filterGtidsBySource, normaliseGtidSet } from "./gtid.ts";
+import { filterGtidsBySource, withoutGtidsOfSource } from "./gtid.ts";
 
 /** The source UUID of every mark. It ends with "excluded" in ASCII. */
 export const EXCLUSION_MARK_UUID = "00000000-0000-0000-6578-636c75646564";
@@ -16,7 +16,7 @@ export function hasExclusionMark(gtids: string): boolean {
 }
 
 export function withoutExclusionMarks(gtids: string): string {
-  return normaliseGtidSet(gtids).split(",").filter((part) => !hasExclusionMark(part)).join(",");
+  return withoutGtidsOfSource(gtids, EXCLUSION_MARK_UUID);
 }
 
 /**

@@ -108,3 +108,9 @@ export function describeGtidSet(text: string): string {
 export function gtidOfEvent(info: string): string | undefined {
   return /GTID_NEXT\s*=\s*'([^']+)'/.exec(info)?.[1];
 }
+
+/** The GTIDs that `filterGtidsBySource` leaves out. */
+export function withoutGtidsOfSource(gtids: string, uuid: string): string {
+  return normaliseGtidSet(gtids).split(",")
+    .filter((part) => filterGtidsBySource(part, uuid) === "").join(",");
+}

@@ -10,7 +10,7 @@ import { z } from "zod";
 import { parseJson, sameJson } from "../../base/json.ts";
 import type { Session } from "../session.ts";
 import { readClusterTag, tagSql, writeClusterTag } from "../source/site-record.ts";
-import { filterGtidsBySource, normaliseGtidSet } from "./gtid.ts";
+import { withoutGtidsOfSource } from "./gtid.ts";
 
 /** Each entry is a copy of one in status.recovery.restarts. */
 const rebootsSchema = z.array(z.object({
@@ -30,8 +30,7 @@ export const MAX_RECORDED_REBOOTS = 32;
 const RECORD_UUID = "00000000-0000-0000-7265-626f6f746564";
 
 export function withoutRebootRecords(gtids: string): string {
-  return normaliseGtidSet(gtids).split(",")
-    .filter((part) => filterGtidsBySource(part, RECORD_UUID) === "").join(",");
+  return withoutGtidsOfSource(gtids, RECORD_UUID);
 }
 
 /** Whether both describe attempts of the same reboot. */
