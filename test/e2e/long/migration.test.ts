@@ -63,6 +63,8 @@ const MEMBERS = 3;
 const HEAL_MS = 480_000;
 const TIMEOUT_MS = 3_000_000;
 const ALL_CHECKSUMS = `${CHECKSUMS}, shop.keyless, shop.legacy, app.written`;
+/** An unlocked account that admits only local clients would hold the cut-over. */
+const LOCK_DEFINER = "ALTER USER owner@localhost ACCOUNT LOCK";
 const OBSTACLES = [
   "CREATE TABLE shop.keyless (n INT)",
   "INSERT INTO shop.keyless VALUES (1), (1)",
@@ -134,7 +136,9 @@ for (const method of (["Clone", "Dump"] as const).filter((name) => METHODS.test(
 async function setUp(t: Test, method: CopyMethod): Promise<Migration> {
   const namespace = await restrictedNamespace(t, `migration-${method.toLowerCase()}`);
   const source = await withAddress(await startPlainSource(namespace, method));
-  for (const statement of [...EVERY_KIND, ...OBSTACLES]) await sql(source, SOURCE_POD, statement);
+  for (const statement of [...EVERY_KIND, LOCK_DEFINER, ...OBSTACLES]) {
+    await sql(source, SOURCE_POD, statement);
+  }
   const database = { namespace, name: "main" };
   await apply(manifest(database, standbySpec(method, MEMBERS)));
   const standby = await withAddress(database);
