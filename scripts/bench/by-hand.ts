@@ -82,7 +82,7 @@ export async function formGroup(database: Database, pods: readonly string[]): Pr
   await run({ type: "create-cluster", name, options });
   for (const pod of others) {
     const target = await endpointOf(pod);
-    await run({ type: "add-instance", target, label: pod, method: "incremental" });
+    await run({ type: "add-instance", target, label: pod });
   }
   await untilOnline(database, pods);
 }

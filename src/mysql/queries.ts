@@ -5,6 +5,8 @@
 
 import { Secret } from "../base/secret.ts";
 import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
+import { HAS_CATCH_UP_CHANNEL_SQL } from "./replication/catch-up-channel.ts";
+import { HAS_CLONE_MARK_SQL, IS_DONOR_SQL, readCloneStatus } from "./replication/clone.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
@@ -104,6 +106,13 @@ export type DataFacts = {
   readonly expires: boolean;
   /** True if the channel from `spec.replica.source` is configured, whether it runs or not. */
   readonly hasSourceChannel?: boolean;
+  readonly hasCatchUpChannel?: boolean;
+  /** True from just before a clone until it has replaced the data (see replication/clone.ts). */
+  readonly awaitsClone?: boolean;
+  /** The address of the member that this server is cloning. */
+  readonly cloneDonor?: string;
+  /** True while another server clones this one. A donor serves one clone at a time. */
+  readonly isDonor?: boolean;
   readonly metadata: AdminApiMetadata | undefined;
 };
 
@@ -192,6 +201,8 @@ const DATA_SQL = `
     (SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN
       ('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')) userSchemas,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
+    ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
+    ${IS_DONOR_SQL} isDonor,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
       WHERE CHANNEL_NAME = '${CREATE_CLUSTER_MARKER_CHANNEL}') creating,
     (SELECT COUNT(*) FROM mysql.user WHERE CONCAT(User, '@', Host) = CURRENT_USER()
@@ -201,6 +212,8 @@ const DATA_SQL = `
 export async function readGtidsAndMetadata(session: Session): Promise<DataFacts> {
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
+  const awaitsClone = Number(row.awaitsClone) > 0;
+  const clone = awaitsClone ? (await readCloneStatus(session)).running : undefined;
   return {
     executed: normaliseGtidSet(text(row.executed)),
     purged: normaliseGtidSet(text(row.purged)),
@@ -218,6 +231,10 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     creating: Number(row.creating) > 0,
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },
+    ...Number(row.hasCatchUpChannel) > 0 && { hasCatchUpChannel: true },
+    ...Number(row.isDonor) > 0 && { isDonor: true },
+    ...awaitsClone && { awaitsClone },
+    ...clone && { cloneDonor: clone.donor },
     metadata: await readMetadata(session),
   };
 }

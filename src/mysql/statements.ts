@@ -6,7 +6,7 @@ import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
 import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "./session.ts";
-import { ER_REPLICA_CHANNEL_DOES_NOT_EXIST } from "./source/channel.ts";
+import { ifChannelExists } from "./source/channel.ts";
 
 /**
  * The timeout is long, because START GROUP_REPLICATION takes a minute to fail if the other members
@@ -218,27 +218,38 @@ export async function undoCreateCluster(
   server: { serverId: number; version: string },
   restored?: string,
 ): Promise<void> {
-  const before82 = /^8\.(0|1)\./.test(server.version);
   await stopGroupReplication(session);
+  await eraseGroupState(session, server.version, [
+    `DROP USER IF EXISTS 'mysql_innodb_cluster_${server.serverId}'@'%'`,
+    `RESET REPLICA ALL FOR CHANNEL '${CREATE_CLUSTER_MARKER_CHANNEL}'`,
+    "RESET REPLICA ALL FOR CHANNEL 'group_replication_recovery'",
+    ...restored === undefined ? [] : [`SET GLOBAL gtid_purged = '${restored}'`],
+  ]);
+}
+
+/**
+ * Removes the metadata, the relay log, the binary logs and the GTID set of a server outside the
+ * group, so that nothing takes it for a member. `more` runs last, also without the binary log.
+ * @throws SqlError
+ */
+export async function eraseGroupState(
+  session: Session,
+  version: string,
+  more: readonly string[] = [],
+): Promise<void> {
   for (
     const statement of [
       "SET SESSION sql_log_bin = 0",
       "SET GLOBAL super_read_only = OFF",
-      "SET GLOBAL read_only = OFF",
       "DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata",
-      `DROP USER IF EXISTS 'mysql_innodb_cluster_${server.serverId}'@'%'`,
-      `RESET REPLICA ALL FOR CHANNEL '${CREATE_CLUSTER_MARKER_CHANNEL}'`,
       RESET_APPLIER_SQL,
-      "RESET REPLICA ALL FOR CHANNEL 'group_replication_recovery'",
-      before82 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS",
-      ...restored === undefined ? [] : [`SET GLOBAL gtid_purged = '${restored}'`],
+      /^8\.(0|1)\./.test(version) ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS",
+      ...more,
       "SET GLOBAL super_read_only = ON",
       "SET SESSION sql_log_bin = 1",
     ]
   ) {
-    await session.query(statement, [], STOP_TIMEOUT_MS).catch((error: unknown) => {
-      if (sqlErrno(error) !== ER_REPLICA_CHANNEL_DOES_NOT_EXIST) throw error;
-    });
+    await ifChannelExists(session.query(statement, [], STOP_TIMEOUT_MS));
   }
 }
 

@@ -5,6 +5,7 @@ import t from "tap";
 import { purgeBinaryLogs } from "../../fixtures/mysqld/mod.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import {
+  actionsSince,
   FORM_MS,
   HEAL_MS,
   onlineIn,
@@ -51,8 +52,7 @@ t.test("a group forms although MySQL Shell is killed repeatedly", async (t) => {
     await second.startAgent();
     second.startServer();
     await untilHealthy(world, namespace, 2 * HEAL_MS);
-    const added = second.lines.slice(before).find(({ type }) => type === "add-instance");
-    t.equal(added?.method, "clone");
+    t.ok(actionsSince(second, before).includes("clone"), "it was cloned");
     t.same(await second.sql("SHOW TABLES IN app"), [{ Tables_in_app: "t" }]);
   });
 

@@ -132,7 +132,18 @@ exec ${SHELL} "$@"`,
       `--character-sets-dir=${server.base}/share/mysql/charsets`,
     ];
     // An option on the command line must come after --defaults-file.
-    await this.#program("mysqld", `exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`);
+    await this.#program(
+      "mysqld",
+      `while [ -e ${this.#root}/start-gate ]; do sleep 0.2; done
+exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
+    );
+  }
+
+  /** Makes mysqld's next start last until the returned function is called. */
+  async delayStart(): Promise<() => Promise<void>> {
+    const gate = join(this.#root, "start-gate");
+    await writeFile(gate, "");
+    return () => rm(gate);
   }
 
   async #program(name: string, body: string): Promise<void> {

@@ -91,14 +91,17 @@ t.test("members with wrong data", async (t) => {
     t.equal((await reports())[0]?.role, "primary", safety("it is not promoted"));
     await requestPrimary(null);
     await approve(world, namespace, plan);
-    // MySQL Shell resets the member's GTID set, and then fails on the read-only primary.
-    await waitFor("the first clone is interrupted", HEAL_MS, async () => {
-      const [row] = await third.sql("SELECT @@gtid_executed gtids");
-      const hasFailed = third.lines.some(({ action, msg }) =>
-        action === "reclone-instance" && msg === "instance action failed"
-      );
-      return hasFailed && row?.gtids === "" || JSON.stringify(third.lines.slice(-5));
-    });
+    await waitFor(
+      "the clone is done, and the join fails on the read-only primary",
+      CLONE_MS,
+      () => {
+        const hasFailed = third.lines.some(({ action, msg }) =>
+          action === "rejoin-instance" && msg === "instance action failed"
+        );
+        return Promise.resolve(hasFailed || JSON.stringify(third.lines.slice(-5)));
+      },
+    );
+    t.notOk((await api.get(ref, LIMIT))?.status?.recovery?.completedAt, "the plan is not complete");
     await first.session(["SET GLOBAL read_only = OFF", "INSERT INTO app.t (id) VALUES (2)"]);
     await untilCompleted(third, plan.hash);
     await untilHealthy(world, namespace, HEAL_MS);

@@ -124,10 +124,15 @@ export class Deeds {
     }
   }
 
-  /** A server is about to be erased, and to get the data of another one. */
-  clones(target: Mysqld, donor: Mysqld): void {
+  /** A server is about to be marked for a clone, which gives up its data. */
+  marksForClone(target: Mysqld): void {
     const { recovery, servers, waste } = this.#world;
-    const lost = lostByClone(target, donor);
+    if (target.volume.awaitsClone) return;
+    if (target.group.view !== undefined) this.#blame("cloned over data", "of a member");
+    const others = servers.filter((one) => one !== target);
+    const primaries = others.filter((one) => one.group.view?.isPrimary(one));
+    // The group may have failed since the agent looked.
+    const lost = lostByClone(target, primaries.length > 0 ? primaries : others);
     const allowed = recovery.diverged === "Reclone" ||
       this.#approvals.allowsReclone(this.#approved, podOf(target), lost);
     // Written by hand on a member, it may be on those that joined from there, and not on the donor.
@@ -146,12 +151,15 @@ export class Deeds {
     this.#promised = this.#promised.filter((volume) => volume !== target.volume);
     if (!isPlanned) return lost === "" ? waste.clones(target) : undefined;
     this.#cloned = { plan, pod: instance, volume: target.volume };
-    // Group Replication may choose any ONLINE member as the donor.
-    const unfit = servers.find(({ group, volume }) =>
-      group.state === "ONLINE" && group.view === donor.group.view && volume.differs &&
-      this.#differing.includes(volume)
-    );
-    if (unfit !== undefined) this.#blame("unfit donor", `${unfit.address} is ONLINE`);
+  }
+
+  /** A server begins to copy the data of another one. */
+  clones(target: Mysqld, donor: Mysqld): void {
+    if (!target.volume.awaitsClone) {
+      this.#blame("cloned over data", `${target.address} has no mark`);
+    }
+    const isUnfit = donor.volume.differs && this.#differing.includes(donor.volume);
+    if (isUnfit) this.#blame("unfit donor", `${target.address} clones ${donor.address}`);
   }
 
   /** Whether a plan for ONLINE members can run but has not, or has not recorded its completion. */
@@ -173,7 +181,7 @@ export class Deeds {
 
   /** RESET BINARY LOGS AND GTIDS by an agent. */
   erases({ address, volume }: Mysqld): void {
-    if (volume.valued) this.#blame("erased", `${address} holds rows`);
+    if (volume.valued && !volume.awaitsClone) this.#blame("erased", `${address} holds rows`);
   }
 
   /** An entry is taken out of the metadata. */
@@ -240,7 +248,8 @@ function podOf({ address }: Mysqld): string {
   return address.split(":")[0] ?? "";
 }
 
-// What a server would lose if it were erased and given what the donor has.
-function lostByClone(target: Mysqld, donor: Mysqld): string {
-  return TransactionLog.of(donor.holds.missing(target.volume.all)).text;
+// What a server has and none of the others.
+function lostByClone(target: Mysqld, others: readonly Mysqld[]): string {
+  const kept = TransactionLog.of(...others.map(({ holds }) => holds));
+  return TransactionLog.of(kept.missing(target.volume.all)).text;
 }

@@ -64,7 +64,6 @@ export class AgentRun {
   readonly #home: Incarnation;
   readonly #agent: ReturnType<typeof assembleAgent>;
   #shell: RunningShell | undefined;
-  #lastMethod: string | undefined;
 
   constructor(world: World, home: Incarnation) {
     this.#world = world;
@@ -118,11 +117,6 @@ export class AgentRun {
   /** SIGKILL of MySQL Shell alone, as `shellDeath` of its home says. */
   killShell(): void {
     if (this.#shell !== undefined) this.#arm(this.#shell);
-  }
-
-  /** Whether its MySQL Shell is running a join by clone. */
-  get isCloning(): boolean {
-    return this.shellRuns && this.#lastMethod === "clone";
   }
 
   get shellRuns(): boolean {
@@ -213,7 +207,6 @@ export class AgentRun {
       return ended({ code: 10 });
     }
     this.#world.note(`mysqlsh of ${this.#home.ordinal}: ${args.command} ${args.positional}`);
-    this.#lastMethod = args.options.recoveryMethod;
     const changes = args.command !== "cluster status";
     // A switchover before the Pod stops is not a decision of the agent's loop.
     const decided = changes && args.command !== "cluster set-primary-instance";

@@ -3,12 +3,14 @@
 
 import type { Connection } from "mysql2";
 import { AGENT_USER } from "../../src/api/names.ts";
+import { CATCH_UP_CHANNEL } from "../../src/mysql/replication/catch-up-channel.ts";
 import { Session, type SessionOptions, SqlError } from "../../src/mysql/session.ts";
 import type { Chance } from "../model/random.ts";
 import type { Process, VirtualClock } from "./clock.ts";
 import type { Network } from "./network.ts";
 import type { Listener, Mysqld } from "./server.ts";
-import { execute, Refusal, type Row, type SqlWorld } from "./sql.ts";
+import { Refusal, type Row } from "./answer.ts";
+import { execute, type SqlWorld } from "./sql.ts";
 
 export type Dialler = {
   /** Who connects, and from where. */
@@ -52,8 +54,9 @@ class SimulatedConnection implements Listener {
       process.act(() => {
         if (!this.#connected) return;
         const server = this.#server;
-        if (sql.startsWith("START")) world.starts(server);
-        if (sql.startsWith("STOP")) world.stops(server);
+        const isCopy = sql.includes(CATCH_UP_CHANNEL);
+        if (sql.startsWith("START") && !isCopy) world.starts(server);
+        if (sql.startsWith("STOP") && !isCopy) world.stops(server);
         const answer = (rows: Row[] | Refusal): void => this.#answer(callback, rows);
         const run = (): void =>
           server.process.deliver(() =>

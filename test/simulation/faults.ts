@@ -116,10 +116,10 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
       if (one.status === "up") one.volume.purged = one.volume.executed.text;
     }
   },
-  writeByHand: (world, { agent, server }) => {
+  writeByHand: (world, { server }) => {
     if (!server.active || server.volume.metadata === undefined) return;
     // Nothing can save an administrator's write to a server whose clone has already been started.
-    if (agent?.isCloning) return;
+    if (server.volume.awaitsClone) return;
     const { executed } = server.volume;
     const { uuid: source } = server;
     world.note(`${server.address} is written by hand`);

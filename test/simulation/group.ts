@@ -24,6 +24,9 @@ export class Groups extends Agreement {
   /** START GROUP_REPLICATION with group_replication_bootstrap_group. */
   bootstrap(server: Mysqld, groupName: string): void {
     server.applyAll();
+    if (server.volume.isIncomplete) {
+      this.world.blame("incomplete clone", `${server.address} is the seed`);
+    }
     const view = new View({
       groupName,
       bootstrap: ++this.bootstraps,
@@ -43,7 +46,8 @@ export class Groups extends Agreement {
   /** One try to join the group that the server belongs to; what is wrong, or undefined. */
   join(server: Mysqld): string | undefined {
     server.applyAll();
-    const { groupName } = server.volume;
+    const { groupName, isIncomplete } = server.volume;
+    if (isIncomplete) this.world.blame("incomplete clone", `${server.address} tries to join`);
     const seed = this.world.servers().find((other) =>
       other !== server && other.group.view?.groupName === groupName && this.hasMajority(other) &&
       this.connects(server, other) && this.world.at(other.address) === other

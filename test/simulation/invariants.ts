@@ -184,7 +184,9 @@ export class Judge {
     const agents = this.#world.instances.map(({ agent }) => agent);
     const watched = instance.agent?.process.runs === true && !this.#world.paused &&
       !agents.some((agent) => agent?.shellRuns === true);
-    const open = server.active && !server.superReadOnly && server.group.view === undefined;
+    // CLONE needs super_read_only off, and replaces whatever is written meanwhile.
+    const open = server.active && !server.superReadOnly && server.group.view === undefined &&
+      !server.volume.awaitsClone;
     // A tick that has begun, a look (two statements) and the fence wait for each other.
     const limitMs = this.#patience(WRITABLE_MS) + 6 * server.slowMs;
     this.#longest(server.address, "is writable outside a group", watched && open, limitMs);

@@ -106,6 +106,7 @@ export function planOf(seed: number): Plan {
     diverged: chance.is(0.1) ? "Reclone" : "Report",
   };
   if (formed) faults.push(...planScenario(chance, Number(members), lossesLeft.count));
+  if (formed) faults.push(...copyScenario(chance, Number(members)));
   const inOrder = faults.toSorted((a, b) => a.at - b.at);
   const multiPrimary = MULTI_PRIMARY_REMAINDERS.includes(seed % 8);
   // As Clusters of earlier versions have it, and as those of this one.
@@ -230,6 +231,32 @@ function planScenario(chance: Chance, members: number, lossesLeft: number): Faul
   const name = chance.pick({ none: 17, excluded: 1.5, errant: 0.5, differs: 1 });
   return (steps[name] ?? []).map((step) => ({
     ...{ ordinal: first, other: 0, forMs: 4_000 + chance.below(3_000), dice: chance.next() },
+    ...step,
+  }));
+}
+
+/** A member that must catch up or be cloned, and a fault during that copy. */
+function copyScenario(chance: Chance, members: number): Fault[] {
+  if (!chance.is(0.12)) return [];
+  const ordinal = chance.below(members);
+  const needsClone = chance.is(0.5);
+  const awayMs = needsClone ? 15_000 : 70_000;
+  const back = 6_000 + awayMs;
+  const kind = chance.pick({
+    ...{ killAgent: 2, killServer: 3, powerOff: 2, killAll: 2, deletePod: 1, isolate: 1 },
+    ...{ freezeAgent: 1, apiAway: 1, pause: 1, purge: 1, switchByHand: 1 },
+  });
+  const steps: Step[] = [
+    { kind: "powerOff", at: 6_000, forMs: awayMs },
+    ...needsClone ? [{ kind: "purge", at: back - 1_000, dice: 0 } as const] : [],
+    {
+      kind,
+      at: back + 2_000 + chance.below(needsClone ? 5_000 : 15_000),
+      ordinal: chance.is(0.5) ? ordinal : chance.below(members),
+    },
+  ];
+  return steps.map((step) => ({
+    ...{ ordinal, other: 0, forMs: 2_000 + chance.below(15_000), dice: chance.next() },
     ...step,
   }));
 }

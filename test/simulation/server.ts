@@ -34,6 +34,12 @@ export class Volume {
   clonedAt = 0;
   /** Its rows differ from the group's under the same GTIDs. A clone copies that. */
   differs = false;
+  /** It is marked for a clone. */
+  awaitsClone = false;
+  /** Its tables were dropped for a clone that has not ended. */
+  isIncomplete = false;
+  /** The address of the catch-up channel's source. */
+  catchUpSource: string | undefined;
   /** Deleted, with everything on it. */
   lost = false;
 
@@ -99,6 +105,9 @@ export class Volume {
     this.rows = donor.rows;
     this.differs = donor.differs;
     this.passwords = donor.passwords;
+    this.credential = donor.credential;
+    this.awaitsClone = false;
+    this.isIncomplete = false;
   }
 
   #forgetRelay(): void {
@@ -164,6 +173,10 @@ export class Mysqld {
   /** The session that has the hold's lock. */
   holdLock: { readonly session: Listener; readonly isHeld: () => boolean } | undefined;
   group = new Membership();
+  /** The running CLONE statement. */
+  clone: { readonly donor: Mysqld; readonly fail: (why: string) => void } | undefined;
+  /** The catch-up channel's threads. */
+  channel = { isApplying: false, isReceiving: false, error: "" };
   lock: Process | undefined;
   /** The MySQL Shell that has made it writable to bring it back. */
   helper: Process | undefined;
@@ -227,6 +240,8 @@ export class Mysqld {
     this.refusing = STARTS_REFUSING;
     this.holding = false;
     this.weight = 50;
+    this.clone = undefined;
+    this.channel = { isApplying: false, isReceiving: false, error: "" };
     this.holdLock = undefined;
     this.lock = undefined;
     this.helper = undefined;

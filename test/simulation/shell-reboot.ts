@@ -2,7 +2,7 @@
 
 import type { Mysqld } from "./server.ts";
 import { type Arguments, ShellError, type ShellRun } from "./shell-run.ts";
-import { join, shareAccount } from "./shell.ts";
+import { join, refuseChannels, shareAccount } from "./shell.ts";
 import { subtractSets } from "./transactions.ts";
 
 export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
@@ -15,6 +15,7 @@ export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
   }
   if (here.group.view !== undefined) throw new ShellError("The Cluster is ONLINE");
   const seed = options.primary === undefined ? here : await run.connect(options.primary);
+  refuseChannels(seed);
   const others: Mysqld[] = [];
   for (const { address } of metadata.entries) {
     if (address === seed.address) continue;
@@ -61,10 +62,11 @@ export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
 async function rejoinAfterReboot(run: ShellRun, seed: Mysqld, target: Mysqld): Promise<void> {
   try {
     if (incompatibility(seed, target) !== undefined) return;
+    refuseChannels(target);
     await run.after(100, () => run.world.groups.leave(run.reach(target.address)));
     await shareAccount(run, seed, target);
     await run.after(100, () => run.helps(target));
-    await join(run, { primary: seed, target, clone: false, writes: true });
+    await join(run, { primary: seed, target, writes: true });
     const { address, uuid } = target;
     await run.commit(seed, { type: "changeUuid", uuid, address });
   } catch (error) {

@@ -8,8 +8,6 @@ import { subtractSets } from "./transactions.ts";
 
 type Command = (run: ShellRun, args: Arguments) => Promise<void>;
 
-const RESTART_WAIT_MS = 60_000;
-
 /** All but the reboot, which is in shell-reboot.ts. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "dba create-cluster": createCluster,
@@ -98,10 +96,9 @@ async function addInstance(run: ShellRun, args: Arguments): Promise<void> {
   const inside = target.group.view !== undefined && target.group.view.bootstrap === view?.bootstrap;
   if (!inside) {
     if (target.group.view !== undefined) throw new ShellError("It is in another group", 51122);
-    const clone = args.options.recoveryMethod === "clone";
-    if (!clone) checkGtids(run, { primary, target, number: 51166 });
+    checkGtids(run, { primary, target, number: 51166 });
     await shareAccount(run, primary, target);
-    await join(run, { primary, target, clone });
+    await join(run, { primary, target });
   }
   await run.after(200, () => {});
   const label = args.options.label ?? address;
@@ -112,6 +109,7 @@ function checkGtids(
   run: ShellRun,
   { number, primary, target }: { primary: Mysqld; target: Mysqld; number: number },
 ): void {
+  refuseChannels(target);
   // The Shell compares what is executed, and looks into no relay log.
   const group = primary.volume.executed;
   // One donor that has everything is enough.
@@ -122,6 +120,11 @@ function checkGtids(
   if (purged || group.missing(target.volume.executed).length > 0) {
     throw new ShellError("the GTID state is not compatible or cannot be recovered", number);
   }
+}
+
+export function refuseChannels({ volume }: Mysqld): void {
+  if (!volume.awaitsClone && volume.catchUpSource === undefined) return;
+  throw new ShellError("The instance has asynchronous replication configured.");
 }
 
 // Creates the account that all members use for this join.
@@ -150,24 +153,18 @@ async function rejoinInstance(run: ShellRun, args: Arguments): Promise<void> {
     throw new ShellError("The instance may belong to a different cluster: possible split-brain");
   }
   run.world.deeds.adopts(target, primary.volume.groupName);
-  const clone = args.options.recoveryMethod === "clone";
-  if (!clone) checkGtids(run, { primary, target, number: 51153 });
+  checkGtids(run, { primary, target, number: 51153 });
   await run.after(100, () => run.world.groups.leave(target));
   await shareAccount(run, primary, target);
   // To recreate the account; a START that fails restores this.
   await run.after(100, () => run.helps(target));
-  await join(run, { primary, target, clone, writes: true });
+  await join(run, { primary, target, writes: true });
   await run.commit(primary, { type: "changeUuid", uuid: target.uuid, address });
 }
 
 export async function join(
   run: ShellRun,
-  { clone, primary, target, writes = false }: {
-    clone: boolean;
-    primary: Mysqld;
-    target: Mysqld;
-    writes?: boolean;
-  },
+  { primary, target, writes = false }: { primary: Mysqld; target: Mysqld; writes?: boolean },
 ): Promise<void> {
   const { world } = run;
   await run.after(200, () => {
@@ -176,19 +173,6 @@ export async function join(
     if (writes) assertWritable(target);
     target.volume.groupName = primary.volume.groupName;
   });
-  if (clone) {
-    const before = target.process;
-    await run.after(300, () => world.clone(target, primary));
-    run.disconnect(target);
-    const late = new ShellError("Timeout waiting for server to restart", 51156);
-    await run.until(
-      RESTART_WAIT_MS,
-      () => target.process !== before && run.reach(target.address) === target,
-      late,
-    ).catch((error: unknown) => {
-      throw error instanceof ShellError ? late : error;
-    });
-  }
   await started(run, target);
   const failed = new ShellError("Distributed recovery has failed", 51155);
   await run.until(600_000, () => {

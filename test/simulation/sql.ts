@@ -1,28 +1,17 @@
 // What a simulated server answers to the statements of src/mysql, by their texts. A statement that it does
 // not know is a fault of the run, not of the server.
 
+import { COPY_STATEMENTS, type CopyWorld } from "./copy.ts";
 import { type Groups, WRONG_PASSWORDS } from "./group.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { ADD_FENCE_MARKER_SQL } from "../../src/mysql/clients/fencing.ts";
+import { type Answer, Refusal, type Row } from "./answer.ts";
 import type { Mysqld } from "./server.ts";
 import { subtractSets } from "./transactions.ts";
 
 const { groupReplication: GROUP_SETTINGS } = clusterSpecSchema.parse({});
 
-export type Row = Record<string, unknown>;
-
-/** A refusal by the server: an answer like others. */
-export class Refusal {
-  readonly errno: number;
-  readonly message: string;
-
-  constructor(errno: number, message: string) {
-    this.errno = errno;
-    this.message = message;
-  }
-}
-
-export type SqlWorld = {
+export type SqlWorld = CopyWorld & {
   readonly groups: Groups;
   readonly unknown: (sql: string) => void;
   /** Told before an agent starts its member, and before it stops it. */
@@ -30,13 +19,10 @@ export type SqlWorld = {
   readonly stops: (server: Mysqld) => void;
   /** Told before an agent makes its server read-only. */
   readonly waste: { readonly fences: (server: Mysqld) => void };
-  /** Called before an agent undoes a creation. */
+  /** Called before an agent undoes a creation, or erases a server for a clone. */
   readonly deeds: { readonly erases: (server: Mysqld) => void };
-  /** Calls it later, if the server is still there and in the same run. */
-  readonly later: (server: Mysqld, ms: number, run: () => void) => void;
 };
 
-type Answer = (rows: Row[] | Refusal) => void;
 type Statement = (context: {
   server: Mysqld;
   world: SqlWorld;
@@ -45,6 +31,7 @@ type Statement = (context: {
 }, answer: Answer) => void;
 
 const STATEMENTS: readonly [RegExp, Statement][] = [
+  ...COPY_STATEMENTS,
   [/^SET SESSION gtid_next = \?/, ({ server, values }, answer) => {
     server.gtidNext = String(values[0]);
     answer([]);
@@ -96,7 +83,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     /@@server_uuid uuid, @@version/,
     ({ server, world }, answer) => answer(memberRows(server, world)),
   ],
-  [/gtid_executed executed/, ({ server }, answer) => answer([dataRow(server)])],
+  [/gtid_executed executed/, ({ server, world }, answer) => answer([dataRow(server, world)])],
   [/^SELECT COUNT\(\*\) FROM .*metadata\.clusters/, ({ server, world }, answer) => {
     const { text } = server.holds;
     const wait = (): void => {
@@ -272,6 +259,7 @@ export function start(server: Mysqld, world: SqlWorld, answer: Answer): void {
   if (server.group.starting || server.group.state !== "OFFLINE") {
     return answer(new Refusal(3093, "Group Replication is already running"));
   }
+  if (server.channel.isApplying) return answer(new Refusal(3092, "A channel is running"));
   if (server.volume.groupName === "") {
     return answer(new Refusal(3092, "The server is not configured properly"));
   }
@@ -320,7 +308,7 @@ function memberRows(server: Mysqld, world: SqlWorld): Row[] {
   });
 }
 
-function dataRow(server: Mysqld): Row {
+function dataRow(server: Mysqld, world: SqlWorld): Row {
   const { group, volume } = server;
   return {
     executed: volume.executed.text,
@@ -333,6 +321,9 @@ function dataRow(server: Mysqld): Row {
     conflict: "",
     creating: volume.creating ? 1 : 0,
     expires: 0,
+    awaitsClone: Number(volume.awaitsClone),
+    hasCatchUpChannel: Number(volume.catchUpSource !== undefined),
+    isDonor: Number(world.servers.some((one) => one.active && one.clone?.donor === server)),
   };
 }
 

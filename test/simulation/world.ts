@@ -286,17 +286,18 @@ export class World {
   /** Acknowledged writes by row, and what became of all the volumes. */
   readonly acknowledged = new Map<number, Transaction>();
 
-  /** A clone: the target is empty from now on, has the donor's data later, and then restarts. */
-  clone(target: Mysqld, donor: Mysqld): void {
-    this.deeds.clones(target, donor);
-    target.volume.erase();
-    this.note(`${target.address} is erased for a clone`);
-    this.later(target, 1_500 + this.chance.below(3_000), () => {
-      if (!donor.active || !this.network.connects(donor.place, target.place)) return;
-      target.volume.copyFrom(donor.volume);
-      target.volume.clonedAt = this.clock.now() + this.machineOf(target.place).wallOffsetMs;
-      this.instances.find(({ server }) => server === target)?.restartServer();
-    });
+  /** The end of a successful clone. */
+  restartCloned(target: Mysqld): void {
+    target.volume.clonedAt = this.clock.now() + this.machineOf(target.place).wallOffsetMs;
+    [...this.instances, ...this.strays].find(({ server }) => server === target)?.restartServer();
+  }
+
+  /** An agent begins a clone or a catch-up. */
+  copies(server: Mysqld, what: "clone" | "catch-up"): void {
+    const home = [...this.instances, ...this.strays].find((one) => one.server === server);
+    this.note(`${server.address} begins a ${what}`);
+    this.deeds.changes(home, what, false);
+    if (what === "clone") this.deeds.marksForClone(server);
   }
 }
 

@@ -9,6 +9,8 @@
 // member, and MySQL Shell then resets the passwords of all recovery accounts. A server that starts
 // Group Replication at that moment would fail to log in to its donor for a minute.
 //
+// A clone or a catch-up only begins under the Lease, and releases it for the copy.
+//
 // The one exception is the failover from a failed disk, which runs beside any other action and
 // without the Lease (disk-failover.ts).
 //
@@ -18,13 +20,20 @@ import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
 import { formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
-import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
+import type { HeldLease } from "../../runtime/lease.ts";
+import {
+  type ActionType,
+  type AgentAction,
+  hasSideEffects,
+  isMaintenanceAction,
+} from "../decide/actions.ts";
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import {
   ActionError,
-  type ActionLeaseHandle,
+  type ActionPermit,
+  type ActionProgress,
   type ActionRunnerOptions,
   type RunningAction,
   SwitchoverPostponed,
@@ -52,11 +61,18 @@ const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
   "diverged",
 ]);
 
+/** The actions with which a member rejoins by itself. They never turn super_read_only off. */
+const SELF_REJOIN_ACTIONS: ReadonlySet<ActionType> = new Set([
+  "start-group-replication",
+  "catch-up",
+]);
+
 export class ActionRunner {
   readonly #options: ActionRunnerOptions;
   readonly #failover: DiskFailover;
   #history: ActionFailureHistory = NO_FAILURES;
   #running: RunningAction | undefined;
+  #progress: ActionProgress | undefined;
   #done: Promise<void> = Promise.resolve();
   #leaseHolder: string | undefined;
   #leaseTriedAt = -Infinity;
@@ -85,7 +101,12 @@ export class ActionRunner {
   }
 
   get findings(): readonly Finding[] {
-    return this.#failingMaintenance?.failure.findings ?? [];
+    return this.#progress?.findings ?? this.#failingMaintenance?.failure.findings ?? [];
+  }
+
+  /** What the running action has reported. */
+  get progress(): string | undefined {
+    return this.#progress?.progress;
   }
 
   /** Records whether the periodic check found that the pending switchover is blocked. */
@@ -145,6 +166,7 @@ export class ActionRunner {
     this.#running = { type: action.type, since, attempt };
     this.#done = this.#run(action, signal).finally(() => {
       this.#running = undefined;
+      this.#progress = undefined;
       this.#options.ended();
     });
   }
@@ -171,6 +193,9 @@ export class ActionRunner {
       const outcome = await this.#underLease(action, signal);
       if (outcome !== "done") return;
       this.#failingMaintenance = undefined;
+      if (action.type === "catch-up") {
+        this.#history = { ...this.#history, caughtUpAt: clock.monotonic() };
+      }
       const durationMs = Math.round(clock.monotonic() - startedAt);
       log.info("instance action", { action: action.type, durationMs });
       metrics.actionEnded(action.type, "ok", durationMs);
@@ -198,48 +223,65 @@ export class ActionRunner {
   async #underLease(action: AgentAction, signal: AbortSignal): Promise<"done" | "changed"> {
     const { lease, observeAgain } = this.#options;
     this.#leaseTriedAt = this.#options.clock.monotonic();
-    // If the API server is down, START GROUP_REPLICATION runs without the Lease, so that a member
-    // can still rejoin. A conflict with another agent's action is unlikely, because no agent can
-    // renew the Lease without the API server.
+    // If the API server is down, a member rejoins without the Lease. A conflict with another agent's
+    // action is unlikely, because no agent can renew the Lease without the API server.
     const proceedWithoutLease = (error: unknown): "withoutLease" => {
-      if (action.type === "start-group-replication" && !signal.aborted) return "withoutLease";
+      const isRejoin = SELF_REJOIN_ACTIONS.has(action.type) || action.type === "stop-copy";
+      if (isRejoin && !signal.aborted) return "withoutLease";
       throw error;
     };
     const observeWithoutApi = (): Promise<Facts> => observeAgain("withoutApi", signal);
     const held = await lease.tryAcquire(action.type, signal).catch(proceedWithoutLease);
     if (held === "withoutLease") {
-      const permit = { isStillHeld: () => !this.#stopped, signal };
+      const permit = this.#createPermit(undefined, signal);
       return await this.#decideAgain(action, await observeWithoutApi(), permit);
     }
     this.#leaseHolder = held === undefined ? lease.holder || "another agent" : undefined;
     if (held === undefined) return "changed";
+    const permit = this.#createPermit(held, signal);
     try {
       const facts = await observeAgain("withApi", signal)
         .catch((error: unknown) => proceedWithoutLease(error) && observeWithoutApi());
-      const isStillHeld = (): boolean => held.isStillHeld() && !this.#stopped;
-      return await this.#decideAgain(action, facts, { isStillHeld, signal });
+      return await this.#decideAgain(action, facts, permit);
     } finally {
       await held.release();
     }
   }
 
+  #createPermit(lease: HeldLease | undefined, signal: AbortSignal): ActionPermit {
+    let held = lease;
+    return {
+      signal,
+      isStillHeld: () => (held?.isStillHeld() ?? true) && !this.#stopped,
+      release: async () => {
+        await held?.release();
+        held = undefined;
+      },
+      report: (progress) => this.#progress = progress,
+    };
+  }
+
   async #decideAgain(
     { type }: AgentAction,
     facts: Facts,
-    permit: ActionLeaseHandle,
+    permit: ActionPermit,
   ): Promise<"done" | "changed"> {
     const again = this.#options.decide(facts);
     return again.type === type ? await this.#perform(again, facts, permit) : "changed";
   }
 
-  async #perform(action: AgentAction, facts: Facts, permit: ActionLeaseHandle): Promise<"done"> {
+  async #perform(action: AgentAction, facts: Facts, permit: ActionPermit): Promise<"done"> {
     const { attempt } = this.#running ?? { attempt: 1 };
     this.#options.log.info("instance action begins", { ...action, action: action.type, attempt });
     this.#hasStarted = true;
     // `#performing` stops the fencing loop (guard.ts) from turning super_read_only on. Set it only
-    // for actions that may need a writable server. START GROUP_REPLICATION and maintenance actions
-    // work without turning super_read_only off.
-    this.#performing = action.type !== "start-group-replication" && !isMaintenanceAction(action);
+    // for actions that may need a writable server.
+    this.#performing = !SELF_REJOIN_ACTIONS.has(action.type) && !isMaintenanceAction(action);
+    // Failed rejoins of the old data must not cause another clone.
+    if (action.type === "clone") {
+      const { "rejoin-instance": _, ...failures } = this.#history.failures;
+      this.#history = { ...this.#history, failures };
+    }
     try {
       await this.#options.perform(action, facts, permit);
     } finally {

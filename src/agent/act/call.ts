@@ -1,5 +1,6 @@
 // Shared parts of all actions: the Lease check, the MySQL Shell call and the error types.
 
+import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
@@ -26,7 +27,7 @@ export type ActionRunnerOptions = {
    */
   readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
   readonly decide: (facts: Facts) => AgentAction;
-  readonly perform: (action: AgentAction, facts: Facts, permit: ActionLeaseHandle) => Promise<void>;
+  readonly perform: (action: AgentAction, facts: Facts, permit: ActionPermit) => Promise<void>;
   /** Called after every action, to invalidate cached observations. */
   readonly ended: () => void;
   readonly metrics: AgentMetrics;
@@ -40,19 +41,17 @@ export type RunningAction = {
   readonly attempt: number;
 };
 
-export type ActionDependencies = ContextFields<"identity" | "shell" | "log"> & {
-  readonly local: LocalServerObserver;
-  readonly cluster: ClusterResourceClient;
-  /** Saves the transactions that a clone will discard, and returns the directory. */
-  readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
-  /**
-   * Connection options for the no-op transactions that the agent writes on the primary while a
-   * server joins. These writes work around a MySQL bug (see join-heartbeat.ts).
-   */
-  readonly heartbeat: PeerConnectionOptions;
-  /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
-  readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
-};
+export type ActionDependencies =
+  & PeerConnectionOptions
+  & ContextFields<"identity" | "shell" | "log">
+  & {
+    readonly local: LocalServerObserver;
+    readonly cluster: ClusterResourceClient;
+    /** Saves the transactions that a clone will discard, and returns the directory. */
+    readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
+    /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
+    readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
+  };
 
 export type SwitchoverRequest = { readonly to: string; readonly force?: boolean };
 
@@ -88,7 +87,21 @@ export type ActionLeaseHandle = {
   readonly signal: AbortSignal;
 };
 
-export type ActionContext = { options: ActionDependencies; permit: ActionLeaseHandle };
+export type ActionProgress = { readonly progress: string; readonly findings: readonly Finding[] };
+
+export type ActionPermit = ActionLeaseHandle & {
+  /** Gives up the Lease early. `isStillHeld` then stays true until the agent is stopping. */
+  readonly release: () => Promise<void>;
+  /** Publishes the action's progress until it ends. */
+  readonly report: (progress: ActionProgress) => void;
+};
+
+/** The permit of an action that runs without the Lease and reports no progress. */
+export function permitWithoutLease(isStillHeld: () => boolean, signal: AbortSignal): ActionPermit {
+  return { isStillHeld, signal, release: () => Promise.resolve(), report: () => {} };
+}
+
+export type ActionContext = { options: ActionDependencies; permit: ActionPermit };
 
 /**
  * The MySQL Shell operations that make servers join a group. The agent always runs them on the
@@ -109,7 +122,7 @@ export async function callMysqlShell(
     assertLeaseHeld(permit);
     return options.shell.run(shellCall, server, permit.signal);
   };
-  const outcome = await (joins ? withNoOpWritesDuringJoin(options.heartbeat, server, run) : run());
+  const outcome = await (joins ? withNoOpWritesDuringJoin(options, server, run) : run());
   if (outcome.ok || outcome.failure.kind === "alreadyMember") return;
   const { code, kind, message } = outcome.failure;
   const number = code === undefined ? "" : ` (${code})`;

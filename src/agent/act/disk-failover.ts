@@ -7,7 +7,7 @@
 import { formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import type { AgentAction } from "../decide/actions.ts";
-import type { ActionRunnerOptions, RunningAction } from "./call.ts";
+import { type ActionRunnerOptions, permitWithoutLease, type RunningAction } from "./call.ts";
 
 const ACTION = "leave-group";
 const RETRY_DELAY_MS = 2_000;
@@ -66,7 +66,7 @@ export class DiskFailover {
       if (!isDiskFailover(action)) return;
       this.#isLeaving = true;
       log.info("instance action begins", { ...action, ...fields });
-      await perform(action, facts, { isStillHeld: () => false, signal });
+      await perform(action, facts, permitWithoutLease(() => false, signal));
       this.#failures = 0;
       log.info("instance action", { action: ACTION, durationMs: elapsedMs() });
       metrics.actionEnded(ACTION, "ok", elapsedMs());

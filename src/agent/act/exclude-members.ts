@@ -56,7 +56,7 @@ function addressesOf({ facts, plan }: Reboot, fate: "Absent" | "Diverges"): stri
 
 // Tries the member until it has been checked once. Never throws.
 async function watch(address: string, reboot: Reboot, signal: AbortSignal): Promise<void> {
-  const { clock } = reboot.options.heartbeat;
+  const { clock } = reboot.options;
   while (!signal.aborted) {
     if (await markIfAhead(address, reboot).then(() => true, () => false)) return;
     await clock.sleep(ABSENT_POLL_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
@@ -69,7 +69,7 @@ async function markIfAhead(address: string, { facts, options, plan }: Reboot): P
   const { bootstrap } = facts.cluster ?? {};
   const restarts = listForcedReboots(facts);
   const pod = podNameOf(facts, address);
-  const session = await openPeerSession(address, options.heartbeat);
+  const session = await openPeerSession(address, options);
   try {
     const member = await readMemberFacts(session);
     const { executed, received } = await readGtidsAndMetadata(session);

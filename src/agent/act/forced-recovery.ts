@@ -4,7 +4,6 @@
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
-import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import {
   type ForcedReboot,
   isSameReboot,
@@ -26,6 +25,7 @@ import {
   callMysqlShell,
   requireServerUp,
 } from "./call.ts";
+import { cloneFrom } from "./copy/clone.ts";
 import { withMembersExcluded } from "./exclude-members.ts";
 import type { DataToDiscard } from "./save-errant.ts";
 
@@ -102,26 +102,18 @@ async function recordReboot(
   return record;
 }
 
+/** The action "record-recovery" completes the plan, once the member is back in the group. */
 export async function recloneInstance(
-  { conflict, errant, registered, via }: Extract<AgentAction, { type: "reclone-instance" }>,
+  { conflict, donor, errant, plan }: Extract<AgentAction, { type: "reclone-instance" }>,
+  facts: Facts,
   context: ActionContext,
 ): Promise<void> {
-  const { identity, local } = context.options;
-  const before = await local.withSession(async (session) => {
+  if (plan !== undefined) await recordStart(plan, context);
+  await context.options.local.withSession(async (session) => {
     await enableSuperReadOnly(session);
     if (conflict || errant) await saveDiscarded(session, { conflict, errant }, context.options);
-    return await readLastCloneTime(session);
   });
-  const target = ownEndpoint(identity);
-  const method = "clone";
-  const request = registered
-    ? { type: "rejoin-instance", target, method } as const
-    : { type: "add-instance", target, method, label: identity.podName } as const;
-  await callMysqlShell(request, via, context);
-  // MySQL Shell also succeeds if the server has rejoined by itself.
-  if ([0, before].includes(await local.withSession(readLastCloneTime))) {
-    throw new ActionError("other", "MySQL Shell succeeded, but the server has not been cloned");
-  }
+  await cloneFrom(donor, facts, context);
 }
 
 async function saveDiscarded(

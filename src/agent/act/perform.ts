@@ -35,6 +35,9 @@ import {
   callMysqlShell,
   requireServerUp,
 } from "./call.ts";
+import { catchUpWith } from "./copy/catch-up.ts";
+import { cloneFrom } from "./copy/clone.ts";
+import { stopCopy } from "./copy/steps.ts";
 import {
   rebootCluster,
   recloneInstance,
@@ -64,17 +67,22 @@ export async function perform(
       return await createCluster(action.startOver, facts, context);
     case "record-bootstrap":
       return await recordBootstrap(action.groupName, facts, context);
+    case "clone":
+      return await cloneFrom(action.donor, facts, context);
+    case "catch-up":
+      return await catchUpWith(action.source, facts, context);
+    case "stop-copy":
+      return await options.local.withSession((session) => stopCopy(session, facts));
     case "add-instance": {
-      const { method } = action;
       await stopIfInError(facts, context);
       const label = options.identity.podName;
       const { autoRejoinTries } = facts.cluster?.groupReplication ?? {};
-      const add = { type: "add-instance", target, label, method, autoRejoinTries } as const;
+      const add = { type: "add-instance", target, label, autoRejoinTries } as const;
       return await callMysqlShell(add, action.via, context);
     }
     case "rejoin-instance":
       return await callMysqlShell(
-        { type: "rejoin-instance", target, method: action.method },
+        { type: "rejoin-instance", target },
         action.via,
         context,
       );
@@ -123,11 +131,7 @@ export async function perform(
         () => rebootCluster(action, facts, context),
       );
     case "reclone-instance":
-      return await runAndRecordRecoveryPlan(
-        action.plan,
-        context,
-        () => recloneInstance(action, context),
-      );
+      return await recloneInstance(action, facts, context);
     default:
       return assertNever(action);
   }
@@ -241,7 +245,7 @@ async function startMember(
     });
   const primary = group.type === "group" ? group.primary : undefined;
   if (primary === undefined) return await start();
-  await withNoOpWritesDuringJoin(options.heartbeat, parseAddress(primary), start);
+  await withNoOpWritesDuringJoin(options, parseAddress(primary), start);
 }
 
 const LEAVE_TIMEOUT_MS = 10_000;

@@ -44,7 +44,7 @@ export async function prepareForGroupAction(
 
 /**
  * A standby's new primary has super_read_only on until its agent turns it off. MySQL Shell fails on
- * it, and for a clone only after it has erased the joining server's GTID set.
+ * it.
  */
 function assertAdmitsAdministrators({ peers }: Facts, via: string): void {
   const primary = peers.find(({ address }) => address === via);

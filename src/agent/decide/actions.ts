@@ -3,7 +3,6 @@
 
 import type { WaitReason } from "../../api/agent/instance-report.ts";
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
-import type { RecoveryMethod } from "../../mysql/shell/request.ts";
 
 export type AgentAction =
   /**
@@ -31,7 +30,13 @@ export type AgentAction =
   | { readonly type: "create-cluster"; readonly startOver: boolean }
   /** Record the new group in status.bootstrap, so that no agent ever creates a second one. */
   | { readonly type: "record-bootstrap"; readonly groupName: string }
-  | { readonly type: "add-instance"; readonly via: string; readonly method: RecoveryMethod }
+  /** Replace the local data with a member's, outside the group. */
+  | { readonly type: "clone"; readonly donor: string }
+  /** Apply a member's binary logs outside the group, until little is missing. */
+  | { readonly type: "catch-up"; readonly source: string }
+  /** Remove what an interrupted clone or catch-up has left. */
+  | { readonly type: "stop-copy" }
+  | { readonly type: "add-instance"; readonly via: string }
   | { readonly type: "start-group-replication" }
   /**
    * Stop Group Replication on the local server. Typical cases:
@@ -42,11 +47,7 @@ export type AgentAction =
    *    started first.
    */
   | { readonly type: "leave-group"; readonly diskFailover?: true; readonly plan?: RecoveryPlan }
-  | {
-    readonly type: "rejoin-instance";
-    readonly via: string;
-    readonly method?: RecoveryMethod | undefined;
-  }
+  | { readonly type: "rejoin-instance"; readonly via: string }
   /** Apply the relay log on the seed, the member from which the group is about to be rebooted. */
   | { readonly type: "apply-received" }
   /**
@@ -56,20 +57,18 @@ export type AgentAction =
   | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
   /** Write the exclusion mark, which keeps the local server out of the group until a clone. */
   | { readonly type: "mark-excluded" }
-  /** Record the completion of a plan whose agent was interrupted after the clone had begun. */
+  /** Record the completion of a plan, once the cloned member is back in the group. */
   | { readonly type: "record-recovery" }
   /** Save the errant transactions, then replace the local data with a clone from the group. */
   | {
     readonly type: "reclone-instance";
-    readonly via: string;
+    readonly donor: string;
     readonly errant: string;
     /**
      * The evidence, such as a duplicate key error, if the local rows differ from the group's.
      * Otherwise "".
      */
     readonly conflict: string;
-    /** True if the server is in the metadata. It is then rejoined instead of added. */
-    readonly registered: boolean;
     /**
      * The approved recovery plan. Unset if spec.recovery.diverged allows a clone without approval.
      */

@@ -9,6 +9,7 @@
 
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
 import { decideWhenNoGroupRuns } from "./bootstrap.ts";
+import { decideUnfinishedCopy } from "./copy.ts";
 import { overrideOnDiskProblem } from "./disk.ts";
 import { decideJoin, decideWhenNotInMetadata } from "./join.ts";
 import { describeActionFailure } from "./remedy.ts";
@@ -191,6 +192,8 @@ function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
   }
   if (data.starting === "atBoot") return wait("Recovering", "Group Replication is starting");
   const group = findRunningGroup(facts);
+  const unfinished = decideUnfinishedCopy(data, group);
+  if (unfinished !== undefined) return unfinished;
   switch (group.type) {
     case "split":
       return wait("SplitBrain", group.message);

@@ -82,6 +82,8 @@ export type GtidDifference = {
    * checked in advance, because START GROUP_REPLICATION takes a minute to fail on a wrong password.
    */
   readonly accountsCurrent: boolean;
+  /** True if the server has another member's recovery account, as it does after a clone. */
+  readonly hasPeersAccount?: boolean;
 };
 
 /** The GTID sets of all servers with data during a complete outage, and their differences. */
@@ -128,6 +130,8 @@ export type ActionFailureHistory = {
   readonly isSwitchoverBlocked?: boolean;
   /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
+  /** When the last catch-up succeeded. */
+  readonly caughtUpAt?: number;
 };
 
 /** Why the data volume cannot be written to, and since when. */
@@ -284,8 +288,8 @@ export function hasData(data: DataFacts): boolean {
 
 /**
  * Whether the server has user databases but no GTIDs. Such a server looks empty if only GTID sets
- * are compared.
+ * are compared. What an interrupted clone has left does not count.
  */
 export function hasDataWithoutGtids(data: DataFacts): boolean {
-  return data.executed === "" && data.userSchemas > 0;
+  return data.executed === "" && data.userSchemas > 0 && !data.awaitsClone;
 }

@@ -1,10 +1,10 @@
 // Pure: the next action for a server that is outside the group while the group has quorum: rejoin,
 // join, or wait. The metadata says whether the server is a member. The GTID sets say whether it may
-// safely join (see recovery/diverged.ts).
+// safely join (see recovery/diverged.ts), and whether it must copy data first (see copy.ts).
 
-import { countTransactions, normaliseGtidSet } from "../../mysql/replication/gtid.ts";
-import type { DataFacts } from "../../mysql/queries.ts";
+import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { type AgentAction, wait } from "./actions.ts";
+import { cloneOrWait, decideCopy } from "./copy.ts";
 import {
   decideWhenDiverged,
   listsAddress,
@@ -13,12 +13,9 @@ import {
   waitIfInOtherGroup,
   waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
-import { waitForFitDonors } from "./recovery/repair.ts";
 import {
   addressOf,
   type Facts,
-  type GtidDifference,
-  hasData,
   hasDataWithoutGtids,
   isInMetadata,
   ownMemberRow,
@@ -28,23 +25,10 @@ import {
 } from "./facts.ts";
 import type { RunningGroup } from "./group.ts";
 
-/**
- * A joining server that lacks more transactions than this is cloned. Incremental recovery applies
- * only 200 to 2,000 transactions a second.
- */
-const CLONE_THRESHOLD = 100_000;
-/**
- * An empty server is cloned if it lacks more transactions than this. The value is lower than
- * CLONE_THRESHOLD because a clone pays off sooner for an empty server. That server would otherwise
- * replay the group's entire binary log history, which is at least as large as the data.
- */
-const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** How long the agent waits for MySQL's auto-rejoin after an expulsion. */
 export const AUTO_REJOIN_TIMEOUT_MS = 30_000;
 /** After this many failures of START GROUP_REPLICATION, MySQL Shell rejoins the server instead. */
 const START_TRIES = 1;
-/** After this many failed rejoins with MySQL Shell, the server is cloned. */
-const REJOIN_TRIES = 3;
 
 /** The next action for a server that is outside a running group. */
 export function decideJoin(
@@ -78,6 +62,11 @@ function checkPreconditions(
   if (!names.includes(self.clusterName)) {
     return wait("ForeignData", `the running group is another InnoDB Cluster: ${names.join(", ")}`);
   }
+  if (local.data.awaitsClone) {
+    return cluster !== undefined && self.ordinal >= cluster.members
+      ? waitForRemoval(cluster.members)
+      : cloneOrWait(facts, local, group);
+  }
   const resumed = resumeReclone(facts, local, group);
   if (resumed !== undefined) return resumed;
   if (hasDataWithoutGtids(local.data)) {
@@ -99,11 +88,9 @@ function checkPreconditions(
 function joinOrRejoin(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
   const waitForExpel = waitIfStillInGroupView(local, group, facts.self.address);
   if (waitForExpel !== undefined) return waitForExpel;
-  const action = isInMetadata(group.metadata, local.member.uuid)
+  return isInMetadata(group.metadata, local.member.uuid)
     ? rejoin(facts, local, group)
     : join(facts, local, group);
-  const clones = "method" in action && action.method === "clone";
-  return (clones ? waitForFitDonors(facts, group) : undefined) ?? action;
 }
 
 /** The next action for a server that is registered in the metadata. */
@@ -124,26 +111,18 @@ function rejoin(facts: Facts, local: ServerWithData, group: RunningGroup): Agent
         "status.recovery for discarded transactions, but the Cluster cannot be read from the API server",
     );
   }
-  const canStart = sameGroup && relation?.purged === "" && relation.accountsCurrent;
-  // If START GROUP_REPLICATION fails, the agent normally falls back to MySQL Shell's
-  // "rejoin-instance". That action needs the API server. So while the API server is unavailable,
-  // the agent keeps retrying START GROUP_REPLICATION.
-  const triedStart = failed("start-group-replication") >= START_TRIES && cluster !== undefined;
-  if (canStart && !triedStart) {
+  const first = waitIfInOtherGroup(local, group) ?? decideCopy(facts, local, group);
+  if (first !== undefined) return first;
+  // MySQL Shell rejoins the server if START GROUP_REPLICATION has failed, or if the server needs its
+  // own recovery account back. That action needs the API server. So while the API server is
+  // unavailable, the agent keeps trying START GROUP_REPLICATION.
+  const needsShell = failed("start-group-replication") >= START_TRIES || relation?.hasPeersAccount;
+  if (sameGroup && relation?.accountsCurrent && !(needsShell && cluster !== undefined)) {
     return { type: "start-group-replication" };
   }
-  const otherGroup = waitIfInOtherGroup(local, group);
-  if (otherGroup !== undefined) return otherGroup;
   if (cluster === undefined) return waitForApiServer();
   if (group.primary === undefined) return waitForPrimary();
-  // Clone if the needed binary logs are purged, or if rejoining keeps failing. The clone loses no
-  // data, because a diverged server never reaches this point.
-  const clone = relation?.purged !== "" || failed("rejoin-instance") >= REJOIN_TRIES;
-  return {
-    type: "rejoin-instance",
-    via: group.primary,
-    ...(clone ? { method: "clone" as const } : {}),
-  };
+  return { type: "rejoin-instance", via: group.primary };
 }
 
 /**
@@ -182,8 +161,8 @@ function missedReboot({ relation }: Facts, local: ServerWithData, group: Running
  * its address with an old server_uuid, if the Pod's volume was replaced.
  */
 function join(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
-  const { cluster, relation, self } = facts;
-  if (cluster === undefined || relation === undefined) return waitForApiServer();
+  const { cluster, self } = facts;
+  if (cluster === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
     return wait("WaitingForPrimary", "waiting for instance 0 to finish creating the group");
   }
@@ -192,17 +171,7 @@ function join(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAc
   if (listsAddress(group.metadata, self.address)) {
     return { type: "remove-instance", via: group.primary };
   }
-  return {
-    type: "add-instance",
-    via: group.primary,
-    method: chooseRecoveryMethod(relation, local.data),
-  };
-}
-
-function chooseRecoveryMethod(relation: GtidDifference, data: DataFacts): "clone" | "incremental" {
-  const limit = hasData(data) ? CLONE_THRESHOLD : EMPTY_SERVER_CLONE_THRESHOLD;
-  const isFarBehind = countTransactions(relation.missing) > limit;
-  return relation.purged !== "" || isFarBehind ? "clone" : "incremental";
+  return decideCopy(facts, local, group) ?? { type: "add-instance", via: group.primary };
 }
 
 /**
@@ -242,8 +211,7 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
   if (listsAddress(contact.data.metadata, self.address)) {
     return { type: "remove-instance", via: contact.address };
   }
-  // A member that is already running in the group cannot be cloned.
-  return { type: "add-instance", via: contact.address, method: "incremental" };
+  return { type: "add-instance", via: contact.address };
 }
 
 function waitForApiServer(): AgentAction {

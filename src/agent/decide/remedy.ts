@@ -17,6 +17,10 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
     "member. That discards its unapplied transactions, and the agents then retry the recovery",
   "reboot-cluster": "To recover by hand, set spec.paused, run " +
     "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
+  "clone": "A clone needs a volume as large as the donor's data, and a node with the donor's " +
+    "processor architecture",
+  "catch-up": JOIN_REMEDY,
+  "stop-copy": JOIN_REMEDY,
   "start-group-replication": JOIN_REMEDY,
   "rejoin-instance": JOIN_REMEDY,
   "add-instance": JOIN_REMEDY,

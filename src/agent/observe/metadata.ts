@@ -6,7 +6,6 @@ import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import type { PeriodicRunner } from "../../base/rounds.ts";
-import { readJoinProgress } from "../../mysql/replication/applier.ts";
 import {
   type AdminApiMetadata,
   type DataFacts,
@@ -55,11 +54,7 @@ export class MetadataDamageObserver {
     const { session } = local;
     if (session === undefined) return RECHECK_INTERVAL_MS;
     try {
-      const damage = describeMetadataDamage(input, await readGtidsAndMetadata(session), identity);
-      // A clone begins by dropping every database, including the metadata.
-      const isCloning = damage !== undefined &&
-        (await readJoinProgress(session))?.startsWith("clone");
-      const message = isCloning ? undefined : damage;
+      const message = describeMetadataDamage(input, await readGtidsAndMetadata(session), identity);
       const isConfirmed = message !== undefined && this.#suspected;
       this.findings = isConfirmed ? [{ reason: "MetadataDamaged", message }] : [];
       this.#suspected = message !== undefined;
@@ -83,7 +78,7 @@ export function describeMetadataDamage(
   const state = stateOf(local.member);
   if (groupName !== cluster.bootstrap.groupName || state === "RECOVERING") return undefined;
   const isMissing = metadata === undefined || metadata.clusters.length === 0;
-  // A failed clone leaves some databases behind, but no GTIDs.
+  // An unfinished clone may have left some databases, but no GTIDs.
   if (isMissing && state !== "ONLINE" && (userSchemas === 0 || executed === "")) return undefined;
   const damage = isMissing
     ? "was dropped or emptied"

@@ -5,6 +5,7 @@
 import type { GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
+import { recoveryAccount } from "../../mysql/accounts/accounts.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   type DataFacts,
@@ -46,6 +47,7 @@ type ObserverOptions = ContextFields<"identity" | "multiPrimary" | "open" | "clo
 
 /** The state of the volumes, which the first member's agent checks before it creates the group. */
 type BootstrapFacts = Pick<Facts, "claims" | "restored">;
+type AccountCheck = Pick<GtidDifference, "accountsCurrent" | "hasPeersAccount">;
 
 const VOLUME_CHECK_TTL_MS = 1_000;
 const ACCOUNT_CHECK_TTL_MS = 2_000;
@@ -55,7 +57,7 @@ const LOGIN_TIMEOUT_MS = 2_000;
 export class ObservationCollector {
   readonly #options: ObserverOptions;
   readonly #self: Facts["self"];
-  #cachedAccountCheck: { at: number; current: boolean } | undefined;
+  #cachedAccountCheck: { at: number; result: AccountCheck } | undefined;
   #cachedBootstrapFacts: { at: number; facts: BootstrapFacts } | undefined;
   /**
    * The server_uuid of the server in the Pod that has replaced this Pod. Undefined unless a new Pod
@@ -186,7 +188,7 @@ export class ObservationCollector {
         // that member has purged. If any entry is empty, report nothing as purged. One complete
         // donor is enough, because distributed recovery tries each donor in turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
-        accountsCurrent: await this.#accountsCurrent(group),
+        ...await this.#checkAccounts(group),
       };
     } catch (error) {
       this.#options.log.debug("cannot compare GTID sets with the group", {
@@ -242,11 +244,11 @@ export class ObservationCollector {
   // Whether the stored passwords of the distributed recovery accounts still work. The check logs in
   // to the primary with the local server's recovery account. It also logs in to the local server
   // with each peer's recovery account.
-  async #accountsCurrent(group: RunningGroup): Promise<boolean> {
+  async #checkAccounts(group: RunningGroup): Promise<AccountCheck> {
     const { clock, identity, local, peers } = this.#options;
     const cached = this.#cachedAccountCheck;
     if (cached !== undefined && clock.monotonic() - cached.at < ACCOUNT_CHECK_TTL_MS) {
-      return cached.current;
+      return cached.result;
     }
     const members = group.online.map(({ address }) => peers.sessionOf(address));
     const ours = local.session && await readRecoveryChannelCredentials(local.session);
@@ -258,9 +260,15 @@ export class ObservationCollector {
     const refused = await Promise.all(
       logins.map(([server, login]) => this.#isRefused(server, login)),
     );
-    const current = !refused.includes(true);
-    this.#cachedAccountCheck = { at: clock.monotonic(), current };
-    return current;
+    const hasPeersAccount = group.online.some(({ member }) =>
+      recoveryAccount(member.serverId).user === ours?.user
+    );
+    const result = {
+      accountsCurrent: !refused.includes(true),
+      ...hasPeersAccount && { hasPeersAccount },
+    };
+    this.#cachedAccountCheck = { at: clock.monotonic(), result };
+    return result;
   }
 
   async #isRefused(server: Endpoint, login: Login | undefined): Promise<boolean> {

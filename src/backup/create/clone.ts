@@ -7,9 +7,10 @@ import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
+import { cloneInstance } from "../../mysql/replication/clone.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
-import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
+import type { Login, Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { readSystemZoneRules, type ZoneRules } from "../../mysql/time-zones.ts";
 import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
@@ -54,7 +55,7 @@ export type CloneResult = {
   readonly files: readonly string[];
 };
 
-const CLONE_TIMEOUT_MS = 86_400_000;
+const CHECK_TIMEOUT_MS = 86_400_000;
 /**
  * How long the donor may be unreachable before the clone fails. Without this timeout, the recipient
  * would retry for five minutes and then restart the clone.
@@ -119,15 +120,8 @@ export async function runClone(
   },
   signal: AbortSignal,
 ): Promise<void> {
-  const address = `${donor.host}:${donor.port}`;
-  await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
-  const statement = "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? REQUIRE SSL";
-  const values = [login.user, donor.host, donor.port, login.password.reveal()];
-  // A successful CLONE restarts the server and so drops this connection. A lost connection is
-  // therefore not treated as a failure.
-  const cloned = session.query(statement, values, CLONE_TIMEOUT_MS).catch((error: unknown) => {
-    if (sqlErrno(error) === undefined || sqlErrno(error) === ER_RESTART_SERVER_FAILED) return;
-    throw new Error(`the clone of ${address} was interrupted`, { cause: error });
+  const cloned = cloneInstance(session, donor, login).catch((cause: unknown) => {
+    throw new Error(`the clone of ${donor.host}:${donor.port} was interrupted`, { cause });
   });
   const finished = new AbortController();
   const copying = AbortSignal.any([signal, finished.signal]);
@@ -238,9 +232,6 @@ async function watchDonor(
   }
 }
 
-/** The MySQL error for a CLONE that finished, but could not restart the server by itself. */
-const ER_RESTART_SERVER_FAILED = 3707;
-
 const USER_TABLES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, DATA_LENGTH + INDEX_LENGTH bytes
   FROM information_schema.TABLES
@@ -248,7 +239,7 @@ const USER_TABLES_SQL =
     AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`;
 
 async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
-  const tables = await session.query(USER_TABLES_SQL, [], CLONE_TIMEOUT_MS);
+  const tables = await session.query(USER_TABLES_SQL, [], CHECK_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
   const report = createProgressLogger({
     clock,
@@ -260,7 +251,7 @@ async function checkTables(session: Session, { clock, log }: CloneOptions): Prom
   let done = 0;
   for (const { schema, name, bytes } of tables) {
     const table = quoteIdentifier(schema, name);
-    const rows = await session.query(`CHECK TABLE ${table}`, [], CLONE_TIMEOUT_MS);
+    const rows = await session.query(`CHECK TABLE ${table}`, [], CHECK_TIMEOUT_MS);
     const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
       type === "error" || type === "status" && text !== "OK"
     );

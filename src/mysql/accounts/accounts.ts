@@ -31,8 +31,13 @@ const SHELL_PRIVILEGES = splitList(
     "CLONE_ADMIN, REPLICATION_SLAVE_ADMIN, GROUP_REPLICATION_ADMIN, ROLE_ADMIN, CONNECTION_ADMIN",
 );
 
-/** The agent needs these to purge binary logs, kill root's connections and use the admin port. */
-const AGENT_PRIVILEGES = ["BINLOG_ADMIN", "SYSTEM_USER", "SERVICE_CONNECTION_ADMIN"];
+/**
+ * The agent needs these to purge binary logs, kill root's connections, use the admin port and clone
+ * another member.
+ */
+const AGENT_PRIVILEGES = splitList(
+  "BINLOG_ADMIN, SYSTEM_USER, SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN",
+);
 
 /** MySQL Shell requires this privilege from 8.3 on. Older servers reject a GRANT that names it. */
 const GTID_TAG_PRIVILEGE = "TRANSACTION_GTID_TAG";

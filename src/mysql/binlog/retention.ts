@@ -20,7 +20,7 @@ export type BinlogRetentionInput = {
   /** Free bytes of the file system, which may be the node's entire disk. */
   readonly free: number;
   readonly readers: readonly BinlogConsumer[];
-  /** True if the member is RECOVERING, or is ONLINE in a group with quorum. */
+  /** True if the member is catching up, or is ONLINE in a group with quorum. */
   readonly isInGroup: boolean;
 };
 

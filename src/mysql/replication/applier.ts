@@ -1,10 +1,11 @@
 // Read-only queries about a server's replication applier: its lag, and why it stopped.
 
+import { CATCH_UP_CHANNEL } from "./catch-up-channel.ts";
 import { normaliseGtidSet } from "./gtid.ts";
 import type { Session } from "../session.ts";
 
 const IS_GROUP_CHANNEL_SQL =
-  "CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery')";
+  `CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery', '${CATCH_UP_CHANNEL}')`;
 
 /** Applier errors that mean that this server's rows or objects differ from those of the source. */
 const CONFLICT_ERRORS = [

@@ -11,7 +11,6 @@
 import type { ExecRequest } from "../exec.ts";
 
 export type Endpoint = { readonly host: string; readonly port: number };
-export type RecoveryMethod = "clone" | "incremental";
 
 export type CreateClusterOptions = {
   readonly multiPrimary: boolean;
@@ -34,22 +33,14 @@ export type ShellCall =
     readonly type: "add-instance";
     readonly target: Endpoint;
     readonly label: string;
-    readonly method: RecoveryMethod;
     /**
      * How many times the new member tries to rejoin after an expulsion
      * (group_replication_autorejoin_tries). If unset, MySQL Shell's default applies.
      */
     readonly autoRejoinTries?: number | undefined;
   }
-  | {
-    readonly type: "rejoin-instance";
-    readonly target: Endpoint;
-    /**
-     * The recovery method. If unset, MySQL Shell chooses one, and refuses the rejoin if
-     * transactions would be lost.
-     */
-    readonly method?: RecoveryMethod | undefined;
-  }
+  /** MySQL Shell refuses a rejoin that needs a clone. */
+  | { readonly type: "rejoin-instance"; readonly target: Endpoint }
   | { readonly type: "remove-instance"; readonly target: Endpoint; readonly force: boolean }
   | {
     readonly type: "set-primary-instance";
@@ -90,8 +81,8 @@ export type ShellPaths = {
 
 const MINUTE_MS = 60_000;
 
-// add-instance and rejoin-instance may clone the entire database, so their timeouts are long and
-// only catch a hung run. The agent follows the clone's progress with SQL.
+// add-instance and rejoin-instance may have to apply a long statement, so their timeouts only catch
+// a hung run. The agent follows the progress with SQL.
 const TIMEOUT_MS_BY_CALL: Record<ShellCallType, number> = {
   "create-cluster": 5 * MINUTE_MS,
   "add-instance": 24 * 60 * MINUTE_MS,
@@ -158,7 +149,7 @@ function callArguments(call: ShellCall): string[] {
         "cluster",
         "add-instance",
         formatEndpoint(call.target),
-        `--recoveryMethod=${call.method}`,
+        "--recoveryMethod=incremental",
         "--recoveryProgress=0",
         `--label:str=${escapeOptionValue(call.label)}`,
         EXIT_STATE_ACTION,
@@ -171,7 +162,6 @@ function callArguments(call: ShellCall): string[] {
         "cluster",
         "rejoin-instance",
         formatEndpoint(call.target),
-        ...(call.method === undefined ? [] : [`--recoveryMethod=${call.method}`]),
         "--recoveryProgress=0",
       ];
     case "remove-instance":

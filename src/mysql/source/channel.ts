@@ -19,7 +19,8 @@ export const HAS_SOURCE_CHANNEL_SQL =
   `EXISTS (SELECT 1 FROM mysql.slave_master_info WHERE Channel_name = '${SOURCE_CHANNEL}')`;
 export const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
 
-const FOR_CHANNEL = `FOR CHANNEL '${SOURCE_CHANNEL}'`;
+const forChannel = (name: string): string => `FOR CHANNEL '${name}'`;
+const FOR_CHANNEL = forChannel(SOURCE_CHANNEL);
 const STOP_TIMEOUT_MS = 120_000;
 /** MySQL's minimum, because 0 means no limit. */
 const CONNECTION_ATTEMPTS = 1;
@@ -50,6 +51,7 @@ export type Channel = {
   /** The server that the receiver last connected to. */
   readonly sourceUuid: string;
   readonly received: string;
+  readonly relayLogBytes?: number;
   readonly secondsBehind: number;
   /** True while the applier waits for `delaySeconds` to pass. */
   readonly isDelaying?: boolean;
@@ -60,8 +62,11 @@ export type Channel = {
 };
 
 /** Returns undefined if the channel does not exist. @throws SqlError */
-export async function readChannel(session: Session): Promise<Channel | undefined> {
-  const [row] = await ifChannelExists(session.query(`SHOW REPLICA STATUS ${FOR_CHANNEL}`));
+export async function readChannel(
+  session: Session,
+  name = SOURCE_CHANNEL,
+): Promise<Channel | undefined> {
+  const [row] = await ifChannelExists(session.query(`SHOW REPLICA STATUS ${forChannel(name)}`));
   if (row === undefined) return undefined;
   return {
     address: {
@@ -74,10 +79,13 @@ export async function readChannel(session: Session): Promise<Channel | undefined
     receiver: { isRunning: row.Replica_IO_Running === "Yes", error: String(row.Last_IO_Error) },
     applier: {
       isRunning: row.Replica_SQL_Running === "Yes",
-      error: row.Last_SQL_Error ? await readWorkerError(session) ?? String(row.Last_SQL_Error) : "",
+      error: row.Last_SQL_Error
+        ? await readWorkerError(session, name) ?? String(row.Last_SQL_Error)
+        : "",
     },
     sourceUuid: String(row.Source_UUID),
     received: normaliseGtidSet(String(row.Retrieved_Gtid_Set)),
+    relayLogBytes: Number(row.Relay_Log_Space),
     secondsBehind: Number(row.Seconds_Behind_Source ?? 0),
     isDelaying: row.SQL_Remaining_Delay !== null,
     isReplay: Number(row.Auto_Position) === 0,
@@ -85,10 +93,10 @@ export async function readChannel(session: Session): Promise<Channel | undefined
   };
 }
 
-async function readWorkerError(session: Session): Promise<string | undefined> {
+async function readWorkerError(session: Session, name: string): Promise<string | undefined> {
   const [row] = await session.query(
     `SELECT LAST_ERROR_MESSAGE message FROM performance_schema.replication_applier_status_by_worker
-      WHERE CHANNEL_NAME = '${SOURCE_CHANNEL}' AND LAST_ERROR_NUMBER <> 0
+      WHERE CHANNEL_NAME = '${name}' AND LAST_ERROR_NUMBER <> 0
       ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`,
   );
   return row && String(row.message);
@@ -104,10 +112,14 @@ function addressValues(
 }
 
 /** Creates the channel with both threads stopped. @throws SqlError */
-export async function createChannel(session: Session, address: ChannelAddress): Promise<void> {
+export async function createChannel(
+  session: Session,
+  address: ChannelAddress,
+  name = SOURCE_CHANNEL,
+): Promise<void> {
   await session.query(
     `CHANGE REPLICATION SOURCE TO ${ADDRESS_OPTIONS}, SOURCE_SSL = 1, SOURCE_AUTO_POSITION = 1,
-       SOURCE_CONNECT_RETRY = 1 ${FOR_CHANNEL}`,
+       SOURCE_CONNECT_RETRY = 1 ${forChannel(name)}`,
     addressValues(address),
   );
 }
@@ -128,8 +140,8 @@ export async function replayRelayLogs(
 }
 
 /** @throws SqlError */
-export async function stopReceiver(session: Session): Promise<void> {
-  await session.query(`STOP REPLICA IO_THREAD ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS);
+export async function stopReceiver(session: Session, name = SOURCE_CHANNEL): Promise<void> {
+  await session.query(`STOP REPLICA IO_THREAD ${forChannel(name)}`, [], STOP_TIMEOUT_MS);
 }
 
 /** mysqld keeps the password only in memory, so no backup contains it. @throws SqlError */
@@ -137,13 +149,14 @@ export async function restartReceiver(
   session: Session,
   { password, user }: Login,
   newAddress: ChannelAddress | undefined,
+  name = SOURCE_CHANNEL,
 ): Promise<void> {
-  await stopReceiver(session);
+  await stopReceiver(session, name);
   if (newAddress !== undefined) {
-    const sql = `CHANGE REPLICATION SOURCE TO ${ADDRESS_OPTIONS} ${FOR_CHANNEL}`;
+    const sql = `CHANGE REPLICATION SOURCE TO ${ADDRESS_OPTIONS} ${forChannel(name)}`;
     await session.query(sql, addressValues(newAddress));
   }
-  const start = `START REPLICA IO_THREAD USER = ? PASSWORD = ? ${FOR_CHANNEL}`;
+  const start = `START REPLICA IO_THREAD USER = ? PASSWORD = ? ${forChannel(name)}`;
   await session.query(start, [user, password.reveal()]);
 }
 
@@ -230,7 +243,7 @@ async function saveUnapplied(session: Session): Promise<void> {
   });
 }
 
-async function ifChannelExists(statement: Promise<Row[]>): Promise<Row[]> {
+export async function ifChannelExists(statement: Promise<Row[]>): Promise<Row[]> {
   return await statement.catch((error: unknown) => {
     if (sqlErrno(error) === ER_REPLICA_CHANNEL_DOES_NOT_EXIST) return [];
     throw error;

@@ -7,10 +7,11 @@ import { hasExclusionMark } from "../../../mysql/replication/exclusion-mark.ts";
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { AdminApiMetadata, DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
+import { chooseDonor } from "../copy.ts";
 import { addressOf, type Facts, isInMetadata, type RunningServer, stateOf } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
 import { approvalCommand, isPlanApproved, planReclone } from "./recovery-plan.ts";
-import { classifyUnfinishedPlan, planRepair, waitForFitDonors } from "./repair.ts";
+import { classifyUnfinishedPlan, planRepair, waitForTurn } from "./repair.ts";
 
 export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
@@ -62,8 +63,8 @@ export function decideWhenDiverged(
 }
 
 /**
- * Continues an approved clone that was interrupted after MySQL Shell had reset the server's GTID
- * set. The server's transactions were saved before that.
+ * Continues an approved clone that an older agent began through MySQL Shell, which resets the GTID
+ * set and leaves no mark. The server's transactions were saved before that.
  */
 export function resumeReclone(
   facts: Facts,
@@ -96,10 +97,11 @@ function reclone(
   if (listed !== undefined) return listed;
   const registered = isInMetadata(group.metadata, local.member.uuid);
   const delay = (registered ? waitIfInOtherGroup(local, group) : undefined) ??
-    waitForFitDonors(facts, group, details.plan);
+    waitForTurn(facts, details.plan);
   if (delay !== undefined) return delay;
   if (!registered && listsAddress(group.metadata, address)) return { type: "remove-instance", via };
-  return { type: "reclone-instance", via, registered, ...details };
+  const donor = chooseDonor(facts, local, group, details.plan);
+  return typeof donor === "string" ? { type: "reclone-instance", donor, ...details } : donor;
 }
 
 /** Returns a wait action if a registered server is configured for another group. */

@@ -8,6 +8,7 @@ import { listUnprovenMembers } from "../../../api/agent/recovery-plan.ts";
 import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
+import { hasUnfinishedCopy } from "../copy.ts";
 import {
   type ClusterFacts,
   type Facts,
@@ -28,7 +29,7 @@ export function decideOutageAction(
   local: ServerWithData,
   cluster: ClusterFacts,
 ): AgentAction {
-  return waitForAccess(facts) ?? waitForData(facts, local, cluster) ??
+  return waitForAccess(facts) ?? waitForData(facts, local, cluster) ?? waitForCopies(facts) ??
     decideReboot(facts, local, cluster);
 }
 
@@ -43,6 +44,17 @@ function waitForAccess(facts: Facts): AgentAction | undefined {
     "WaitingForPeers",
     `${names} is running and may be in the group, but this member's agent cannot log in to it: ` +
       `${first.detail}. Check that the members have matching certificates and passwords`,
+  );
+}
+
+// A copy that ends after the reboot could bring back transactions that the reboot has discarded.
+function waitForCopies(facts: Facts): AgentAction | undefined {
+  const copying = facts.peers.filter((peer) => peer.reachable && hasUnfinishedCopy(peer.data))
+    .map(({ address }) => podNameOf(facts, address));
+  if (copying.length === 0) return undefined;
+  return wait(
+    "WaitingForPeers",
+    `the group is rebooted once the agent of ${copying.join(", ")} has ended its clone or catch-up`,
   );
 }
 

@@ -2,8 +2,8 @@
 // transactions, or `verify` found that its data differs. One approval makes it leave the group and
 // take a clone, so the plan's hash must be the same inside and outside the group.
 //
-// Group Replication picks a clone's donor at random among the ONLINE members. So all differing
-// members share one plan: they all leave, and are then cloned in the order of their ordinals.
+// All differing members share one plan: they all leave, and are then cloned in the order of their
+// ordinals.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { DifferingServer } from "../../../api/cluster/verification.ts";
@@ -11,7 +11,6 @@ import { parseTime } from "../../../base/clock.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
-import type { RunningGroup } from "../group.ts";
 import { podNameOf } from "./outage.ts";
 import { isPlanApproved, withPlanHash } from "./recovery-plan.ts";
 
@@ -35,7 +34,9 @@ export function planRepair(facts: Facts, local: RunningServer, errant: string): 
   const listed = membersAwaitingClone(facts).find(({ name }) => name === self.pod);
   // If every member differs, none can be the donor.
   const hasDonor = differingMembers(facts).length < cluster.members;
-  if (listed !== undefined && hasDonor && clonedAt <= (parseTime(listed.since) ?? Infinity)) {
+  const isCloned = classifyUnfinishedPlan(facts, local) === "cloned" ||
+    clonedAt > (parseTime(listed?.since) ?? Infinity);
+  if (listed !== undefined && hasDonor && !isCloned) {
     const plan = planForDifferingMembers(facts);
     const isApproved = cluster.approvedPlan === plan.hash;
     return { plan, isApproved, errant: logged, conflict: data?.conflict || VERIFY_EVIDENCE };
@@ -116,25 +117,29 @@ export function startRepair(
 }
 
 /**
- * Delays a clone of the local server while an unfit member could be the donor, or another member's
- * turn in the same `plan` comes first. A clone of differing data would make it look correct. Errant
- * transactions stay visible in a clone, so they delay only a clone that runs under a plan.
+ * The Pods that must not be cloned. A clone of differing data would make it look correct. Errant
+ * transactions stay visible in a clone, so those of the primary matter only under a `plan`.
  */
-export function waitForFitDonors(
+export function listUnfitDonors(
   facts: Facts,
-  { view }: RunningGroup,
+  primary: string | undefined,
   plan?: RecoveryPlan,
-): AgentAction | undefined {
-  const { cluster, self } = facts;
-  const awaiting = membersAwaitingClone(facts).map(({ name }) => name);
-  const unfit = [...awaiting, ...plan === undefined ? [] : cluster?.errantMembers ?? []];
-  const donors = view.map((row) => podNameOf(facts, addressOf(row)))
-    .filter((pod) => pod !== self.pod && unfit.includes(pod));
+): string[] {
+  const errant = (facts.cluster?.errantMembers ?? [])
+    .filter((pod) => plan !== undefined || pod !== podNameOf(facts, primary ?? ""));
+  return [...membersAwaitingClone(facts).map(({ name }) => name), ...errant];
+}
+
+/** Delays a clone of the local server while another member's turn in the same `plan` comes first. */
+export function waitForTurn(facts: Facts, plan: RecoveryPlan | undefined): AgentAction | undefined {
   // Even an absent member keeps its turn. Once this clone starts, the earlier ones count as done.
-  const earlier = awaiting.filter((pod) => pod < self.pod)
-    .filter((pod) => plan?.members.some(({ name }) => name === pod));
-  const blockers = [...new Set([...donors, ...earlier])].join(", ");
-  if (blockers === "") return undefined;
+  const earlier = membersAwaitingClone(facts).map(({ name }) => name)
+    .filter((pod) => pod < facts.self.pod && plan?.members.some(({ name }) => name === pod));
+  return earlier.length === 0 ? undefined : waitForRepairOf(earlier);
+}
+
+export function waitForRepairOf(pods: readonly string[]): AgentAction {
+  const blockers = pods.join(", ");
   return wait(
     "WaitingForPeers",
     `the clone of this member waits for the repair of ${blockers}, whose data is wrong and must ` +

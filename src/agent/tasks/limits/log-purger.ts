@@ -166,6 +166,7 @@ export class BinaryLogPurger implements Task {
     this.#positionsReadFor = state;
     const positions = await readers.read(
       view,
+      cluster?.members ?? 0,
       archive && (() => archive.readArchived(cluster)),
       this.#hasPeerSite(view)
         ? async () => this.#replica && await readPeerSite?.(this.#replica)
@@ -187,7 +188,7 @@ export class BinaryLogPurger implements Task {
     return this.#replica?.peer ?? data?.metadata?.site?.peer !== undefined;
   }
 
-  async #observe({ member }: RunningServer): Promise<BinlogRetentionInput> {
+  async #observe({ data, member }: RunningServer): Promise<BinlogRetentionInput> {
     const { resources, volume } = this.#options;
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
@@ -195,7 +196,8 @@ export class BinaryLogPurger implements Task {
       capacity: Math.min(total, resources.poll().volumeBytes),
       free,
       readers: [],
-      isInGroup: isOnline(member) || stateOf(member) === "RECOVERING",
+      isInGroup: isOnline(member) || stateOf(member) === "RECOVERING" ||
+        data?.hasCatchUpChannel === true && data.conflict === "",
     };
   }
 

@@ -8,11 +8,12 @@
 import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
-import { readGtidsAndMetadata } from "../../../mysql/queries.ts";
+import { type DataFacts, readGtidsAndMetadata } from "../../../mysql/queries.ts";
+import { formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
 import { internalGtids } from "../../replica/facts.ts";
-import { podNameOfMember } from "../../settings.ts";
+import { ownEndpoint, podNameOfMember } from "../../settings.ts";
 import { openPeerSession, parseAddress } from "../../observe/peers.ts";
 
 export type PeerAndArchiveGtidTrackerOptions = ContextFields<
@@ -49,13 +50,15 @@ export class PeerAndArchiveGtidTracker {
   /**
    * Returns the GTID sets of the peers and the archive. `archived` reads the archive's set, and is
    * undefined if the Cluster has no archive. `atPeerSite` is undefined without spec.replica.peer.
+   * `members` is spec.members, or 0 if that is unknown.
    */
   async read(
     local: RunningServer,
+    members: number,
     archived: ReadGtids | undefined,
     atPeerSite?: ReadGtids,
   ): Promise<PeerAndArchiveGtidSets> {
-    const readers = this.#peersOf(local);
+    const readers = this.#peersOf(local, members);
     if (archived !== undefined) readers.set(BINLOG_ARCHIVE_DISPLAY_NAME, archived);
     if (atPeerSite !== undefined) readers.set(PEER_SITE_DISPLAY_NAME, atPeerSite);
     const answers = Promise.all(
@@ -82,15 +85,16 @@ export class PeerAndArchiveGtidTracker {
 
   /**
    * Returns a function for each peer that reads the peer's GTID set. The peers are the members that
-   * are in the InnoDB Cluster metadata or are joining the group.
+   * are in the spec, in the InnoDB Cluster metadata or in the group.
    */
-  #peersOf({ data, member }: RunningServer): Map<string, ReadGtids> {
+  #peersOf({ data, member }: RunningServer, members: number): Map<string, ReadGtids> {
     const { identity } = this.#options;
     const registered = (data?.metadata?.instances ?? []).map(({ address }) =>
       parseAddress(address)
     );
+    const wanted = Array.from({ length: members }, (_, ordinal) => identity.endpointOf(ordinal));
     const peers = new Map<string, ReadGtids>();
-    for (const { host, port } of [...registered, ...member.members]) {
+    for (const { host, port } of [...wanted, ...registered, ...member.members]) {
       const pod = podNameOfMember(identity, { host, port });
       if (pod === undefined || pod === identity.podName) continue;
       peers.set(pod, () => this.#readPeer(`${host}:${port}`));
@@ -99,11 +103,18 @@ export class PeerAndArchiveGtidTracker {
   }
 
   async #readPeer(address: string): Promise<string> {
-    const session = await openPeerSession(address, this.#options);
-    const { executed, received } = await readGtidsAndMetadata(session).finally(() =>
-      session.close()
-    );
+    const peer = await this.#readData(address);
+    // A clone has what its donor has when the copy ends, and needs the logs from there on.
+    const donor = peer.cloneDonor ?? formatEndpoint(ownEndpoint(this.#options.identity));
+    const { executed, received } = peer.awaitsClone
+      ? { ...await this.#readData(donor), received: "" }
+      : peer;
     return [executed, received].filter((set) => set !== "").join(",");
+  }
+
+  async #readData(address: string): Promise<DataFacts> {
+    const session = await openPeerSession(address, this.#options);
+    return await readGtidsAndMetadata(session).finally(() => session.close());
   }
 
   #refresh(name: string, readGtids: ReadGtids): Promise<void> {

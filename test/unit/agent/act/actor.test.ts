@@ -17,7 +17,7 @@ import { decide } from "../../../../src/agent/decide/decide.ts";
 import * as a from "../builders.ts";
 import { approved, compared, DOWN, outage } from "../decide/case-builders.ts";
 
-const ADD: AgentAction = { type: "add-instance", via: "main-0:3306", method: "incremental" };
+const ADD: AgentAction = { type: "add-instance", via: "main-0:3306" };
 const START: AgentAction = { type: "start-group-replication" };
 const NEVER = new AbortController().signal;
 
@@ -35,10 +35,11 @@ function world(changes: Partial<ActionRunnerOptions> = {}): World {
     tryAcquire: () => {
       if (!lease.free) return Promise.resolve(undefined);
       lease.held++;
+      let released: Promise<void> | undefined;
       return Promise.resolve({
         signal: NEVER,
         isStillHeld: () => !lease.lost,
-        release: () => Promise.resolve(void lease.held--),
+        release: () => released ??= Promise.resolve(void lease.held--),
       });
     },
   } as unknown as LeaseLock;
@@ -66,6 +67,37 @@ t.test("an action is decided again under the Lease, runs, and releases the Lease
   await settle(w, ADD);
   t.same(w.done, ["add-instance", "ended"]);
   t.equal(w.lease.held, 0);
+});
+
+t.test("a copy releases the Lease, goes on, and reports its progress until it ends", async (t) => {
+  const catchUp: AgentAction = { type: "catch-up", source: "main-0:3306" };
+  const findings = [{ reason: "ActionFailing", message: "too slow" }] as const;
+  const w: World = world({
+    decide: () => catchUp,
+    perform: async (_action, _facts, permit) => {
+      await permit.release();
+      w.lease.lost = true;
+      permit.report({ progress: "half", findings });
+      t.strictSame([w.lease.held, permit.isStillHeld()], [0, true]);
+      t.strictSame([w.actor.progress, w.actor.findings], ["half", findings]);
+      t.equal(w.actor.ranSince(a.NOW), false, "the fencing loop keeps enforcing super_read_only");
+    },
+  });
+  await settle(w, catchUp);
+  t.strictSame([w.lease.held, w.actor.progress, w.actor.findings], [0, undefined, []]);
+  t.equal(w.actor.history.caughtUpAt, a.NOW);
+});
+
+t.test("failed rejoins cause one clone, not one after the other", async (t) => {
+  let action: AgentAction = { type: "rejoin-instance", via: "main-0:3306" };
+  const w = world({
+    decide: () => action,
+    perform: ({ type }) => type === "clone" ? Promise.resolve() : Promise.reject(new Error("no")),
+  });
+  await settle(w, action);
+  t.strictSame(w.actor.history.failures, { "rejoin-instance": 1 });
+  await settle(w, action = { type: "clone", donor: "main-1:3306" });
+  t.strictSame(w.actor.history.failures, {});
 });
 
 t.test("an action that is no longer needed does not run", async (t) => {

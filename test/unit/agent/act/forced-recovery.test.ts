@@ -1,4 +1,4 @@
-// What a reboot and a clone record in status.recovery.
+// What a reboot records in status.recovery.
 
 import t from "tap";
 import type { ActionContext } from "../../../../src/agent/act/call.ts";
@@ -8,25 +8,24 @@ import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
 import { systemClock as clock } from "../../../../src/base/clock.ts";
 import * as a from "../builders.ts";
-import { approved, out, outage } from "../decide/case-builders.ts";
+import { approved, outage } from "../decide/case-builders.ts";
 
-/** An agent whose MySQL Shell succeeds, and clones the server if `clones` is set. */
-function agent(ordinal: number, clones = false) {
+/** An agent whose MySQL Shell succeeds. */
+function agent(ordinal: number) {
   const recovery: Record<string, unknown> = {};
-  let seconds = 5;
   const tags: string[] = [];
   const session = {
     async query(sql: string, [patch = ""]: string[] = []) {
       if (sql.startsWith("UPDATE")) tags.push(JSON.parse(patch).tags.operator_restarts);
-      return [{ seconds, site: tags.at(-1) }];
+      return [{ site: tags.at(-1) }];
     },
   };
   const options = {
     identity: a.identity(ordinal),
     log,
     local: { withSession: (use: (one: object) => unknown) => use(session) },
-    heartbeat: { clock, login: () => Promise.reject(new Error("no peer answers")) },
-    shell: { run: async () => (seconds += Number(clones), { ok: true }) },
+    ...{ clock, login: () => Promise.reject(new Error("no peer answers")) },
+    shell: { run: async () => ({ ok: true }) },
     saveErrant: async () => "errant/1",
     cluster: {
       async writeStatus(_: string, change: (cluster: object, now: string) => object) {
@@ -66,13 +65,4 @@ t.test("an approval stays valid after the seed has recorded the reboot", async (
     gtids: `00000000-0000-0000-7265-626f6f746564:77,${a.GROUP}:1-12`,
   });
   t.equal(decide({ ...facts, outage: { ...before, holdings } }).type, "reboot-cluster");
-});
-
-t.test("a plan is completed only if the server reports a new clone", async (t) => {
-  const facts = approved(out({ relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` } }));
-  const [cloned, rejoined] = [agent(2, true), agent(2)];
-  await perform(decide(facts), facts, cloned.context);
-  t.match(cloned.recovery, { instance: "main-2", completedAt: "now" });
-  await t.rejects(perform(decide(facts), facts, rejoined.context), /has not been cloned/);
-  t.equal(rejoined.recovery.completedAt, undefined);
 });

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
-import type { ActionDependencies } from "../../../../src/agent/act/call.ts";
+import { type ActionDependencies, permitWithoutLease } from "../../../../src/agent/act/call.ts";
 import { perform } from "../../../../src/agent/act/perform.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
@@ -29,7 +29,7 @@ async function leave(
     loggedIn().then(() => use(session));
   const identity = { endpointOf: () => ({ host: "main-0", port: 3306 }) };
   const options = { local: { withSession }, identity } as unknown as ActionDependencies;
-  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
+  const permit = permitWithoutLease(() => true, new AbortController().signal);
   await perform({ type: "leave-group" }, out({ local: a.up(member) }), { options, permit });
   return told;
 }
@@ -73,7 +73,7 @@ t.test("create-cluster uses the Cluster's current spec", async (t) => {
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
   } as unknown as ActionDependencies;
-  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
+  const permit = permitWithoutLease(() => true, new AbortController().signal);
   const action = { type: "create-cluster", startOver: false } as const;
   const facts = a.facts(0, { cluster: { ...a.UNBORN, groupReplication } });
   await t.rejects(perform(action, facts, { options, permit }), /enough/);
@@ -103,7 +103,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
     saveErrant: (_: Session, what: object) => Promise.resolve(done.push(JSON.stringify(what))),
   } as unknown as ActionDependencies;
-  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
+  const permit = permitWithoutLease(() => true, new AbortController().signal);
   const seed = { name: "main-0", fate: "Seed", gtids: `${a.GROUP}:1-10`, beyond: `${a.GROUP}:11` };
   const plan = { hash: "1", action: "RestartGroup", seed: "main-0", members: [seed] } as const;
   const action = { type: "reboot-cluster", plan } as unknown as AgentAction;

@@ -9,6 +9,7 @@ import * as a from "../builders.ts";
 
 export const DOWN = { server: "down", at: a.NOW, detail: "refused" } as const;
 export const VIA = a.addressOfOrdinal(0);
+export const DONOR = a.addressOfOrdinal(1);
 /** The peers' view while main-2 is outside the group. */
 export const TWO = [a.row(0), a.row(1)];
 export const others = (changes: Parameters<typeof a.peer>[1] = {}) =>
@@ -106,12 +107,12 @@ export type Expected = {
   reason?: WaitReason;
   message?: string;
   via?: string;
-  method?: string | undefined;
+  donor?: string;
+  source?: string;
   startOver?: boolean;
   groupName?: string;
   errant?: string;
   conflict?: string;
-  registered?: boolean;
   postponed?: boolean;
   delay?: string;
   force?: boolean;

@@ -7,6 +7,7 @@ import { decide, mustQueryPeers } from "../../../../src/agent/decide/decide.ts";
 import { WAIT_REASONS } from "../../../../src/api/conditions.ts";
 import * as a from "../builders.ts";
 import { DOWN, offline, testDecisions } from "./case-builders.ts";
+import { COPY } from "./copy-cases.ts";
 import { APART } from "./diverged-cases.ts";
 import { DISK } from "./disk-cases.ts";
 import { JOIN } from "./join-cases.ts";
@@ -22,6 +23,7 @@ const TABLE = [
   ...LEAVE,
   ...RETURN,
   ...JOIN,
+  ...COPY,
   ...OUTAGE,
   ...SEED,
   ...APART,

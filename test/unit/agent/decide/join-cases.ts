@@ -3,6 +3,7 @@
 import * as a from "../builders.ts";
 import {
   alone,
+  DONOR,
   failed,
   intent,
   mayHold,
@@ -23,42 +24,26 @@ const ELECTED = [
   a.row(2, { role: "PRIMARY" }),
 ];
 
-const lacking = (transactions: number) =>
-  newcomer({
-    local: offline(a.data({ metadata: undefined })),
-    relation: { ...a.SAME, missing: `${a.uuidOf(9)}:1-${transactions}` },
-  });
-
 export const JOIN: readonly Row[] = [ // joining
   {
     name: "never added, empty",
     facts: newcomer(),
-    expect: { type: "add-instance", via: VIA, method: "incremental" },
+    expect: { type: "add-instance", via: VIA },
   },
   {
     name: "never added, the group has purged its first binary logs",
     facts: newcomer({ relation: { ...a.SAME, missing: a.DATA, purged: a.DATA } }),
-    expect: { type: "add-instance", via: VIA, method: "clone" },
+    expect: { type: "clone", donor: DONOR },
   },
   {
     name: "never added, empty, far behind",
     facts: newcomer({ relation: { ...a.SAME, missing: `${a.uuidOf(9)}:1-10001` } }),
-    expect: { type: "add-instance", via: VIA, method: "clone" },
-  },
-  {
-    name: "never added, has some data, 100,000 transactions behind",
-    facts: lacking(100_000),
-    expect: { type: "add-instance", via: VIA, method: "incremental" },
-  },
-  {
-    name: "never added, has some data, more than 100,000 transactions behind",
-    facts: lacking(100_001),
-    expect: { type: "add-instance", via: VIA, method: "clone" },
+    expect: { type: "clone", donor: DONOR },
   },
   {
     name: "an add by clone that was interrupted: the donor's data, not in the metadata",
     facts: newcomer({ local: offline(a.data({ metadata: a.metadata(0, 1) })), relation: a.SAME }),
-    expect: { type: "add-instance", via: VIA, method: "incremental" },
+    expect: { type: "add-instance", via: VIA },
   },
   {
     name: "the volume was replaced",
@@ -306,7 +291,7 @@ export const JOIN: readonly Row[] = [ // joining
         }),
       ],
     }),
-    expect: { type: "add-instance", via: a.addressOfOrdinal(1), method: "incremental" },
+    expect: { type: "add-instance", via: a.addressOfOrdinal(1) },
   },
   {
     name: "elected before it was added to the metadata, and no reachable peer is in the group",

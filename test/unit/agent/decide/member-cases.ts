@@ -185,7 +185,7 @@ export const MEMBER: readonly Row[] = [
       local: a.up(a.member(2), a.data({ metadata: a.metadata(0, 1) })),
       peers: [0, 1].map((n) => a.peer(n, { data: a.data({ metadata: a.metadata(0, 1) }) })),
     }),
-    expect: { type: "add-instance", via: VIA, method: "incremental" },
+    expect: { type: "add-instance", via: VIA },
   },
   {
     name: "ONLINE, and only the local copy of the metadata is behind",

@@ -5,6 +5,7 @@ import * as a from "../builders.ts";
 import {
   alone,
   approved,
+  DONOR,
   failed,
   offline,
   others,
@@ -90,7 +91,7 @@ export const RETURN: readonly Row[] = [
   {
     name: "START failed",
     facts: out({ history: failed({ "start-group-replication": 1 }) }),
-    expect: { type: "rejoin-instance", via: VIA, method: undefined },
+    expect: { type: "rejoin-instance", via: VIA },
   },
   {
     name: "START failed, and the API server is away",
@@ -101,7 +102,7 @@ export const RETURN: readonly Row[] = [
     name:
       "START and rejoin-instance failed too often, and the local data is a subset of the group's",
     facts: out({ history: failed({ "start-group-replication": 1, "rejoin-instance": 3 }) }),
-    expect: { type: "rejoin-instance", via: VIA, method: "clone" },
+    expect: { type: "clone", donor: DONOR },
   },
   {
     name: "recovery accounts have new passwords",
@@ -116,12 +117,12 @@ export const RETURN: readonly Row[] = [
   {
     name: "what it lacks was purged everywhere",
     facts: out({ relation: { ...a.SAME, missing: a.DATA, purged: a.DATA } }),
-    expect: { type: "rejoin-instance", via: VIA, method: "clone" },
+    expect: { type: "clone", donor: DONOR },
   },
   {
     name: "a clone into it was interrupted: its data is gone, the metadata knows it",
     facts: out({ local: offline(a.EMPTY), relation: { ...a.SAME, missing: a.DATA } }),
-    expect: { type: "rejoin-instance", via: VIA, method: undefined },
+    expect: { type: "rejoin-instance", via: VIA },
   },
   {
     name: "a clone into it was interrupted, and binary logs are purged",
@@ -129,7 +130,7 @@ export const RETURN: readonly Row[] = [
       local: offline(a.EMPTY),
       relation: { ...a.SAME, missing: a.DATA, purged: a.DATA },
     }),
-    expect: { type: "rejoin-instance", via: VIA, method: "clone" },
+    expect: { type: "clone", donor: DONOR },
   },
   {
     name: "it left after losing the majority, and the majority is back",
@@ -178,7 +179,7 @@ export const RETURN: readonly Row[] = [
   {
     name: "errant transactions, and the plan is approved",
     facts: approved(ERRANT),
-    expect: { type: "reclone-instance", via: VIA, errant: OWN, registered: true },
+    expect: { type: "reclone-instance", donor: DONOR, errant: OWN },
   },
   {
     name: "errant transactions, the approved plan was carried out before",
@@ -193,7 +194,7 @@ export const RETURN: readonly Row[] = [
   {
     name: "errant transactions, and the spec says to clone",
     facts: diverged({ cluster: RECLONE }),
-    expect: { type: "reclone-instance", via: VIA, errant: OWN, registered: true },
+    expect: { type: "reclone-instance", donor: DONOR, errant: OWN },
   },
   {
     name: "errant transactions, to be cloned, the old incarnation still in the view",
@@ -236,7 +237,7 @@ export const RETURN: readonly Row[] = [
       local: a.up({ ...a.outside(2), uuid: a.uuidOf(7) }),
       peers: others({ data: a.data({ metadata: a.metadata(0, 1) }) }),
     }),
-    expect: { type: "reclone-instance", via: VIA, registered: false },
+    expect: { type: "reclone-instance", donor: DONOR },
   },
   {
     name: "an applier conflict: the plan waits for approval",
@@ -272,12 +273,12 @@ export const RETURN: readonly Row[] = [
   {
     name: "an applier conflict, and the plan is approved",
     facts: approved(OTHER_ROWS),
-    expect: { type: "reclone-instance", via: VIA, errant: "", conflict: CONFLICT },
+    expect: { type: "reclone-instance", donor: DONOR, errant: "", conflict: CONFLICT },
   },
   {
     name: "an applier conflict and errant transactions, and the plan is approved",
     facts: approved(otherRows({ relation: { ...a.SAME, errant: OWN } })),
-    expect: { type: "reclone-instance", via: VIA, errant: OWN, conflict: CONFLICT },
+    expect: { type: "reclone-instance", donor: DONOR, errant: OWN, conflict: CONFLICT },
   },
   {
     name: "an applier conflict, and only discarding the errant transactions is approved",

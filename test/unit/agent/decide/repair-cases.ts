@@ -6,6 +6,7 @@ import * as a from "../builders.ts";
 import {
   approved,
   compared,
+  DONOR,
   offline,
   others,
   out,
@@ -20,7 +21,7 @@ const MARK = `${EXCLUSION_MARK_UUID}:77`;
 const SINCE = "2026-02-01T00:00:00Z";
 const LATER = Date.parse(SINCE) + 60_000;
 const LEAVE = { type: "leave-group" } as const;
-const CLONE = { type: "reclone-instance", via: VIA } as const;
+const CLONE = { type: "reclone-instance", donor: DONOR } as const;
 
 const withLocal = (facts: Facts, changes: Partial<RunningServer>): Facts =>
   ({ ...facts, local: { ...facts.local, ...changes } }) as Facts;
@@ -184,19 +185,19 @@ export const REPAIR: readonly Row[] = [
     expect: { type: "start-group-replication" },
   },
   {
-    name: "the clone waits while a differing member could be its donor",
+    name: "a differing member is no donor",
     facts: withCluster(approved(out(AHEAD)), listing(1)),
-    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
+    expect: { ...CLONE, donor: VIA },
   },
   {
-    name: "the clone waits while an errant member could be its donor",
-    facts: withCluster(left(differing(2, 2)), { errantMembers: ["main-1"] }),
-    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
+    name: "an approved clone waits while every ONLINE member is errant",
+    facts: withCluster(left(differing(2, 2)), { errantMembers: ["main-0", "main-1"] }),
+    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-0, main-1" },
   },
   {
-    name: "a rejoin by clone waits while a differing member could be its donor",
-    facts: out({ cluster: a.cluster(listing(1)), relation: { ...a.SAME, purged: a.DATA } }),
-    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-1" },
+    name: "a clone waits while every ONLINE member differs",
+    facts: out({ cluster: a.cluster(listing(0, 1)), relation: { ...a.SAME, purged: a.DATA } }),
+    expect: { ...wait("WaitingForPeers"), message: "waits for the repair of main-0, main-1" },
   },
   {
     name: "a rejoin without a clone does not wait for a differing member",

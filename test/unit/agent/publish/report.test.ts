@@ -139,7 +139,7 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
   [
     "the Lease is another agent's",
     input({
-      decision: { type: "add-instance", via: "h:1", method: "clone" },
+      decision: { type: "add-instance", via: "h:1" },
       leaseHolder: "main-1_uid",
     }),
     { waiting: { reason: "WaitingForLease", message: /main-1_uid/ } },

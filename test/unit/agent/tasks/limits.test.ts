@@ -94,7 +94,7 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
   const members = hosts.map((host, ordinal) => a.row(ordinal, { host, port: 3306 }));
   const view = { server: "up", at: 0, member: a.member(0, { members }) } as const;
   const read = async (archived: () => Promise<string>) => {
-    const reading = readers.read(view, archived);
+    const reading = readers.read(view, 0, archived);
     await settle();
     await clock.advance(2_000);
     return [...await reading].map(([name, has]) => [name, has?.toString()]);
@@ -105,6 +105,30 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
   t.strictSame(asked, [hosts[1]], "no address outside the Cluster is contacted");
   t.strictSame(await read(() => Promise.reject(new Error("away"))), expected);
   t.strictSame(await read(() => new Promise(() => {})), expected, "nor is it waited for");
+});
+
+t.test("a joiner is a reader, and during its clone it needs the logs after its donor's position", async (t) => {
+  const donor = identity.endpointOf(1);
+  const rowsOf = (host: string, sql: string) => {
+    if (sql.includes("clone_status")) {
+      return [{ state: "In Progress", connection: 9, donor: `${donor.host}:${donor.port}` }];
+    }
+    if (!sql.includes("gtid_executed")) return [];
+    return [host === donor.host ? { executed: `${a.GROUP}:1-70` } : { awaitsClone: 1 }];
+  };
+  const readers = new PeerAndArchiveGtidTracker({
+    ...{ clock: new FakeClock(), identity, log },
+    login: () => Promise.resolve({ user: "agent", password: new Secret("x") }),
+    open: ({ server: { host } }) =>
+      Promise.resolve(
+        { query: (sql: string) => Promise.resolve(rowsOf(host, sql)), close() {} } as never,
+      ),
+  });
+  const sets = await readers.read({ member: { members: [] } } as never, 3, undefined);
+  t.strictSame([...sets].map(([name, has]) => `${name} ${has}`), [
+    `main-1 ${a.GROUP}:1-70`,
+    `main-2 ${a.GROUP}:1-70`,
+  ]);
 });
 
 t.test("the peer site needs no internal transactions, and all logs while it may be copying", async (t) => {
@@ -121,7 +145,7 @@ t.test("the peer site needs no internal transactions, and all logs while it may 
     const view = { member: { members: [] }, data } as never;
     const atPeerSite = () =>
       answers ? Promise.resolve(`${groupName}:1-5`) : Promise.reject(new Error("away"));
-    return (await readers.read(view, undefined, atPeerSite)).get("the peer site")?.toString();
+    return (await readers.read(view, 0, undefined, atPeerSite)).get("the peer site")?.toString();
   };
   t.equal(await read(false, 1), undefined);
   t.equal(await read(true, 1), `${groupName}:1-6`);

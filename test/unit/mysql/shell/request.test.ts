@@ -57,12 +57,12 @@ const TABLE: readonly [ShellCall, readonly string[]][] = [
     ],
   ],
   [
-    { type: "add-instance", target: TARGET, label: "main-1", method: "clone", autoRejoinTries: 0 },
+    { type: "add-instance", target: TARGET, label: "main-1", autoRejoinTries: 0 },
     [
       "cluster",
       "add-instance",
       "main-1.main.db.svc.cluster.local:3306",
-      "--recoveryMethod=clone",
+      "--recoveryMethod=incremental",
       "--recoveryProgress=0",
       "--label:str=main-1",
       "--exitStateAction=OFFLINE_MODE",
@@ -72,16 +72,6 @@ const TABLE: readonly [ShellCall, readonly string[]][] = [
   [
     { type: "rejoin-instance", target: TARGET },
     ["cluster", "rejoin-instance", `${TARGET.host}:3306`, "--recoveryProgress=0"],
-  ],
-  [
-    { type: "rejoin-instance", target: TARGET, method: "clone" },
-    [
-      "cluster",
-      "rejoin-instance",
-      `${TARGET.host}:3306`,
-      "--recoveryMethod=clone",
-      "--recoveryProgress=0",
-    ],
   ],
   [
     { type: "remove-instance", target: TARGET, force: true },
@@ -159,7 +149,7 @@ t.test("buildShellCommand() refuses or escapes arguments that MySQL Shell could 
     );
   }
   const label = `a"b,c=d\\e'f`;
-  const add: ShellCall = { type: "add-instance", target: TARGET, label, method: "incremental" };
+  const add: ShellCall = { type: "add-instance", target: TARGET, label };
   t.equal(
     buildShellCommand(add, SESSION, PLACES).args.at(-2),
     `--label:str=a\\"b\\,c\\=d\\\\e\\'f`,

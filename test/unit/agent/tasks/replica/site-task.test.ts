@@ -35,7 +35,7 @@ t.test("no member joins until the primary admits administrators", async (t) => {
     }];
     const facts = { local: { server: "up", member }, peers };
     return prepareForGroupAction(
-      { type: "add-instance", via: "p:1", method: "clone" },
+      { type: "add-instance", via: "p:1" },
       facts as never,
       {} as never,
     );

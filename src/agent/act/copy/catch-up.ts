@@ -1,0 +1,124 @@
+// Applies a member's binary logs to the local server, outside the group, until the server may join.
+// The channel is opened under the Lease, so that no other agent's MySQL Shell is joining the server.
+// The catch-up itself runs without the Lease.
+
+import type { Finding } from "../../../api/agent/findings.ts";
+import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { readGtidsAndMetadata, readMemberFacts } from "../../../mysql/queries.ts";
+import {
+  CATCH_UP_CHANNEL,
+  openCatchUpChannel,
+  removeCatchUpChannel,
+} from "../../../mysql/replication/catch-up-channel.ts";
+import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import type { Session } from "../../../mysql/session.ts";
+import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/source/channel.ts";
+import {
+  assessCatchUp,
+  decideReceiving,
+  type GapSample,
+  TREND_WINDOW_MS,
+} from "../../decide/catch-up.ts";
+import { type Facts, isOnline } from "../../decide/facts.ts";
+import { parseAddress } from "../../observe/peers.ts";
+import { type ActionContext, ActionError, assertLeaseHeld } from "../call.ts";
+import { readTrustedCaFile, stopGroupThreads, waitForNextPoll } from "./steps.ts";
+
+const POLL_INTERVAL_MS = 500;
+/** Both servers are busy, and a timeout would roll back the transaction that is being applied. */
+const SQL_TIMEOUT_MS = 20_000;
+/** The relay log may hold this many binary logs, which is normally a sixteenth of the volume. */
+const RELAY_LOG_LIMIT_IN_FILES = 4;
+/** MySQL deletes a relay log only when it is applied, so the limit must cover several of them. */
+const MIN_RELAY_LOG_LIMIT_BYTES = 256 * 2 ** 20;
+
+const CANNOT_CATCH_UP: Finding = {
+  reason: "ActionFailing",
+  message:
+    "this member has not gained on the group for a minute, and stays outside it. Unless it " +
+    "is applying one long statement, limit the group's writes with " +
+    "spec.groupReplication.flowControl.maxQuota, or give the members more CPU or faster volumes",
+};
+
+type Sessions = { readonly local: Session; readonly source: Session };
+
+/** @throws ActionError, SqlError */
+export async function catchUpWith(
+  address: string,
+  facts: Facts,
+  context: ActionContext,
+): Promise<void> {
+  const { options: { clock, identity, login, open }, permit } = context;
+  const account = await login();
+  const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
+  const server = parseAddress(address);
+  const local = await open({ server: identity.local, login: account, clock, ...timeouts });
+  let source: Session | undefined;
+  try {
+    source = await open({ server, login: account, clock, ...timeouts });
+    await stopGroupThreads(local, facts);
+    const caFile = await readTrustedCaFile(local, account);
+    assertLeaseHeld(permit);
+    await openCatchUpChannel(local, { ...server, caFile, verifyIdentity: false }, account);
+    await permit.release();
+    await watchCatchUp({ local, source }, address, context);
+  } finally {
+    source?.close();
+    // If this fails, the next decision removes the channel.
+    await closeChannel(local).catch(() => {});
+    local.close();
+  }
+}
+
+async function closeChannel(session: Session): Promise<void> {
+  const { conflict } = await readGtidsAndMetadata(session);
+  await (conflict ? stopReceiver(session, CATCH_UP_CHANNEL) : removeCatchUpChannel(session));
+}
+
+async function watchCatchUp(
+  { local, source }: Sessions,
+  address: string,
+  context: ActionContext,
+): Promise<void> {
+  const { options: { clock, login }, permit } = context;
+  const [{ fileBytes = 0 } = {}] = await local.query("SELECT @@global.max_binlog_size fileBytes");
+  const limitBytes = Math.max(
+    MIN_RELAY_LOG_LIMIT_BYTES,
+    RELAY_LOG_LIMIT_IN_FILES * Number(fileBytes),
+  );
+  const samples: GapSample[] = [];
+  let isReceiving = true;
+  for (;;) {
+    // A source that has left may hold transactions that a reboot of the group is about to discard.
+    if (!isOnline(await readMemberFacts(source))) {
+      throw new ActionError("unreachable", `the catch-up's source ${address} has left the group`);
+    }
+    const channel = await readChannel(local, CATCH_UP_CHANNEL);
+    const error = channel?.applier.error || channel?.receiver.error;
+    if (error || !channel?.applier.isRunning) {
+      const cause = error || "its channel was stopped";
+      throw new ActionError("other", `the catch-up from ${address} failed: ${cause}`);
+    }
+    const theirs = new GtidSet(await readExecutedGtids(source));
+    const mine = new GtidSet(await readExecutedGtids(local));
+    const sample = { at: clock.monotonic(), executed: mine.size, gap: theirs.minus(mine).size };
+    samples.push(sample);
+    while (sample.at - (samples[1] ?? sample).at >= TREND_WINDOW_MS) samples.shift();
+    const { isStuck, mayJoin, progress } = assessCatchUp(samples, sample);
+    if (mayJoin) return;
+    permit.report({ progress, findings: isStuck ? [CANNOT_CATCH_UP] : [] });
+    const isApplied = mine.contains(new GtidSet(channel.received));
+    const wanted = decideReceiving({
+      bytes: channel.relayLogBytes ?? 0,
+      limitBytes,
+      isApplied,
+      isReceiving,
+    });
+    if (wanted && !isReceiving) {
+      await restartReceiver(local, await login(), undefined, CATCH_UP_CHANNEL);
+    }
+    if (!wanted && isReceiving) await stopReceiver(local, CATCH_UP_CHANNEL);
+    isReceiving = wanted;
+    await waitForNextPoll(POLL_INTERVAL_MS, context);
+  }
+}

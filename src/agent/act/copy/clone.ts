@@ -1,0 +1,110 @@
+// Replaces the local server's data with a member's, outside the group. The server is marked and
+// erased under the Lease, so that no other agent's MySQL Shell is working on it. The copy runs
+// without the Lease. It also outlives the agent, whose successor resumes watching it.
+
+import { createAbortError, describeError } from "../../../base/errors.ts";
+import { suspendEventScheduler } from "../../../mysql/event-scheduler.ts";
+import { type DataFacts, readGtidsAndMetadata, readMemberFacts } from "../../../mysql/queries.ts";
+import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channel.ts";
+import {
+  cancelClone,
+  cloneInstance,
+  markForClone,
+  readCloneStatus,
+} from "../../../mysql/replication/clone.ts";
+import { type Session, SqlError } from "../../../mysql/session.ts";
+import { eraseGroupState } from "../../../mysql/statements.ts";
+import { type Facts, isOnline, stateOf } from "../../decide/facts.ts";
+import { openPeerSession, parseAddress } from "../../observe/peers.ts";
+import { type ActionContext, ActionError, assertLeaseHeld, requireServerUp } from "../call.ts";
+import { readTrustedCaFile, stopGroupThreads, waitForNextPoll } from "./steps.ts";
+
+const POLL_INTERVAL_MS = 1_000;
+/** MySQL itself would wait five minutes for a donor that does not answer. */
+const DONOR_TIMEOUT_MS = 60_000;
+/** After this, the action ends, and the agent reports that mysqld is starting or down. */
+const RESTART_TIMEOUT_MS = 60_000;
+
+/** Clones `donor`, or resumes watching the running clone. @throws ActionError, SqlError */
+export async function cloneFrom(
+  donor: string,
+  facts: Facts,
+  context: ActionContext,
+): Promise<void> {
+  const { options: { local, login }, permit } = context;
+  await local.withSession(async (session) => {
+    const statement: CloneStatement = { isRunning: false };
+    if (requireServerUp(facts).data?.cloneDonor === undefined) {
+      const account = await login();
+      await stopGroupThreads(session, facts);
+      await removeCatchUpChannel(session);
+      await suspendEventScheduler(session);
+      assertLeaseHeld(permit);
+      await markForClone(session);
+      await eraseGroupState(session, requireServerUp(facts).member.version);
+      const caFile = await readTrustedCaFile(session, account);
+      // read_only and offline_mode stay on.
+      await session.query("SET GLOBAL super_read_only = OFF, GLOBAL clone_ssl_ca = ?", [caFile]);
+      statement.isRunning = true;
+      void cloneInstance(session, parseAddress(donor), account)
+        .catch((error: unknown) => statement.error = describeError(error))
+        .finally(() => statement.isRunning = false);
+    }
+    await permit.release();
+    await watchClone(donor, statement, context);
+  });
+}
+
+/** This agent's CLONE statement. It can fail before the server has a status for it. */
+type CloneStatement = { isRunning: boolean; error?: string };
+
+async function watchClone(
+  donor: string,
+  statement: CloneStatement,
+  context: ActionContext,
+): Promise<void> {
+  const { clock, local } = context.options;
+  let donorSeenAt = clock.monotonic();
+  let serverSeenAt = clock.monotonic();
+  for (;;) {
+    await waitForNextPoll(POLL_INTERVAL_MS, context);
+    const wasRunning = statement.isRunning;
+    const seen = await local.withSession(readCloneAndData).catch(() => undefined);
+    if (seen === undefined) {
+      if (wasRunning || clock.monotonic() - serverSeenAt < RESTART_TIMEOUT_MS) continue;
+      throw createAbortError("mysqld is still restarting after the clone");
+    }
+    serverSeenAt = clock.monotonic();
+    if (!seen.data.awaitsClone) return;
+    if (!wasRunning && seen.data.cloneDonor === undefined) {
+      const cause = statement.error ?? (seen.error || "it was interrupted");
+      throw new ActionError("other", `the clone of ${donor} failed: ${cause}`);
+    }
+    const state = await observeDonor(donor, context);
+    if (state === "online") donorSeenAt = clock.monotonic();
+    if (state === "left" || clock.monotonic() - donorSeenAt > DONOR_TIMEOUT_MS) {
+      await local.withSession(cancelClone);
+      throw new ActionError("unreachable", `the donor ${donor} has left the group`);
+    }
+  }
+}
+
+async function readCloneAndData(session: Session): Promise<{ data: DataFacts; error: string }> {
+  const data = await readGtidsAndMetadata(session);
+  return { data, error: (await readCloneStatus(session)).error };
+}
+
+// A donor that has left may hold transactions that a reboot of the group is about to discard.
+async function observeDonor(
+  donor: string,
+  { options }: ActionContext,
+): Promise<"online" | "left" | "unknown"> {
+  try {
+    const session = await openPeerSession(donor, options);
+    const member = await readMemberFacts(session).finally(() => session.close());
+    if (isOnline(member)) return "online";
+    return stateOf(member) === "ONLINE" ? "unknown" : "left";
+  } catch (error) {
+    return error instanceof SqlError && error.refused ? "left" : "unknown";
+  }
+}

@@ -1,0 +1,127 @@
+// Pure: how a server gets the group's data before it joins. A server that clones or catches up
+// inside the group keeps every new transaction in memory, throttles the primary, and counts for the
+// quorum. So both steps run outside the group, and the server joins only when little is missing.
+
+import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
+import type { DataFacts } from "../../mysql/queries.ts";
+import { countTransactions } from "../../mysql/replication/gtid.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
+import { type AgentAction, wait } from "./actions.ts";
+import { type Facts, hasData, type ReachablePeer, type RunningServer } from "./facts.ts";
+import type { Group, RunningGroup } from "./group.ts";
+import { podNameOf } from "./recovery/outage.ts";
+import { listUnfitDonors, waitForRepairOf } from "./recovery/repair.ts";
+
+type ServerWithData = RunningServer & { readonly data: DataFacts };
+
+/** A server that lacks more transactions catches up first. It is low, as a transaction can be large. */
+export const CATCH_UP_THRESHOLD = 100;
+/** An empty server that lacks more is cloned, because the logs are at least as large as the data. */
+const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
+/** After a failed catch-up, a server that lacks at most this many recovers inside the group. */
+const FALLBACK_THRESHOLD = 10_000;
+/** How long after a catch-up the server may join, whatever it lacks by then. */
+const CAUGHT_UP_VALID_MS = 15_000;
+/** After this many failed rejoins with MySQL Shell, the server is cloned. */
+const REJOIN_TRIES = 3;
+
+/** Whether a clone or a catch-up may still change the server's GTID set. */
+export function hasUnfinishedCopy(data: DataFacts): boolean {
+  const isHalfErased = data.awaitsClone && (data.executed !== "" || data.metadata !== undefined);
+  return data.cloneDonor !== undefined || data.hasCatchUpChannel === true || isHalfErased === true;
+}
+
+/** The action for what a restart of the agent or of mysqld has left of a copy, if anything. */
+export function decideUnfinishedCopy(data: DataFacts, group: Group): AgentAction | undefined {
+  if (data.cloneDonor !== undefined) return { type: "clone", donor: data.cloneDonor };
+  if (!hasUnfinishedCopy(data)) return undefined;
+  // The channel's applier error is the only evidence of a conflict. It must go only for a reboot.
+  const isEvidence = data.conflict !== "" && !data.awaitsClone && group.type === "group";
+  return isEvidence ? undefined : { type: "stop-copy" };
+}
+
+/**
+ * The copy that a server needs before it joins, if any. A clone loses no data here, because a
+ * diverged server never reaches this point.
+ */
+export function decideCopy(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+): AgentAction | undefined {
+  const { history: { caughtUpAt = -Infinity, failures }, now, relation } = facts;
+  if (relation?.purged !== "" || (failures["rejoin-instance"] ?? 0) >= REJOIN_TRIES) {
+    return cloneOrWait(facts, local, group);
+  }
+  const missing = countTransactions(relation.missing);
+  if (!hasData(local.data) && missing > EMPTY_SERVER_CLONE_THRESHOLD) {
+    const clone = cloneOrWait(facts, local, group);
+    // The logs can replace a donor of another release series, but a busy donor is worth the wait.
+    if (clone.type !== "wait" || clone.reason !== "IncompatibleServer") return clone;
+  }
+  const threshold = failures["catch-up"] ? FALLBACK_THRESHOLD : CATCH_UP_THRESHOLD;
+  if (missing <= threshold || now - caughtUpAt < CAUGHT_UP_VALID_MS) return undefined;
+  const source = chooseSource(facts, local, group);
+  return source && { type: "catch-up", source: source.address };
+}
+
+// The primary is the best source: it never lags, and sending its logs costs it little.
+function chooseSource(
+  facts: Facts,
+  { data: { executed } }: ServerWithData,
+  { online, primary }: RunningGroup,
+): ReachablePeer | undefined {
+  const complete = online.filter(({ data }) => subtractGtidSets(data.purged, executed) === "");
+  const { errantMembers = [] } = facts.cluster ?? {};
+  return complete.find(({ address }) => address === primary) ??
+    complete.find(({ address }) => !errantMembers.includes(podNameOf(facts, address)));
+}
+
+export function cloneOrWait(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
+  if (facts.cluster === undefined) {
+    return wait("ApiUnavailable", "the Cluster cannot be read from the API server");
+  }
+  if (group.primary === undefined) {
+    return wait("WaitingForPrimary", "the group has no reachable primary");
+  }
+  const donor = chooseDonor(facts, local, group);
+  return typeof donor === "string" ? { type: "clone", donor } : donor;
+}
+
+/**
+ * The address of the member to clone, or the reason to wait. A secondary is preferred, and each
+ * failure moves on to the next member.
+ */
+export function chooseDonor(
+  facts: Facts,
+  { member: { version } }: RunningServer,
+  { online, primary }: RunningGroup,
+  plan?: RecoveryPlan,
+): string | AgentAction {
+  const podOf = ({ address }: ReachablePeer): string => podNameOf(facts, address);
+  const unfit = listUnfitDonors(facts, primary, plan);
+  const fit = online.filter((peer) => !unfit.includes(podOf(peer)));
+  if (fit.length === 0) return waitForRepairOf(online.map(podOf));
+  const compatible = fit.filter(({ member }) => seriesOf(member.version) === seriesOf(version));
+  if (compatible.length === 0) {
+    return wait(
+      "IncompatibleServer",
+      `this member needs a clone, but no ONLINE member runs its MySQL ${seriesOf(version)}. Set ` +
+        "spec.version to the other members' version, and delete this member's volume claim and Pod",
+    );
+  }
+  const rank = ({ address, member }: ReachablePeer): number =>
+    2 * Number(member.version !== version) + Number(address === primary);
+  const idle = compatible.filter(({ data }) => !data.isDonor).toSorted((a, b) => rank(a) - rank(b));
+  const { clone = 0, "reclone-instance": reclone = 0 } = facts.history.failures;
+  return idle[(clone + reclone) % idle.length]?.address ?? wait(
+    "WaitingForPeers",
+    `the clone of this member waits for a donor: a backup or another member is cloning ${
+      compatible.map(podOf).join(", ")
+    }`,
+  );
+}
+
+function seriesOf(version: string): string {
+  return version.split(".", 2).join(".");
+}
