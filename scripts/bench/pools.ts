@@ -15,7 +15,7 @@ import {
   preparePools,
   switchOver,
 } from "../../test/e2e/pools.ts";
-import { install, releasedVersion, TODAY } from "../../test/e2e/versions.ts";
+import { withVersion } from "../../test/e2e/versions.ts";
 import { wrongRows } from "../../test/e2e/writer.ts";
 import { median, table } from "./report.ts";
 import { MEMBERS, readFlags, readRuns, remove, runWithExitCode } from "./stage.ts";
@@ -98,15 +98,6 @@ async function measure(): Promise<Measurement[]> {
   return all;
 }
 
-async function measureCommit(commit: string): Promise<Measurement[]> {
-  await install(await releasedVersion(commit));
-  try {
-    return await measure();
-  } finally {
-    await install(TODAY);
-  }
-}
-
 function totalsOf({ restarts, switchovers, wrongRows }: Measurement) {
   const errorsOf = (laps: Lap[]): number => sum(laps.map(({ errors }) => errors.size));
   const all = [...switchovers, ...restarts];
@@ -118,7 +109,7 @@ function totalsOf({ restarts, switchovers, wrongRows }: Measurement) {
 
 await runWithExitCode(async () => {
   const commit = flags["before"];
-  const before = commit === undefined ? [] : await measureCommit(commit);
+  const before = commit === undefined ? [] : await withVersion(commit, measure);
   const head = ["in switchovers", "in restarts", "after retries", "wrong rows", "slowest s"];
   const rows = [["errors", ...head, "kinds", ""]];
   let isMet = true;

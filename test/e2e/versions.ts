@@ -135,3 +135,13 @@ export async function lives({ namespace, name }: Database, only?: string): Promi
       )
   );
 }
+
+/** Runs `work` with the operator of a release or commit, and then installs today's again. */
+export async function withVersion<T>(release: string, work: () => Promise<T>): Promise<T> {
+  await install(await releasedVersion(release));
+  try {
+    return await work();
+  } finally {
+    await install(TODAY);
+  }
+}
