@@ -23,6 +23,7 @@ import { everyRowIsEverywhere, startWriter } from "../writer.ts";
 
 const FIRST_SEED = Number(process.env["LARGE_FIRST_SEED"] ?? 1);
 const SEEDS = Number(process.env["LARGE_SEEDS"] ?? 20);
+const UNDECIDED = 3;
 /** What the joiner reports from each step on. A short step can end between two polls. */
 const STEPS = {
   "the start of the clone": /^Offline clone/,
@@ -58,7 +59,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       const { status, stdout } = await runPlugin(database.namespace, verify, {
         limitMs: STEP_TIMEOUT_MS,
       });
-      if (status !== 0 && !/differ/i.test(stdout)) return stdout;
+      if (status === UNDECIDED) return stdout;
       t.equal(status, 0, safety(`all members are equal: ${stdout.trim().split("\n").at(-1)}`));
       return true;
     });

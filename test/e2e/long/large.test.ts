@@ -21,7 +21,7 @@ import {
   untilDoing,
 } from "../large.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { runPlugin } from "../run-plugin.ts";
+import { requestPrimary } from "../pools.ts";
 import { installSysbench, sysbench } from "../sysbench.ts";
 import { waitFor } from "../wait.ts";
 import { everyRowIsEverywhere, startWriter } from "../writer.ts";
@@ -97,7 +97,7 @@ await test("a new member joins, while another restarts and the primary changes",
   await untilDoing(database, "main-2", COPYING);
   const seconds = await restart(primary);
   t.ok(seconds <= 2 * usual, `the restart took ${seconds} s, and ${usual} s without a clone`);
-  await runPlugin(database.namespace, ["switchover", database.name, primary]);
+  await requestPrimary(database, primary);
   await waitFor(
     "the switchover",
     STEP_TIMEOUT_MS,
