@@ -6,7 +6,7 @@
 import { Secret } from "../base/secret.ts";
 import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
 import { HAS_CATCH_UP_CHANNEL_SQL } from "./replication/catch-up-channel.ts";
-import { HAS_CLONE_MARK_SQL, IS_DONOR_SQL, readCloneStatus } from "./replication/clone.ts";
+import { HAS_CLONE_MARK_SQL, readCloneStatus } from "./replication/clone.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
@@ -111,8 +111,6 @@ export type DataFacts = {
   readonly awaitsClone?: boolean;
   /** The address of the member that this server is cloning. */
   readonly cloneDonor?: string;
-  /** True while another server clones this one. A donor serves one clone at a time. */
-  readonly isDonor?: boolean;
   readonly metadata: AdminApiMetadata | undefined;
 };
 
@@ -183,7 +181,7 @@ function toViewMember(row: Row): ViewMember {
   };
 }
 
-const METADATA_SCHEMA = "mysql_innodb_cluster_metadata";
+export const METADATA_SCHEMA = "mysql_innodb_cluster_metadata";
 export const CREATE_CLUSTER_MARKER_CHANNEL = "__mysql_innodb_cluster_creating_cluster__";
 
 const DATA_SQL = `
@@ -202,7 +200,6 @@ const DATA_SQL = `
       ('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')) userSchemas,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
     ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
-    ${IS_DONOR_SQL} isDonor,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
       WHERE CHANNEL_NAME = '${CREATE_CLUSTER_MARKER_CHANNEL}') creating,
     (SELECT COUNT(*) FROM mysql.user WHERE CONCAT(User, '@', Host) = CURRENT_USER()
@@ -232,7 +229,6 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },
     ...Number(row.hasCatchUpChannel) > 0 && { hasCatchUpChannel: true },
-    ...Number(row.isDonor) > 0 && { isDonor: true },
     ...awaitsClone && { awaitsClone },
     ...clone && { cloneDonor: clone.donor },
     metadata: await readMetadata(session),

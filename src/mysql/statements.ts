@@ -4,7 +4,7 @@
 
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./clients/fencing.ts";
-import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
+import { CREATE_CLUSTER_MARKER_CHANNEL, METADATA_SCHEMA } from "./queries.ts";
 import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "./session.ts";
 import { ifChannelExists } from "./source/channel.ts";
 
@@ -237,11 +237,13 @@ export async function eraseGroupState(
   version: string,
   more: readonly string[] = [],
 ): Promise<void> {
+  // DROP SCHEMA IF EXISTS fails if only the directory exists, as it does after an interrupted clone.
+  const schemas = await session.query(`SHOW SCHEMAS LIKE '${METADATA_SCHEMA}'`);
   for (
     const statement of [
       "SET SESSION sql_log_bin = 0",
       "SET GLOBAL super_read_only = OFF",
-      "DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata",
+      ...schemas.length > 0 ? [`DROP SCHEMA IF EXISTS ${METADATA_SCHEMA}`] : [],
       RESET_APPLIER_SQL,
       /^8\.(0|1)\./.test(version) ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS",
       ...more,

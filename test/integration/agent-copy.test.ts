@@ -112,10 +112,12 @@ t.test("a member copies its data outside the group", async (t) => {
     const { began, donor } = await untilCopying();
     t.equal(donor, second, "a secondary is the donor");
     await joiner.stopAgent();
+    const restarted = joiner.lines.length;
     await joiner.startAgent();
     await untilReport(
-      "the next agent reports the clone",
-      ({ action, progress = "" }) => action?.type === "clone" && progress.startsWith("clone: FILE"),
+      "the next agent watches the clone",
+      ({ progress = "" }) =>
+        actionsSince(joiner, restarted).includes("clone") && progress.startsWith("clone: FILE"),
     );
     t.equal((await untilCopying()).began, began, "it is the same clone");
 
@@ -124,6 +126,7 @@ t.test("a member copies its data outside the group", async (t) => {
     await write(1);
     const again = await untilCopying(began);
     t.equal(await groupStart(first), before, "the group has not noticed");
+    t.equal(again.donor, second, "the abandoned clone does not block its donor");
 
     await Promise.all([first.killServer(), second.killServer()]);
     await waitFor("the group is rebooted without it", COPY_MS, async () => {

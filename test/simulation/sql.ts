@@ -83,7 +83,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     /@@server_uuid uuid, @@version/,
     ({ server, world }, answer) => answer(memberRows(server, world)),
   ],
-  [/gtid_executed executed/, ({ server, world }, answer) => answer([dataRow(server, world)])],
+  [/gtid_executed executed/, ({ server }, answer) => answer([dataRow(server)])],
   [/^SELECT COUNT\(\*\) FROM .*metadata\.clusters/, ({ server, world }, answer) => {
     const { text } = server.holds;
     const wait = (): void => {
@@ -182,6 +182,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     world.groups.leave(server);
     answer([]);
   }],
+  [/^SHOW SCHEMAS LIKE/, ({ server }, answer) => answer(server.volume.metadata ? [{}] : [])],
   [/^DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata/, ({ server }, answer) => {
     server.volume.metadata = undefined;
     answer([]);
@@ -308,7 +309,7 @@ function memberRows(server: Mysqld, world: SqlWorld): Row[] {
   });
 }
 
-function dataRow(server: Mysqld, world: SqlWorld): Row {
+function dataRow(server: Mysqld): Row {
   const { group, volume } = server;
   return {
     executed: volume.executed.text,
@@ -323,7 +324,6 @@ function dataRow(server: Mysqld, world: SqlWorld): Row {
     expires: 0,
     awaitsClone: Number(volume.awaitsClone),
     hasCatchUpChannel: Number(volume.catchUpSource !== undefined),
-    isDonor: Number(world.servers.some((one) => one.active && one.clone?.donor === server)),
   };
 }
 

@@ -112,11 +112,15 @@ export function chooseDonor(
   }
   const rank = ({ address, member }: ReachablePeer): number =>
     2 * Number(member.version !== version) + Number(address === primary);
-  const idle = compatible.filter(({ data }) => !data.isDonor).toSorted((a, b) => rank(a) - rank(b));
+  // A donor serves one clone at a time. A backup's clone shows only as a failure.
+  const busy = facts.peers.map((peer) => peer.reachable && peer.data.cloneDonor);
+  const idle = compatible.filter(({ address }) => !busy.includes(address)).toSorted((a, b) =>
+    rank(a) - rank(b)
+  );
   const { clone = 0, "reclone-instance": reclone = 0 } = facts.history.failures;
   return idle[(clone + reclone) % idle.length]?.address ?? wait(
     "WaitingForPeers",
-    `the clone of this member waits for a donor: a backup or another member is cloning ${
+    `the clone of this member waits for a donor: other members are cloning ${
       compatible.map(podOf).join(", ")
     }`,
   );

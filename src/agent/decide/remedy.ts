@@ -18,7 +18,7 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "reboot-cluster": "To recover by hand, set spec.paused, run " +
     "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
   "clone": "A clone needs a volume as large as the donor's data, and a node with the donor's " +
-    "processor architecture",
+    "processor architecture. A donor refuses it while a backup is cloning that donor",
   "catch-up": JOIN_REMEDY,
   "stop-copy": JOIN_REMEDY,
   "start-group-replication": JOIN_REMEDY,

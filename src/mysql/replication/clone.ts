@@ -11,8 +11,6 @@ import type { Endpoint } from "../shell/request.ts";
 const MARK_CHANNEL = "mysql_operator_clone";
 export const HAS_CLONE_MARK_SQL =
   `EXISTS (SELECT 1 FROM mysql.slave_master_info WHERE Channel_name = '${MARK_CHANNEL}')`;
-export const IS_DONOR_SQL =
-  "EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_COMMAND = 'clone')";
 
 /** CLONE has its own network timeouts, and its callers watch the donor. */
 const CLONE_TIMEOUT_MS = 14 * 86_400_000;

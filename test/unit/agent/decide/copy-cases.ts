@@ -29,6 +29,8 @@ const peersWith = (...changes: (Partial<DataFacts> & { version?: string })[]) =>
   changes.map(({ version = a.member(0).version, ...data }, n) =>
     a.peer(n, { member: a.member(n, { members: TWO, version }), data: a.data(data) })
   );
+const cloning = (ordinal: number, cloneDonor: string) =>
+  a.peer(ordinal, { member: a.outside(ordinal), data: { ...MARKED, cloneDonor } });
 const outageWith = (data: DataFacts): Facts =>
   outage(0, { 0: 10, 1: 10 }, {
     peers: [a.peer(1, { member: a.outside(1) }), a.peer(2, { member: a.outside(2), data })],
@@ -135,13 +137,13 @@ export const COPY: readonly Row[] = [
   },
   {
     name: "the secondary is being cloned",
-    facts: marked({ peers: peersWith({}, { isDonor: true }) }),
+    facts: marked({ peers: [...others(), cloning(3, DONOR)] }),
     expect: { type: "clone", donor: VIA },
   },
   {
     name: "every donor is being cloned",
-    facts: marked({ peers: others({ data: a.data({ isDonor: true }) }) }),
-    expect: { ...wait("WaitingForPeers"), message: "is cloning main-0, main-1" },
+    facts: marked({ peers: [...others(), cloning(3, DONOR), cloning(4, VIA)] }),
+    expect: { ...wait("WaitingForPeers"), message: "are cloning main-0, main-1" },
   },
   {
     name: "only the primary has the same patch release",

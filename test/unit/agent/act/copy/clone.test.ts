@@ -20,7 +20,7 @@ async function clone(end: End, ca?: string): Promise<{ steps: string[]; error?: 
         : [];
     }
     if (sql.includes("ssl_ca file")) return [{ file: "/tls/ca.crt" }];
-    if (/^\s*SELECT/.test(sql)) return [{ awaitsClone: Number(end !== "completes") }];
+    if (/^\s*(SELECT|SHOW)/.test(sql)) return [{ awaitsClone: Number(end !== "completes") }];
     steps.push(sql.includes("clone_ssl_ca") ? `verify ${values}` : sql);
     if (!sql.startsWith("CLONE")) return [];
     throw new SqlError("too many clones", end === "is refused" ? { errno: 3634 } : {});
