@@ -122,6 +122,12 @@ export const DROP_FINALIZER = "mysql.oracle.com/drop";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 
+/** Pod annotations that ask Karpenter and the cluster autoscaler not to remove the Pod's node. */
+export const AUTOSCALER_PROTECTION: Readonly<Record<string, string>> = {
+  "karpenter.sh/do-not-disrupt": "true",
+  "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+};
+
 export const APP_NAME_LABEL = "app.kubernetes.io/name";
 export const APP_INSTANCE_LABEL = "app.kubernetes.io/instance";
 export const APP_COMPONENT_LABEL = "app.kubernetes.io/component";

@@ -169,8 +169,7 @@ await t.test("a first copy that keeps failing is replaced when its source is cor
   const namespace = await create("corrected", { ...SPEC, initFrom: { source: {} } });
   await endJobPod(namespace, 1, "not a DNS name");
   await patchCluster(namespace, { spec: { replica: { source: { host: "older" } } } });
-  // Kubernetes waits 150 s in all between the Job's five attempts.
-  await waitFor("the second Job", 300_000, async () => {
+  await waitFor("the second Job", TIMEOUT_MS, async () => {
     return (await world.list(jobs, namespace)).length === 2 || "one Job";
   }, 1000);
   const [first, second] = await world.list(jobs, namespace);

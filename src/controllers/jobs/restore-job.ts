@@ -132,8 +132,9 @@ export function renderRestartOnRestoredData(
 /** A retry after a permanent failure would only repeat the work and fail again. */
 export function withoutRetryOfPermanentFailure(job: Job): Job {
   const onExitCodes = { operator: "In", values: [PERMANENT_FAILURE_EXIT_CODE] };
-  const podFailurePolicy = { rules: [{ action: "FailJob", onExitCodes }] };
-  return { ...job, spec: { ...job.spec, podFailurePolicy } };
+  // The first matching rule applies, so the exit code of a disrupted Pod does not fail the Job.
+  const rules = [...job.spec.podFailurePolicy?.rules ?? [], { action: "FailJob", onExitCodes }];
+  return { ...job, spec: { ...job.spec, podFailurePolicy: { rules } } };
 }
 
 /**

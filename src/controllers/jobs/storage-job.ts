@@ -11,7 +11,7 @@ import {
   type PodTemplateSpec,
   type Volume,
 } from "../../api/kinds.ts";
-import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL } from "../../api/labels.ts";
+import { ALLOWED_CLIENT_LABEL, AUTOSCALER_PROTECTION, CLUSTER_LABEL } from "../../api/labels.ts";
 import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
@@ -28,6 +28,9 @@ const MAX_JOB_RETRIES = 4;
 /** Kubernetes stops a hung Job after 48 hours. */
 const JOB_DEADLINE_SECONDS = 172_800;
 const JOB_TTL_SECONDS = 86_400;
+
+/** Kubernetes gives a Pod this condition when it evicts or preempts it, or loses its node. */
+const DISRUPTED = { type: "DisruptionTarget", status: "True" };
 
 /** Resource requests of the Job containers that run the operator's image. */
 export const JOB_RESOURCES: Resources = { requests: { cpu: "100m", memory: "256Mi" } };
@@ -92,12 +95,14 @@ export function renderJob(
     metadata,
     spec: {
       backoffLimit: MAX_JOB_RETRIES,
+      // A disruption uses up no attempt. The deadline still ends a Job that is always disrupted.
+      podFailurePolicy: { rules: [{ action: "Ignore", onPodConditions: [DISRUPTED] }] },
       activeDeadlineSeconds: JOB_DEADLINE_SECONDS,
       ttlSecondsAfterFinished: JOB_TTL_SECONDS,
       template: {
         metadata: {
           labels: { ...labels, [ALLOWED_CLIENT_LABEL]: clientOf },
-          ...(Object.keys(annotations).length > 0 && { annotations }),
+          annotations: { ...AUTOSCALER_PROTECTION, ...annotations },
         },
         spec: {
           ...memberPodBaseSpec(template),
@@ -113,6 +118,12 @@ export function renderJob(
       },
     },
   };
+}
+
+/** For work that must not be repeated: the Job never starts a second Pod, even after an eviction. */
+export function withSingleAttempt(job: Job): Job {
+  const { podFailurePolicy: _policy, ...spec } = job.spec;
+  return { ...job, spec: { ...spec, backoffLimit: 0 } };
 }
 
 /** The label that Kubernetes puts on the Pods of a Job. */
@@ -183,7 +194,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   // Ignore this scheduler message: it appears briefly for every Pod with an ephemeral volume.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
-    : problem ?? (last && describeBlockingSidecar(last, container));
+    : last && (describeLostNode(last) ?? problem ?? describeBlockingSidecar(last, container));
   const remedy = last !== undefined && isWaitingForImage(last)
     ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
     : "";
@@ -215,7 +226,24 @@ function describeBlockingSidecar({ status }: Pod, container: string): string | u
     "turn the injection off in the Cluster's spec.podMetadata, or inject a native sidecar";
 }
 
-function isPermanentFailure({ spec }: Job, { status }: Pod): boolean {
+function findDisruption({ status }: Pod): { readonly reason?: string } | undefined {
+  return status?.conditions?.find((one) =>
+    one.type === DISRUPTED.type && one.status === DISRUPTED.status
+  );
+}
+
+/** Kubernetes replaces a Job's Pod only after it has ended, which a lost node never confirms. */
+function describeLostNode(pod: Pod): string | undefined {
+  const isLost = findDisruption(pod)?.reason === "DeletionByTaintManager" &&
+    pod.status?.phase !== "Failed";
+  if (!isLost) return undefined;
+  return `its Pod has not stopped on node ${pod.spec.nodeName}. If that node is powered off, ` +
+    "give it the taint node.kubernetes.io/out-of-service";
+}
+
+function isPermanentFailure({ spec }: Job, pod: Pod): boolean {
+  if (findDisruption(pod) !== undefined) return false;
+  const { status } = pod;
   const codes = spec.podFailurePolicy?.rules.flatMap((rule) => rule.onExitCodes?.values ?? []);
   return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
     .some(({ state }) => codes?.includes(state?.terminated?.exitCode ?? 0));
@@ -234,7 +262,7 @@ export function describeJobProblems(
   ].join("");
 }
 
-function byAge(a: Pod, b: Pod): number {
+export function byAge(a: Pod, b: Pod): number {
   const from = a.metadata.creationTimestamp ?? "";
   const to = b.metadata.creationTimestamp ?? "";
   return from === to ? 0 : from < to ? -1 : 1;

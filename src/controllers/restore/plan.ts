@@ -32,7 +32,12 @@ import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
-import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import {
+  describeJobProblems,
+  jobMetadata,
+  jobOutcome,
+  withSingleAttempt,
+} from "../jobs/storage-job.ts";
 import {
   isPhysicalRestoreJob,
   isRestoreRecordedInClusterStatus,
@@ -178,7 +183,7 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   // The Job is never deleted automatically. As long as it exists, the operator does not load the
   // dump a second time.
   const { ttlSecondsAfterFinished: _, ...once } = job.spec;
-  const create = { ...job, spec: { ...once, backoffLimit: 0 } };
+  const create = withSingleAttempt({ ...job, spec: once });
   const message = `Job ${metadata.name} is loading the dump`;
   return { reason: "Running", message, create, recheckAfterMs: RECHECK_INTERVAL_MS };
 }

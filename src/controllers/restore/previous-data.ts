@@ -6,6 +6,7 @@ import {
   type PreviousDataPolicy,
 } from "../../api/backup/restore.ts";
 import { DOWNLOAD_CONTAINER } from "../jobs/restore-job.ts";
+import { byAge } from "../jobs/storage-job.ts";
 
 const OTHER_MEMBERS =
   "Other members, if there are any, still have their copies of the previous data; " +
@@ -27,13 +28,24 @@ export function describeWhetherOldDataSurvived(
       `hold both the previous and the restored data. ${OTHER_MEMBERS}`;
   }
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
-  const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
+  const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive) &&
+    !mayHideDeletion(job, pods);
   if (previousData === "Keep" || isKnown) {
     return "The Cluster keeps the data of its members unchanged, as it was before the Restore";
   }
   return "The first member's previous data may be gone: it is deleted if the volume cannot hold " +
     "both the previous and the restored data. The Job's Pods do not report whether that " +
     `happened. ${OTHER_MEMBERS}`;
+}
+
+/**
+ * An evicted attempt is not counted and leaves no Pod. If it deleted the data, only the download
+ * container of a later attempt reports that.
+ */
+function mayHideDeletion({ spec }: Job, pods: readonly Pod[]): boolean {
+  const ignoresEvictions = spec.podFailurePolicy?.rules.some(({ action }) => action === "Ignore");
+  const last = pods.toSorted(byAge).at(-1);
+  return ignoresEvictions === true && (last && unpackState(last))?.terminated === undefined;
 }
 
 function unpackState({ status }: Pod): ContainerStatus["state"] {

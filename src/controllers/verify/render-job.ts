@@ -13,6 +13,7 @@ import {
   JOB_RESOURCES,
   jobMetadata,
   renderJob,
+  withSingleAttempt,
 } from "../jobs/storage-job.ts";
 
 export const VERIFY_CONTAINER = "verify";
@@ -48,8 +49,10 @@ export function renderVerificationJob(
   const metadata = jobMetadata(request.job, cluster, cluster.metadata.name);
   const job = renderJob(metadata, template, {}, { containers: [container], volumes });
   // A second Pod would start from the beginning, and overwrite what the first has reported.
-  const limits = { backoffLimit: 0, activeDeadlineSeconds: DEADLINE_SECONDS };
-  return { ...job, spec: { ...job.spec, ...limits } };
+  return withSingleAttempt({
+    ...job,
+    spec: { ...job.spec, activeDeadlineSeconds: DEADLINE_SECONDS },
+  });
 }
 
 function withoutPrivateKey(volume: Volume): Volume {

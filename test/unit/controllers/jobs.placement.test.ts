@@ -14,6 +14,8 @@ const zone = { key: "zone", operator: "In", values: ["a"] };
 const nodeAffinity = { [REQUIRED]: { nodeSelectorTerms: [{ matchExpressions: [zone] }] } };
 const near = (app: string) => ({ labelSelector: { matchLabels: { app } }, topologyKey: "zone" });
 const storage = { storageProvider: { persistentVolumeClaim: { claimName: "backups" } } };
+const SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+const PROTECTION = { "karpenter.sh/do-not-disrupt": "true", [SAFE_TO_EVICT]: "false" };
 
 function jobsFor(spec: Cluster["spec"] & object) {
   const cluster = aCluster({ ...DATA_VOLUME, ...spec });
@@ -50,7 +52,7 @@ t.test("a Job's Pod has spec.podMetadata, and nothing selects it as a member", a
   });
   const labels = { "sidecar.istio.io/inject": "false", "mysql.oracle.com/client-of": "main" };
   for (const { metadata, spec } of [plain, restore]) {
-    t.strictSame(metadata, { labels, annotations });
+    t.strictSame(metadata, { labels, annotations: { ...PROTECTION, ...annotations } });
     t.equal(spec?.readinessGates?.length, 1, "it is never an endpoint of a user's Service");
   }
   t.equal(jobsFor({}).plain.spec?.readinessGates, undefined);
@@ -65,4 +67,28 @@ t.test("a Job that an injected container keeps running is reported", async (t) =
     state: "running",
     obstacle: /istio-proxy keeps its Pod from ending.*spec\.podMetadata/,
   });
+});
+
+t.test("autoscalers leave a Job's Pod alone, unless spec.podMetadata says otherwise", async (t) => {
+  t.strictSame(jobsFor({}).plain.metadata?.annotations, PROTECTION);
+  const annotations = { [SAFE_TO_EVICT]: "true" };
+  t.strictSame(
+    jobsFor({ podMetadata: { annotations } }).restore.metadata?.annotations,
+    { ...PROTECTION, ...annotations },
+  );
+});
+
+t.test("a Job whose Pod does not stop on a lost node is reported", async (t) => {
+  const rows: [reason: string, phase: string, isReported: boolean][] = [
+    ["DeletionByTaintManager", "Running", true],
+    ["DeletionByTaintManager", "Failed", false],
+    ["EvictionByEvictionAPI", "Running", false],
+  ];
+  for (const [reason, phase, isReported] of rows) {
+    const conditions = [{ type: "DisruptionTarget", status: "True", reason }];
+    const spec = { containers: [], nodeName: "n1" };
+    const pod = { ...aTry("backup", 1), spec, status: { phase, conditions } };
+    const outcome = JSON.stringify(jobOutcome(aJob("job"), [pod], "backup"));
+    t.equal(/not stopped on node n1.*out-of-service/.test(outcome), isReported, reason + phase);
+  }
 });

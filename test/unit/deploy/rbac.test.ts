@@ -51,7 +51,7 @@ const own: Rule[] = [
   rule(users.group, databases.plural, "list", "watch", "patch"),
   rule(users.group, `${users.plural}/status`, "patch"),
   rule(users.group, `${databases.plural}/status`, "patch"),
-  rule("batch", "jobs", "get", "list", "watch", "create"),
+  rule("batch", "jobs", "get", "list", "watch", "create", "patch"), // patch: its deadline
   rule("", "secrets", "get", "create"),
   rule("", "nodes", "get"), // a Role cannot grant it: limited to namespaces the operator does without
   rule("", "events", "list", "create"),

@@ -109,6 +109,7 @@ t.test("planRestore() gives the reason and message for each stage of loading a d
 t.test("a dump is loaded once: its Job never retries, and is kept", async (t) => {
   const { create } = planRestore(snapshot(), Date.parse(MADE));
   t.equal(create?.spec.backoffLimit, 0);
+  t.equal(create?.spec.podFailurePolicy, undefined, "an eviction starts no second load");
   t.equal(create?.spec.ttlSecondsAfterFinished, undefined);
   t.match(create?.spec.template?.spec?.containers[0]?.args, [
     ...["backup", "load", "--path", "main-nightly.20180101000000.sql.gz"],

@@ -28,7 +28,10 @@ t.test("a server runs on the backup before the group ends, also without until", 
       "--next-step Replay",
     );
     t.strictSame(containers[0]?.args?.slice(0, 2), ["backup", "replay"]);
-    t.match(job?.podFailurePolicy?.rules, [{ action: "FailJob", onExitCodes: { values: [3] } }]);
+    t.match(job?.podFailurePolicy?.rules, [
+      { action: "Ignore", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
+      { action: "FailJob", onExitCodes: { values: [3] } },
+    ]);
   }
 });
 
@@ -73,6 +76,21 @@ t.test("a failed Restore reports whether the previous data still exists", async 
     );
     t.equal(plan.reason, "JobFailed", name);
     t.match(plan.message, said, name);
+  }
+});
+
+t.test("an evicted attempt, which leaves no trace, may have deleted the previous data", async (t) => {
+  const restore = aRestore({ previousData: "Delete" });
+  const start = given({ cluster: waits, statefulSet: stopped, restore });
+  const created = planRestore(start, Date.parse(MADE)).create as Job;
+  const jobs = [{ ...created, status: { ...aCopy("failed").status, failed: 1 } }];
+  const rows: [download: object, said: RegExp][] = [
+    [{ waiting: {} }, /may be gone/],
+    [{ terminated: { exitCode: 0, message: "" } }, /keeps the data/],
+  ];
+  for (const [download, said] of rows) {
+    const pods = [unpacked(download)];
+    t.match(planRestore(given({ cluster: waits, restore, jobs, pods }), 0).message, said);
   }
 });
 

@@ -106,6 +106,7 @@ t.test("the Job gets the source only on a standby, and no secret that it does no
   );
   t.strictSame(template?.metadata?.labels, { "mysql.oracle.com/client-of": "main" });
   t.equal(backoffLimit, 0);
+  t.equal(standby.create?.spec.podFailurePolicy, undefined, "an eviction starts no second Pod");
   t.equal(requestOf(plan(undefined, { ...REQUESTED, ...ACTIVE })).replica, undefined);
 });
 

@@ -143,8 +143,8 @@ export function planInitFromBackup(
     const isCopy = buildCopyRequest(effective.context.spec) !== undefined;
     if (isCopy || problems !== "" || job.status?.failed) {
       return running(
-        "was created for an earlier spec. It is being stopped, and a new Job starts within minutes",
-        planJobTermination(pods, "the spec has changed"),
+        "was created for an earlier spec. It is being stopped, and then a new Job starts",
+        planJobTermination(job, pods, "the spec has changed"),
       );
     }
     return running(

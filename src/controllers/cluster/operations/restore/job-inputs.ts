@@ -1,7 +1,8 @@
 // Detects and ends a Job that fills the first member's volume according to an outdated spec.
 
 import type { CopyRequest } from "../../../../api/backup/initial-copy.ts";
-import { type Pod, pods as podResource } from "../../../../api/kinds.ts";
+import { type Job, jobs, type Pod, pods as podResource } from "../../../../api/kinds.ts";
+import { jobOutcome } from "../../../jobs/storage-job.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
@@ -23,15 +24,26 @@ export function hashJobInputs(
 }
 
 /**
- * Evicts a Job's Pods; undefined if they have all ended. The operator may not delete a Job, but
- * each eviction uses up one of the Job's attempts, so that it soon fails.
+ * Ends a Job and its Pods; undefined if they have all ended. The operator may not delete a Job, so
+ * it lets the Job's deadline pass. It also evicts the Pods, which can outlive a deleted Job.
  */
-export function planJobTermination(pods: readonly Pod[], why: string): KubeWrite[] | undefined {
+export function planJobTermination(
+  job: Job | undefined,
+  pods: readonly Pod[],
+  why: string,
+): KubeWrite[] | undefined {
+  const isRunning = job !== undefined && jobOutcome(job, [], "").state === "running";
   const active = pods.filter(({ status }) =>
     !["Succeeded", "Failed"].includes(status?.phase ?? "")
   );
-  if (active.length === 0) return undefined;
-  const eviction = { type: "evict", resource: podResource, anyVersion: true } as const;
-  return active.filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-    .map((object) => ({ ...eviction, object, reason: `its Job must end, because ${why}` }));
+  if (!isRunning && active.length === 0) return undefined;
+  const reason = `the Job must end, because ${why}`;
+  const body = { spec: { activeDeadlineSeconds: 1 } };
+  const expiry: KubeWrite[] = isRunning && job.spec.activeDeadlineSeconds !== 1
+    ? [{ type: "patch", resource: jobs, object: job, body, reason }]
+    : [];
+  const eviction = { type: "evict", resource: podResource, anyVersion: true, reason } as const;
+  const evictions = active.filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+    .map((object) => ({ ...eviction, object }));
+  return [...expiry, ...evictions];
 }

@@ -80,11 +80,11 @@ function planProgress(
     actions,
   });
   const outcome = job && jobOutcome(job, pods, RESTORE_CONTAINER);
-  const termination = planJobTermination(pods, "the reclone no longer needs it");
+  const termination = planJobTermination(job, pods, "the reclone no longer needs it");
   const cancel = (why: string): RecloneStep => {
     // No member may start while a Job can still write to the first member's volume.
-    if (outcome?.state !== "running" && termination === undefined) return fail(cluster, why);
-    return { message: `The reclone is being cancelled: ${why}`, actions: termination ?? [] };
+    if (termination === undefined) return fail(cluster, why);
+    return { message: `The reclone is being cancelled: ${why}`, actions: termination };
   };
   const request = buildRecloneRequest(effective.context.spec, running.plan);
   if (request === undefined) return cancel("the spec no longer asks for a standby");

@@ -165,6 +165,11 @@ t.test("a corrected spec starts a new Job", async (t) => {
     pass({ ...first("running"), pods }, until).plan.actions.filter(({ type }) => type === "evict");
   t.equal(evictions(aTry("restore", 1)).length, 0, "an outdated Job may finish its download");
   t.equal(evictions(failed, aTry("restore", 2)).length, 1, "a failing outdated Job is ended");
+  t.match(
+    pass({ ...first("running"), pods: [failed] }, until).plan.actions,
+    [{ type: "patch", body: { spec: { activeDeadlineSeconds: 1 } } }],
+    "also between two attempts",
+  );
 });
 
 t.test("the StatefulSet is created only after the data is restored", async (t) => {

@@ -20,7 +20,8 @@ function pass(
   const cluster = aCluster({ ...DATA_VOLUME, ...spec }, status);
   const restore = { pods: [], claims: [], missing: [], ...facts };
   const { actions, verdict } = planCluster(aSnapshot({ cluster, restore }), OPTIONS);
-  const job = actions.find(({ object }) => object.kind === "Job")?.object as Job | undefined;
+  const job = actions.find(({ object, type }) => type === "create" && object.kind === "Job")
+    ?.object as Job | undefined;
   const evicted = actions.filter(({ type }) => type === "evict").map(({ object }) =>
     object.metadata.name
   );

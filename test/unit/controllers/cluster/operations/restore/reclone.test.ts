@@ -132,6 +132,11 @@ t.test("a cancelled Job ends before any member starts", async (t) => {
     const { actions, patch, ready, replicas } = withJob("running", pods, cutOver);
     t.strictSame([patch, replicas], [undefined, 0]);
     t.equal(actions.filter(({ type }) => type === "evict").length, pods.length);
+    t.strictSame(
+      actions.filter(({ object }) => object.kind === "Job").map(({ body }) => body),
+      [{ spec: { activeDeadlineSeconds: 1 } }],
+      "its deadline ends the Job, because evictions use up no attempt",
+    );
     t.match(ready?.message, /being cancelled: the spec no longer asks for a standby/);
   }
   const { actions, ready } = withJob("running", [aTry("restore", 1)]);
