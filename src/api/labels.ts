@@ -65,6 +65,8 @@ export const AGENT_BEFORE_UPGRADE_ANNOTATION = "mysql.oracle.com/exchanged-from"
 export const AGENT_IMAGE_ANNOTATION = "mysql.oracle.com/agent-image";
 /** On a Pod and its template: the server image that the operator requested. */
 export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
+/** On a member's Pod: the keys of AUTOSCALER_PROTECTION that the operator has added. */
+export const PROTECTED_BY_ANNOTATION = "mysql.oracle.com/protected-by";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */

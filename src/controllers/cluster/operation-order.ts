@@ -25,6 +25,7 @@ import {
   planStuckPodEviction,
 } from "./operations/replace-stuck-pods.ts";
 import { pendingResizes, planNextPodResize } from "./operations/in-place/resize-resources.ts";
+import { awaitsProtection, planMemberProtection } from "./operations/protect-members.ts";
 import { planRestoreAnnotationRemoval } from "./operations/restore/in-place.ts";
 import {
   planNextMemberRestart,
@@ -164,6 +165,13 @@ const OPERATIONS: readonly Operation[] = [
       const actions = planVolumeClaimExpansion(snapshot, effective.context.spec);
       return { actions, needsPolling: actions.length > 0 };
     },
+  },
+  {
+    name: "protect members that copy or recover data from autoscalers",
+    plan: ({ snapshot, instances }) => ({
+      actions: planMemberProtection(instances, snapshot.now),
+      needsPolling: instances.some(awaitsProtection),
+    }),
   },
   {
     // This operation is last, so that its failure (for example, when Prometheus Operator is not

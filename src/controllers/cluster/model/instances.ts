@@ -21,6 +21,7 @@ import {
   describePodProblem,
   podReadyCondition,
 } from "../../pod-problem.ts";
+import { isCopying } from "./catch-up.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 import {
   findEvidenceThatMysqldExited,
@@ -112,6 +113,8 @@ export function buildInstanceStatus(
   const before = previous?.find((instance) => instance.name === name);
   const since = before?.state === state && before.since || formatTime(now);
   const role = state === "Online" ? report?.role : undefined;
+  // The agent reports this reason between its copy actions. Keeping it yields one Event for all.
+  const waiting = report?.waiting?.reason ?? (isCopying(report) ? "Recovering" : undefined);
   return {
     name,
     ordinal,
@@ -121,7 +124,7 @@ export function buildInstanceStatus(
     ...(report?.serverVersion !== undefined && { version: report.serverVersion }),
     since,
     ...(message !== undefined && { message }),
-    ...(state !== "Unknown" && report?.waiting && { waiting: report.waiting.reason }),
+    ...(state !== "Unknown" && waiting !== undefined && { waiting }),
     ...(stopped !== undefined && { stopped }),
     ...(report !== undefined && report.mysqldRestarts > 0 && { restarts: report.mysqldRestarts }),
     ...(report?.sizing !== undefined && { sizes: formatSizes(report.sizing.values) }),
@@ -245,7 +248,8 @@ function describeReport(report: InstanceReport): string | undefined {
   const what = waiting !== undefined
     ? `${waiting.reason}: ${waiting.message}`
     : action && (action.attempt > 1 ? `${action.type}, attempt ${action.attempt}` : action.type);
-  return progress === undefined ? what : what === undefined ? progress : `${what}; ${progress}`;
+  if (what === undefined || progress === undefined) return what ?? progress;
+  return progress.startsWith(`${what}: `) ? progress : `${what}; ${progress}`;
 }
 
 /**

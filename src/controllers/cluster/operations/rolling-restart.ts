@@ -14,6 +14,7 @@ import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import type { KubeWrite } from "../../write/apply.ts";
+import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { mayTakeSettingsLive, RESTARTED_AT_ANNOTATION } from "../model/live-settings.ts";
 import { describePodProblem, sidecarsOf } from "../../pod-problem.ts";
@@ -220,6 +221,14 @@ function findReasonToWait(
   }
   const terminating = instances.find(({ pod }) => pod?.metadata.deletionTimestamp !== undefined);
   if (terminating !== undefined) return `Waiting for Pod ${terminating.name} to be replaced`;
+  const copying = instances.find(({ report }) => isCopying(report));
+  if (copying !== undefined) {
+    const { name } = copying;
+    const remedy = copying === first
+      ? `. If it needs the change to finish, delete Pod ${name}, which restarts a running clone`
+      : "";
+    return `Waiting for ${name} to finish its clone or catch-up, and to be ONLINE${remedy}`;
+  }
   const absent = instances.filter((instance) => instance !== first && instance.state !== "Online");
   if (absent.length > 0) {
     const names = absent.map(({ name }) => name).join(" and ");

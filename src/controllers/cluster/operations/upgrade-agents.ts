@@ -18,6 +18,7 @@ import {
 } from "../../../api/labels.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { KubeWrite } from "../../write/apply.ts";
+import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { containerStatusOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
@@ -61,7 +62,9 @@ export function planAgentUpgrade(
   });
   if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
   const areAllHealthy = members.length === instances.length &&
-    members.every(({ pod, state }) => state === "Online" && !isAgentRestarting(pod));
+    members.every(({ pod, report, state }) =>
+      state === "Online" && !isCopying(report) && !isAgentRestarting(pod)
+    );
   if (!areAllHealthy) return [];
   const primaries = members.filter(({ report }) => report?.role === "primary");
   const isMulti = parsed.ok && parsed.spec.multiPrimary;

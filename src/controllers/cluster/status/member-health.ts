@@ -88,14 +88,15 @@ export function isStartingAfterStop(
  * new member, because the new Pod has no agent report yet.
  */
 export function hasLostMembers(
-  { snapshot: { cluster }, absent, created }: ClusterConditionInput,
+  facts: ClusterConditionInput,
 ): boolean {
+  const { snapshot: { cluster }, absent, created } = facts;
   if (!created) return false;
   const before = cluster.status;
   if (isDegradedByLostMember(before)) return true;
   return absent.some((instance) =>
     before?.instances?.find(({ name }) => name === instance.name)?.state === "Online" ||
-    instance.report?.hasData && !isJoining(instance)
+    instance.report?.hasData && !isJoining(instance, facts)
   );
 }
 
@@ -110,11 +111,21 @@ const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];
 
 /**
  * True for a new member that is joining the group. Such a member already has data before it is
- * ONLINE and Ready, and must not be mistaken for a lost member.
+ * ONLINE and Ready, and must not be mistaken for a lost member. After a clone, it restarts, catches
+ * up and waits like a returning member, but the InnoDB Cluster metadata does not list it yet.
  */
-function isJoining({ state, report }: Instance): boolean {
-  return JOIN_ACTIONS.includes(report?.action?.type ?? "") ||
-    report?.state === "Online" && state === "Recovering";
+function isJoining(
+  { name, state, report }: Instance,
+  { online, snapshot: { cluster } }: ClusterConditionInput,
+): boolean {
+  if (JOIN_ACTIONS.includes(report?.action?.type ?? "")) return true;
+  if (report?.state === "Online") return state === "Recovering";
+  if (SEVERE_WAIT_REASONS.some((reason) => reason === report?.waiting?.reason)) return false;
+  const registered = online.flatMap((one) => one.report?.registered ?? []);
+  // No member reports the metadata during a change of the primary.
+  return registered.length > 0
+    ? !registered.includes(name)
+    : findCondition(cluster.status?.conditions, "Progressing")?.reason === "Joining";
 }
 
 export function hasFullOrStalledDisk({ report }: Instance): boolean {
