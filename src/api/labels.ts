@@ -69,6 +69,8 @@ export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 export const PROTECTED_BY_ANNOTATION = "mysql.oracle.com/protected-by";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
+/** On a Cluster, set by the user to "true": a member may restart although it outgrows its node. */
+export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */
 export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
 /** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */

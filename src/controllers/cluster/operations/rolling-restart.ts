@@ -10,16 +10,16 @@
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
-import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { mayTakeSettingsLive, RESTARTED_AT_ANNOTATION } from "../model/live-settings.ts";
-import { describePodProblem, sidecarsOf } from "../../pod-problem.ts";
+import { describePodProblem } from "../../pod-problem.ts";
 import { isServerResizing } from "./in-place/resize-memory.ts";
 import { canBeResizedInPlace } from "./in-place/resize-resources.ts";
+import { checkNodeCapacity } from "./node-capacity.ts";
 import {
   changePreventsRejoin,
   describeIgnoredMysqldSettings,
@@ -273,27 +273,6 @@ function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const { pending = [], pendingBy = seen } = first.report ?? {};
   return restartPriority(other) < restartPriority(first) && pending.some(isAppliedByRestart) &&
     seen !== undefined && seen !== pendingBy;
-}
-
-/**
- * Returns a message if the recreated Pod would request more than its current node can allocate.
- * Such a Pod may never start, because its volume may bind it to that node.
- */
-function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
-  const node = snapshot.nodes.get(pod.spec.nodeName ?? "");
-  const spec = ownedStatefulSet(snapshot)?.spec.template.spec ?? { containers: [] };
-  const running = [...spec.containers, ...sidecarsOf(spec)];
-  for (const [what, has] of Object.entries(node?.status?.allocatable ?? {})) {
-    const wanted = running.reduce(
-      (sum, { resources }) => sum + (quantityValue(resources?.requests?.[what] ?? 0) ?? 0),
-      0,
-    );
-    if (wanted > (quantityValue(has) ?? Infinity)) {
-      return `Rolling restart blocked: the Pod would request more ${what} than node ` +
-        `${node?.metadata.name} can allocate (${has}). Lower the request in spec.resources`;
-    }
-  }
-  return undefined;
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
   HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
+  LARGER_NODES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
@@ -311,23 +312,54 @@ t.test("Pods of earlier versions get the current spec hash, and are not restarte
   t.equal(plan.actions.length, 2);
 });
 
-t.test("a resource request above the node's allocatable capacity is refused", async (t) => {
-  const spec = { ...DATA_VOLUME, resources: { server: { requests: { memory: "9Ti" } } } };
-  const cluster = aCluster(spec, bootstrapped());
-  const placed = three.map((pod) => ({ ...pod, spec: { ...pod.spec, nodeName: "n1" } }));
+t.test("a request above the node's capacity is refused, unless the member is to move", async (t) => {
+  const resources = { server: { requests: { memory: "9Ti" } } };
+  const known = { key: "database", operator: "Exists" };
+  const placement = {
+    nodeName: "n1",
+    nodeSelector: { "kubernetes.io/os": "linux", "added-by": "admission" },
+    tolerations: [known, { key: "node.kubernetes.io/not-ready", operator: "Exists" }],
+  };
+  const pods = three.map((pod) => ({ ...pod, spec: { ...pod.spec, ...placement } }));
   const node = {
     ...{ apiVersion: "v1", kind: "Node", metadata: { name: "n1" } },
     status: { allocatable: { cpu: "2", memory: "8Gi" } },
   };
-  const live = liveObjects(cluster);
-  const snapshot = aSnapshot({ cluster, live, pods: placed, nodes: new Map([["n1", node]]) });
-  const plan = planCluster(snapshot, OPTIONS);
-  t.same(plan.actions.filter(({ type }) => type === "evict"), []);
-  const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
-  t.match(conditions.find(({ type }) => type === "Ready"), {
-    reason: "ChangeRefused",
-    message: /more memory than node n1 can allocate \(8Gi\)/,
-  });
+  const large = { matchExpressions: [{ key: "size", operator: "In", values: ["large"] }] };
+  const nodeAffinity = {
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [large] },
+  };
+  const rows: [name: string, spec: Spec, override: string, isRefused: boolean][] = [
+    ["the placement stays", { tolerations: [known] }, "", true],
+    ["another node selector", { nodeSelector: { size: "large" } }, "", false],
+    ["another node affinity", { affinity: { nodeAffinity } }, "", false],
+    [
+      "another toleration",
+      { tolerations: [known, { key: "large", operator: "Exists" }] },
+      "",
+      false,
+    ],
+    ["the override", {}, "true", false],
+    ["the override is off", {}, "false", true],
+  ];
+  for (const [name, spec, override, isRefused] of rows) {
+    const plain = aCluster({ ...DATA_VOLUME, resources, ...spec }, bootstrapped());
+    const annotations = override === "" ? {} : { [LARGER_NODES_ANNOTATION]: override };
+    const cluster = { ...plain, metadata: { ...plain.metadata, annotations } };
+    const live = liveObjects(cluster);
+    const snapshot = aSnapshot({ cluster, live, pods, nodes: new Map([["n1", node]]) });
+    const plan = planCluster(snapshot, OPTIONS);
+    if (!isRefused) {
+      t.equal(plan.trial?.state, "Running", `${name}: the preflight check starts`);
+      continue;
+    }
+    t.same(plan.actions, [], name);
+    const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
+    t.match(conditions.find(({ type }) => type === "Ready"), {
+      reason: "ChangeRefused",
+      message: /more memory than node n1 can allocate \(8Gi\).*move-to-larger-nodes=true/,
+    }, name);
+  }
 });
 
 t.test("reverting spec.version is refused once a member runs the newer series", async (t) => {
