@@ -69,6 +69,11 @@ export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 export const PROTECTED_BY_ANNOTATION = "mysql.oracle.com/protected-by";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
+/**
+ * On a Cluster, set by the user: nodes whose machines are powered off, separated by commas. It
+ * replaces the out-of-service taint where the Node is deleted or the operator cannot read it.
+ */
+export const POWERED_OFF_ANNOTATION = "mysql.oracle.com/powered-off";
 /** On a Cluster, set by the user to "true": a member may restart although it outgrows its node. */
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */

@@ -2,6 +2,8 @@
 // transactions, and a permanent loss of quorum. Both publish a plan and wait for its approval.
 
 import t, { type Test } from "tap";
+import type { Cluster } from "../../src/api/cluster/cluster.ts";
+import { POWERED_OFF_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import {
   condition,
@@ -14,9 +16,10 @@ import {
   waitUntilRight,
 } from "./database.ts";
 import { approve, approveSomethingElse, changesNothing, errantFile, planFor } from "./approval.ts";
+import { getClusterStatus } from "./backups.ts";
 import { writeByHand } from "./out-of-band.ts";
 import { loseVolume, nodeOf, powerOff, powerOn } from "./faults.ts";
-import { kubectl } from "./kubectl.ts";
+import { kubectl, kubectlJson } from "./kubectl.ts";
 import { operatorPods } from "./operator.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { standingCluster } from "./shared-cluster.ts";
@@ -38,9 +41,16 @@ t.test("a recovery that could lose rows waits for approval", async (t) => {
   await t.test("a member with errant transactions is fenced, saved and recloned", (t) =>
     diverged(t, database));
   // Guarantee: missing-member
-  await t.test("after a permanent loss of quorum, the group reboots from the survivor", (t) =>
-    majorityLost(t, database));
+  await t.test("with two deleted Nodes, the group reboots from the survivor", (t) =>
+    majorityLost(t, database, deleteNodes));
+  // This comes last, because the member with the new volume may share a node afterwards.
+  await t.test("with a tainted node and a lost volume, the group reboots from the survivor", (t) =>
+    majorityLost(t, database, taintAndLoseVolume));
 });
+
+type Place = { readonly pod: string; readonly node: string };
+/** Proves that the two lost members have stopped. */
+type Proof = (t: Test, database: Database, lost: readonly [Place, Place]) => Promise<void>;
 
 async function diverged(t: Test, database: Database): Promise<void> {
   const [pod = ""] = await secondariesOf(database);
@@ -73,15 +83,20 @@ async function isFenced(database: Database, pod: string): Promise<void> {
   });
 }
 
-async function majorityLost(t: Test, database: Database): Promise<void> {
+async function majorityLost(t: Test, database: Database, prove: Proof): Promise<void> {
   const { survivor, lost } = await survivorAndLost(database);
-  const [tainted, replaced] = lost;
-  if (!tainted || !replaced) throw new Error("the members do not run on three nodes");
+  const [first, second] = lost;
+  if (!first || !second || first.node === second.node) {
+    throw new Error("the members do not run on three nodes");
+  }
   await powerOff(...lost.map(({ node }) => node));
   let off = true;
   const on = async () => {
     if (!off) return;
-    await kubectl(["patch", "node", tainted.node, "--patch", '{"spec":{"taints":[]}}']);
+    if (await kubectl(["get", "node", first.node, "--ignore-not-found"]) !== "") {
+      await kubectl(["patch", "node", first.node, "--patch", '{"spec":{"taints":[]}}']);
+    }
+    // A kubelet whose Node was deleted registers it again.
     await powerOn(...lost.map(({ node }) => node));
     off = false;
   };
@@ -97,11 +112,7 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
     { status: 1, stderr: /waits for proof/ },
   );
 
-  await kubectl(["taint", "node", tainted.node, "node.kubernetes.io/out-of-service=off:NoExecute"]);
-  await waitFor(`Kubernetes has replaced ${tainted.pod}`, 90_000, async () => {
-    return await nodeOf(database, tainted.pod).catch(String) === "" || "not yet";
-  });
-  await loseVolume(database, replaced.pod);
+  await prove(t, database, [first, second]);
   const offered = await planFor(database, { reason: "CompleteOutage" });
   const fates = {
     [survivor]: "Seed",
@@ -130,6 +141,62 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
       safety(`${name} has every row of the survivor`),
     );
   }
+  await waitFor("no node is stated to be powered off", 30_000, async () => {
+    const { metadata } = await kubectlJson<Cluster>([
+      "-n",
+      database.namespace,
+      "get",
+      "mysqlcluster",
+      database.name,
+    ]);
+    return metadata.annotations?.[POWERED_OFF_ANNOTATION] ?? true;
+  });
+}
+
+async function taint(database: Database, { node, pod }: Place): Promise<void> {
+  await kubectl(["taint", "node", node, "node.kubernetes.io/out-of-service=off:NoExecute"]);
+  await waitUntilUnscheduled(database, pod);
+}
+
+function waitUntilUnscheduled(database: Database, pod: string): Promise<void> {
+  // Kubernetes collects the Pods of a deleted Node after about a minute.
+  return waitFor(`Kubernetes has replaced ${pod}`, 150_000, async () => {
+    return await nodeOf(database, pod).catch(String) === "" || "not yet";
+  });
+}
+
+async function taintAndLoseVolume(
+  _: Test,
+  database: Database,
+  [tainted, replaced]: readonly [Place, Place],
+): Promise<void> {
+  await taint(database, tainted);
+  await loseVolume(database, replaced.pod);
+}
+
+/** One Node is deleted after it was tainted, and the other without a taint. */
+async function deleteNodes(
+  t: Test,
+  database: Database,
+  [tainted, plain]: readonly [Place, Place],
+): Promise<void> {
+  const instanceOf = async ({ pod }: Place) =>
+    (await getClusterStatus(database)).instances?.find(({ name }) => name === pod);
+  await taint(database, tainted);
+  await waitFor(`the proof for ${tainted.pod}`, 30_000, async () => {
+    return (await instanceOf(tainted))?.stopped !== undefined || "none";
+  });
+  await kubectl(["delete", "node", tainted.node, plain.node]);
+  await waitUntilUnscheduled(database, plain.pod);
+  const statement = new RegExp(`kubectl (annotate [^;]*?powered-off=${plain.node})`);
+  const { message } = await planFor(database, { reason: "CompleteOutage", message: statement });
+  t.equal(
+    (await instanceOf(plain))?.stopped,
+    undefined,
+    safety("a deleted Node alone is no proof"),
+  );
+  t.match((await instanceOf(tainted))?.stopped, /has the taint/, "the taint outlives its Node");
+  await kubectl(statement.exec(message)?.[1]?.split(" ") ?? []);
 }
 
 /** The survivor is where the operator runs: Kubernetes would move that only after five minutes. */

@@ -18,6 +18,7 @@ import {
 } from "./operations/in-place/expand-volumes.ts";
 import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
 import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
+import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
 import { planRestartPreflightCheck } from "./operations/preflight.ts";
 import {
   findStuckOutdatedPods,
@@ -165,6 +166,12 @@ const OPERATIONS: readonly Operation[] = [
       const actions = planVolumeClaimExpansion(snapshot, effective.context.spec);
       return { actions, needsPolling: actions.length > 0 };
     },
+  },
+  {
+    name: "clear outdated statements that a node is powered off",
+    plan: ({ snapshot, instances }) => ({
+      actions: planPoweredOffNodeRemoval(snapshot, instances),
+    }),
   },
   {
     name: "protect members that copy or recover data from autoscalers",

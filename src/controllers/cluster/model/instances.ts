@@ -10,11 +10,12 @@ import { AGENT_IMAGE_ANNOTATION, REPLACED_AGENT_ID_ANNOTATION } from "../../../a
 import { formatBinaryQuantity } from "../../../api/quantity.ts";
 import type { InstanceStatus } from "../../../api/cluster/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../../api/agent/instance-report.ts";
+import { listUnprovenMembers } from "../../../api/agent/recovery-plan.ts";
 import { ordinalOf, podName } from "../../../api/names.ts";
 import { isReadyIgnoringSidecars, unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { isOlderView } from "../../../mysql/replication/view-id.ts";
-import type { Node, Pod } from "../../../api/kinds.ts";
+import type { Pod } from "../../../api/kinds.ts";
 import {
   areAllContainersReady,
   containerStatusOf,
@@ -24,6 +25,7 @@ import {
 import { isCopying } from "./catch-up.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 import {
+  classifyMemberWithoutNode,
   findEvidenceThatMysqldExited,
   lastNodeOf,
   membersMarkedAbsentInRecoveryPlans,
@@ -94,14 +96,30 @@ export function deriveInstances(
   );
   return unverified
     .map((instance) => checkAgainstPeers(instance, unverified))
-    .map((instance) => absent.has(instance.name) ? withStopEvidence(instance, nodes) : instance)
+    .map((instance) =>
+      absent.has(instance.name) ? withStopEvidence(instance, { cluster, nodes, reports }) : instance
+    )
     .sort((a, b) => a.ordinal - b.ordinal);
 }
 
-function withStopEvidence(instance: Instance, nodes: ReadonlyMap<string, Node>): Instance {
-  const { node = "", pod } = instance;
-  const stopped = findEvidenceThatMysqldExited(pod, nodes.get(node));
-  return stopped === undefined ? instance : { ...instance, stopped };
+function withStopEvidence(
+  instance: Instance,
+  { cluster, nodes, reports }: Pick<ClusterSnapshot, "cluster" | "nodes" | "reports">,
+): Instance {
+  const { message, name, node, pod } = instance;
+  if (node === undefined) return instance;
+  if (nodes.has(node)) {
+    const stopped = findEvidenceThatMysqldExited(pod, nodes.get(node));
+    return stopped === undefined ? instance : { ...instance, stopped };
+  }
+  const verdict = classifyMemberWithoutNode({ ...instance, node }, cluster);
+  if ("stopped" in verdict) return { ...instance, ...verdict };
+  // The agents need no evidence for a member that answers with a new volume.
+  const isNeeded = [...reports.values()].some(({ plan }) =>
+    plan !== undefined && listUnprovenMembers(plan).includes(name)
+  );
+  if (!isNeeded) return instance;
+  return { ...instance, message: [message ?? [], verdict.remedy].flat().join("; ") };
 }
 
 /** Builds an entry of status.instances. `since` changes only when the state changes. */

@@ -2,11 +2,12 @@
 
 import t from "tap";
 import type { Node, Pod } from "../../../../../src/api/kinds.ts";
+import { POWERED_OFF_ANNOTATION } from "../../../../../src/api/labels.ts";
 import type { RecoveryPlan } from "../../../../../src/api/agent/recovery-plan.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
 import { findEvidenceThatMysqldExited } from "../../../../../src/controllers/cluster/model/stop-proof.ts";
-import { aCluster, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "../builders.ts";
+import { aCluster, anOnlinePod, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "../builders.ts";
 
 const node = (ready: "True" | "False" | "Unknown", taint?: string): Node => ({
   apiVersion: "v1",
@@ -123,6 +124,85 @@ t.test("the taint stays a proof after Kubernetes has deleted the Pod, until the 
   t.match(next({ ...aPod(2), spec }), /has the taint/, "a Pod without a node");
   t.equal(next({ ...aPod(2), spec: { ...spec, nodeName: "node-3" } }), undefined);
   t.equal(next(), undefined, "that Pod may still run after it is deleted");
+});
+
+type LostNode = {
+  readonly pod?: Pod;
+  readonly stated?: string;
+  readonly before?: string | undefined;
+  readonly node?: Node;
+};
+
+/** One reconcile while a plan waits for proof that main-2, last seen on node-2, has stopped. */
+function afterLossOfNode({ before, node, pod, stated }: LostNode) {
+  const members = plan.members.map((one) =>
+    one.fate === "Absent" ? { ...one, stopped: false } : one
+  );
+  const reporting = aPod(0, { report: { state: "Offline", plan: { ...plan, members } } });
+  const stored = { name: "main-2", ordinal: 2, state: "Down", node: "node-2" } as const;
+  const instances = [{ ...stored, ...(before !== undefined && { stopped: before }) }];
+  const plain = aCluster({}, bootstrapped({ instances }));
+  const annotations = stated === undefined ? {} : { [POWERED_OFF_ANNOTATION]: stated };
+  const snapshot = aSnapshot({
+    cluster: { ...plain, metadata: { ...plain.metadata, annotations } },
+    pods: [reporting, pod ?? []].flat(),
+    nodes: new Map(node && [[node.metadata.name, node]]),
+  });
+  const clusterPlan = planCluster(snapshot, OPTIONS);
+  const status = deriveClusterStatus({ snapshot, plan: clusterPlan, now: NOW });
+  const patches = clusterPlan.actions.filter(({ object }) => object.kind === "Cluster");
+  return { instance: status.instances?.[2], patches: patches.map(({ body }) => body) };
+}
+
+const on = (nodeName: string, pod: Pod): Pod => ({ ...pod, spec: { ...pod.spec, nodeName } });
+
+t.test("a deleted or unreadable Node is a proof only with an administrator's statement", async (t) => {
+  const taint = findEvidenceThatMysqldExited(undefined, node("Unknown", OUT_OF_SERVICE));
+  const exit = findEvidenceThatMysqldExited(container(ENDED), node("True"));
+  const stated = "node-2";
+  const rows: [name: string, facts: LostNode, proof: RegExp | undefined, message?: RegExp][] = [
+    ["no statement", {}, undefined, /node-2 is deleted.*mysqlcluster main \S+powered-off=node-2$/],
+    ["another node is named", { stated: "node-22" }, undefined, /powered-off=node-22,node-2$/],
+    ["its Pod is gone", { stated: "node-1, node-2" }, /names its node node-2/],
+    ["its new Pod has no node", { stated, pod: aPod(2) }, /names its node/],
+    ["its Pod is stopping", { stated, pod: on("node-2", aPod(2, { leaving: true })) }, /names its/],
+    [
+      "its Pod could start again",
+      { stated, pod: container(RUNNING) },
+      undefined,
+      /Delete Pod main-2/,
+    ],
+    ["its new Pod is on another node", { stated, pod: on("node-3", aPod(2)) }, undefined],
+    ["the Node is back", { stated, node: node("True") }, undefined],
+    ["the Node can be tainted", { stated, node: node("Unknown") }, undefined],
+    ["the Node was deleted with its taint", { before: taint }, /has the taint/],
+    ["the taint was removed", { before: taint, node: node("Unknown") }, undefined],
+    [
+      "it has a new Pod there since the taint",
+      { before: taint, pod: container(RUNNING) },
+      undefined,
+    ],
+    ["the kubelet may have restarted mysqld", { before: exit }, undefined],
+  ];
+  for (const [name, facts, proof, message] of rows) {
+    const { instance } = afterLossOfNode(facts);
+    if (proof === undefined) t.equal(instance?.stopped, undefined, name);
+    else t.match(instance?.stopped, proof, name);
+    if (message !== undefined) t.match(instance?.message, message, name);
+  }
+});
+
+t.test("a statement is cleared once no missing member was last on that node", async (t) => {
+  const rows: [name: string, facts: LostNode, left?: string | null][] = [
+    ["the member is missing", { stated: "node-2" }],
+    ["the member is back", { stated: "node-2", pod: on("node-2", anOnlinePod(2)) }, null],
+    ["the member has moved", { stated: "node-2", pod: on("node-3", aPod(2)) }, null],
+    ["one name is unknown", { stated: "node-2,nod-1" }, "node-2"],
+  ];
+  for (const [name, facts, left] of rows) {
+    const patch = { metadata: { annotations: { [POWERED_OFF_ANNOTATION]: left } } };
+    t.strictSame(afterLossOfNode(facts).patches, left === undefined ? [] : [patch], name);
+  }
 });
 
 t.test("an instance's message shows its current action and clone progress", (t) => {
