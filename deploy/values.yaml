@@ -14,6 +14,9 @@ imagePullSecrets: []
 replicas: 2
 # Watch only these namespaces, with a Role in each instead of ClusterRoles. They must exist.
 watchNamespaces: []
+# With watchNamespaces, set to true to add a ClusterRole that can only get Nodes. The operator then
+# sees the out-of-service taint, and the nodes' zones and capacity.
+readNodes: false
 backups:
   # Set to false to omit the Backup CRD and run beside Oracle's operator.
   enabled: true

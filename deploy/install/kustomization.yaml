@@ -45,3 +45,6 @@ patches:
   - target: { kind: ClusterRoleBinding, name: mysql-operator-owners }
     patch: |
       - { op: replace, path: /metadata/name, value: mysql-cluster-operator-owners }
+  - target: { kind: ClusterRoleBinding, name: mysql-operator-nodes }
+    patch: |
+      - { op: replace, path: /metadata/name, value: mysql-cluster-operator-nodes }

@@ -9,6 +9,9 @@
 {{- $files := list }}
 {{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/deployment.yaml" }}
 {{- $names = append $names (ternary "everywhere/rbac.yaml" "namespaced/leader.yaml" (empty .Values.watchNamespaces)) }}
+{{- if and .Values.watchNamespaces .Values.readNodes }}
+{{- $names = append $names "read-nodes/role.yaml" }}
+{{- end }}
 {{- range $names }}
 {{- $files = append $files (dict "name" .) }}
 {{- end }}

@@ -1,6 +1,6 @@
 // Helm installs what `kubectl apply -k deploy` applies, its values reach where they belong, and a release holds both.
 
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import t from "tap";
 import { parse, parseAllDocuments } from "yaml";
@@ -64,6 +64,29 @@ t.test("the chart is what kustomize makes", (t) => {
   }
   const { appVersion, version } = parse(text(helm, "show", "chart", "deploy"));
   t.strictSame([appVersion, version], [packageJson.version, packageJson.version]);
+  t.end();
+});
+
+t.test("the role for reading Nodes is bound to the operator in both installations", (t) => {
+  const folder = temporaryFolder(t);
+  cpSync(join(ROOT, "deploy"), folder, { recursive: true });
+  const file = join(folder, "install/kustomization.yaml");
+  const variant = "resources: [../namespaced, ../read-nodes]";
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^resources: .*/m, variant));
+  const namespace = "mysql-cluster-operator";
+  const installations = [
+    objectsOf(text(kubectl, "kustomize", dirname(file))),
+    chart(namespace, ["watchNamespaces={databases}", "readNodes=true"]),
+  ];
+  for (const objects of installations) {
+    const bindings = Object.values(objects).filter(({ kind }) => kind === "ClusterRoleBinding");
+    t.strictSame(bindings.map(({ subjects }) => subjects), [
+      [{ kind: "ServiceAccount", name: "mysql-operator", namespace }],
+    ]);
+    t.strictSame(objects[`ClusterRole/${bindings[0].roleRef.name}`].rules, [
+      { apiGroups: [""], resources: ["nodes"], verbs: ["get"] },
+    ]);
+  }
   t.end();
 });
 

@@ -143,3 +143,7 @@ t.test("deploy/namespaced binds no ClusterRole to the operator", async (t) => {
     .filter(({ kind }) => kind.endsWith("RoleBinding"));
   t.strictSame(bindings, []);
 });
+
+t.test("deploy/read-nodes adds only what a namespaced installation lacks", async (t) => {
+  t.strictSame([...rightsOf(rulesOf("deploy/read-nodes/role.yaml"))], ["/nodes get"]);
+});
