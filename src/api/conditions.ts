@@ -151,6 +151,7 @@ const OPERATOR_REASONS = {
   AgentVersionDiffers: "an agent runs another version than the operator",
   EvenMembers: "one member fewer would tolerate as many failures",
   SingleMember: "a single member tolerates no failure",
+  MembersNotSpread: "the failure of one zone or node would cost the group its quorum",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   SourceNotVerified: "without replica.source.caBundle, an impostor could obtain the password",
   MixedVersions: "the members run different versions",

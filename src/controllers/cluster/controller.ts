@@ -22,6 +22,7 @@ import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { SecretKeyNamesCache } from "../seen-secrets.ts";
 import { WATCHED_OWNED_KINDS } from "./model/owned-objects.ts";
+import { NodeZoneCache } from "./observe/nodes.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { ClusterPlanOptions } from "./plan.ts";
 import { type ClusterReconcileContext, reconcileCluster } from "./reconcile.ts";
@@ -53,6 +54,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     recent: new WriteResponseCache(clock),
     overruled: new WebhookMutationCache(clock),
     secrets: new SecretKeyNamesCache(clock, plan.resyncMs),
+    zones: new NodeZoneCache(clock, plan.resyncMs),
   };
   const controller = new Controller({
     ...options,

@@ -119,6 +119,8 @@ export type ClusterSnapshot = {
    * outage. Empty if the operator has no permission to read Nodes.
    */
   readonly nodes: ReadonlyMap<string, Node>;
+  /** The zones of the members' last nodes, by node name, as far as they are known. */
+  readonly zones?: ReadonlyMap<string, string>;
 };
 
 /** The Cluster's existing StatefulSet; undefined if it is missing or has another owner. */

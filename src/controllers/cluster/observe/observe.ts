@@ -22,7 +22,6 @@ import {
   type ConfigMap,
   configMaps,
   type Node,
-  nodes,
   type Pod,
   pods,
   secrets,
@@ -60,6 +59,7 @@ import { fetchClaimsToDelete, fetchNamedClaims, fetchPodsBlockingClaimDeletion }
 import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { lastNodeOf, membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
+import { getNodes, type NodeZoneCache } from "./nodes.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
 import { agentReportsByPod, dropPendingSettingsOfOutdatedConfig } from "./reports.ts";
 
@@ -76,6 +76,7 @@ export type ClusterSnapshotSources = {
   readonly recent: WriteResponseCache;
   readonly overruled: WebhookMutationCache;
   readonly secrets: SecretKeyNamesCache;
+  readonly zones: NodeZoneCache;
 };
 
 /** The name of the Pod cache index that finds Pods by their Cluster's `namespace/name`. */
@@ -133,10 +134,13 @@ export async function readClusterSnapshot(
       signal,
     );
   const reading = { spec: parsed.spec, getSecret, signal };
-  const [live, { missingReferences, userText }, nodes, configChanges] = await Promise.all([
+  const members = [...pods.map(({ metadata }) => metadata), ...cluster.status?.instances ?? []];
+  const lastNodes = members.flatMap((member) => lastNodeOf(member.name, seen) ?? []);
+  const [live, { missingReferences, userText }, nodes, zones, configChanges] = await Promise.all([
     observeExistingObjects(observer, cluster, reading),
     checkReferencedObjects(observer.client, cluster, { ...reading, running: stored }),
     observeNodes(observer.client, seen, signal),
+    observer.zones.get(observer.client, lastNodes, signal),
     observeConfigChanges(observer.client, seen, { spec: parsed.spec, signal }),
   ]);
   const statefulSet = live.get(kindAndNameKey(statefulSets.kind, statefulSetName(name))) as
@@ -190,6 +194,7 @@ export async function readClusterSnapshot(
     usedSecretCache,
     podsBlockingClaimDeletion,
     nodes: new Map([...nodes, ...restart.nodes]),
+    zones,
     preflightPod: restart.preflightPod,
     ...(backup !== undefined && { restore: backup }),
     ...(restoring !== undefined && { restoring }),
@@ -229,22 +234,6 @@ async function observeNodes(
     [...absent].flatMap((name) => lastNodeOf(name, seen) ?? []),
     signal,
   );
-}
-
-async function getNodes(
-  client: KubeClient,
-  names: readonly string[],
-  signal: AbortSignal,
-): Promise<Map<string, Node>> {
-  const found = await Promise.all([...new Set(names)].map(async (name) => {
-    try {
-      return await client.of(nodes).get({ name }, signal) ?? [];
-    } catch (error) {
-      if (isForbidden(error)) return []; // a namespaced Role cannot grant access to Nodes
-      throw error;
-    }
-  }));
-  return new Map(found.flat().map((node) => [node.metadata.name, node]));
 }
 
 async function observeConfigChanges(

@@ -17,6 +17,7 @@ import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { describeAgentVersions } from "./agent-versions.ts";
+import { describeSharedFailureDomains } from "./spread.ts";
 
 export type Problem = {
   readonly reason: ConditionReason;
@@ -29,6 +30,7 @@ type ProblemInput = {
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
   readonly members: number;
+  readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
   /** The reported state, even if it predates the spec, because an edit alone ends no failure. */
@@ -65,6 +67,9 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...backupsDisabled(plan),
     ...redundancyWarnings(observed),
     ...describeAgentVersions(observed).map((message) => warning("AgentVersionDiffers", message)),
+    ...describeSharedFailureDomains(observed).map((message) =>
+      warning("MembersNotSpread", message)
+    ),
   ];
   return problems.toSorted((a, b) =>
     EFFECTS_BY_SEVERITY.indexOf(a.effect) - EFFECTS_BY_SEVERITY.indexOf(b.effect)

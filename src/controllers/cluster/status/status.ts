@@ -68,6 +68,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     plan,
     instances,
     members,
+    zones: snapshot.zones,
     archiving,
     replica: replica?.status,
     now,
