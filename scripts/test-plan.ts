@@ -220,6 +220,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
           "volumes",
           "startup-failures",
           "name-collisions",
+          "job-evictions",
           "secrets",
         ),
       },

@@ -12,6 +12,7 @@ tests:
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="off", type="Available", reason="Stopped"}', values: "0x31" }
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="off", type="Ready", reason="Stopped"}', values: "0x31" }
       - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="good", reason="SingleMember"}', values: "1x31" }
+      - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="good", reason="MembersNotSpread"}', values: "1x31" }
       - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="full", reason="ConnectionsExhausted"}', values: "1x31" }
       - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="odd", reason="DataDiffers"}', values: "1x31" }
       - { series: 'mysql_operator_cluster_differing_servers{namespace="db", cluster="odd"}', values: "1x31" }

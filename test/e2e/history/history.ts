@@ -29,6 +29,7 @@ const EVENTS_TIMEOUT_MS = 60_000;
 const HARMLESS = [
   "SingleMember",
   "EvenMembers",
+  "MembersNotSpread",
   "NoBackup",
   "ArchiveLate",
   "VolumeSpaceLow", // Restores that keep the previous data can fill most of the small volumes

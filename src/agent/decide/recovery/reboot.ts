@@ -214,8 +214,9 @@ function rebootWithApproval(
     const message =
       `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. A recovery plan ` +
       "needs proof that such a member has stopped. If its node is powered off, give the node the " +
-      "taint node.kubernetes.io/out-of-service. If its data is permanently lost, delete its " +
-      "volume claim and Pod";
+      "taint node.kubernetes.io/out-of-service, or if the Node is deleted, name it in the " +
+      "Cluster's annotation mysql.oracle.com/powered-off. If its data is permanently lost, " +
+      "delete its volume claim and Pod";
     return { ...wait("CompleteOutage", message), plan };
   }
   if (!isPlanApproved(plan, cluster)) {
