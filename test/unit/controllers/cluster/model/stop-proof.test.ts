@@ -7,7 +7,16 @@ import type { RecoveryPlan } from "../../../../../src/api/agent/recovery-plan.ts
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
 import { findEvidenceThatMysqldExited } from "../../../../../src/controllers/cluster/model/stop-proof.ts";
-import { aCluster, anOnlinePod, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "../builders.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "../builders.ts";
 
 const node = (ready: "True" | "False" | "Unknown", taint?: string): Node => ({
   apiVersion: "v1",
@@ -145,6 +154,7 @@ function afterLossOfNode({ before, node, pod, stated }: LostNode) {
   const annotations = stated === undefined ? {} : { [POWERED_OFF_ANNOTATION]: stated };
   const snapshot = aSnapshot({
     cluster: { ...plain, metadata: { ...plain.metadata, annotations } },
+    live: liveObjects(plain),
     pods: [reporting, pod ?? []].flat(),
     nodes: new Map(node && [[node.metadata.name, node]]),
   });

@@ -314,7 +314,7 @@ t.test("Pods of earlier versions get the current spec hash, and are not restarte
 
 t.test("a request above the node's capacity is refused, unless the member is to move", async (t) => {
   const resources = { server: { requests: { memory: "9Ti" } } };
-  const known = { key: "database", operator: "Exists" };
+  const known = { key: "database", operator: "Exists" } as const;
   const placement = {
     nodeName: "n1",
     nodeSelector: { "kubernetes.io/os": "linux", "added-by": "admission" },

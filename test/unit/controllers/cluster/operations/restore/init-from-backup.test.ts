@@ -166,7 +166,9 @@ t.test("a corrected spec starts a new Job", async (t) => {
   t.equal(evictions(aTry("restore", 1)).length, 0, "an outdated Job may finish its download");
   t.equal(evictions(failed, aTry("restore", 2)).length, 1, "a failing outdated Job is ended");
   t.match(
-    pass({ ...first("running"), pods: [failed] }, until).plan.actions,
+    pass({ ...first("running"), pods: [failed] }, until).plan.actions.filter(({ object }) =>
+      object.kind === "Job"
+    ),
     [{ type: "patch", body: { spec: { activeDeadlineSeconds: 1 } } }],
     "also between two attempts",
   );
