@@ -5,6 +5,7 @@ import t from "tap";
 import { clusters } from "../../src/api/group.ts";
 import { jobs, type Pod, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
+import { resourcePath } from "../../src/kube/resource.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const TIMEOUT_MS = 120_000;
@@ -163,6 +164,30 @@ for (const [name, inject, why] of FAILURES) {
     await operator.stop();
   });
 }
+
+await t.test("a copy with two attempts survives two evictions", async (t) => {
+  const { args, namespace } = await approvedStandby("evicted");
+  const operator = world.operator(t, args);
+  for (let round = 0; round < 2; round++) {
+    await untilPod(namespace, true);
+    const metadata = { namespace, name: (await findPod(namespace, true))?.metadata.name ?? "" };
+    await client.raw({
+      what: "evict the Job's Pod",
+      method: "POST",
+      path: resourcePath(pods, { ...metadata, subresource: "eviction" }),
+      query: {},
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ apiVersion: "policy/v1", kind: "Eviction", metadata }),
+    }, LIMIT);
+    await waitFor("the Pod's end", TIMEOUT_MS, async () => {
+      return (await findPod(namespace, true))?.metadata.name !== metadata.name || "it exists";
+    });
+  }
+  await untilPod(namespace, true);
+  const [job] = await world.list(jobs, namespace);
+  t.strictSame([job?.spec.backoffLimit, job?.status?.failed], [1, undefined]);
+  await operator.stop();
+});
 
 await t.test("a first copy that keeps failing is replaced when its source is corrected", async (t) => {
   const operator = world.operator(t, ["--namespace=corrected"]);
