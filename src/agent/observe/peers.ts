@@ -97,6 +97,16 @@ export async function openPeerSession(
   });
 }
 
+/** Runs `work` on a new session to a peer. @throws SqlError */
+export async function withPeerSession<T>(
+  address: string,
+  options: PeerConnectionOptions,
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
+  const session = await openPeerSession(address, options);
+  return await work(session).finally(() => session.close());
+}
+
 /** Splits `host:port`. */
 export function parseAddress(address: string): Endpoint {
   const colon = address.lastIndexOf(":");

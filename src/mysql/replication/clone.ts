@@ -26,6 +26,20 @@ export async function markForClone(session: Session): Promise<void> {
   );
 }
 
+/** Whether the session's account may clone this server. @throws SqlError */
+export async function mayCloneServer(session: Session): Promise<boolean> {
+  const rows = await session.query(
+    `SELECT 1 FROM mysql.global_grants
+      WHERE PRIV = 'BACKUP_ADMIN' AND CONCAT(USER, '@', HOST) = CURRENT_USER()`,
+  );
+  return rows.length > 0;
+}
+
+/** Run it on a primary only. @throws SqlError */
+export async function grantClonePrivilege(session: Session): Promise<void> {
+  await session.query("GRANT BACKUP_ADMIN ON *.* TO CURRENT_USER()");
+}
+
 /**
  * Runs CLONE until it ends or the connection is lost. A successful clone restarts the server, so
  * only the restarted server can tell whether the clone is complete.

@@ -9,13 +9,16 @@ import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channe
 import {
   cancelClone,
   cloneInstance,
+  grantClonePrivilege,
   markForClone,
+  mayCloneServer,
   readCloneStatus,
 } from "../../../mysql/replication/clone.ts";
 import { type Session, SqlError } from "../../../mysql/session.ts";
 import { eraseGroupState } from "../../../mysql/statements.ts";
 import { type Facts, isOnline, stateOf } from "../../decide/facts.ts";
-import { openPeerSession, parseAddress } from "../../observe/peers.ts";
+import { findRunningGroup } from "../../decide/group.ts";
+import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 import { type ActionContext, ActionError, assertLeaseHeld, requireServerUp } from "../call.ts";
 import { readTrustedCaFile, stopGroupThreads, waitForNextPoll } from "./steps.ts";
 
@@ -35,6 +38,7 @@ export async function cloneFrom(
   await local.withSession(async (session) => {
     const statement: CloneStatement = { isRunning: false };
     if (requireServerUp(facts).data?.cloneDonor === undefined) {
+      await assertMayClone(donor, facts, context);
       const account = await login();
       await stopGroupThreads(session, facts);
       await removeCatchUpChannel(session);
@@ -53,6 +57,17 @@ export async function cloneFrom(
     await permit.release();
     await watchClone(donor, statement, context);
   });
+}
+
+// During an upgrade, the primary's agent may be too old to grant the privilege, and is replaced only
+// after this member has joined.
+async function assertMayClone(donor: string, facts: Facts, { options }: ActionContext): Promise<void> {
+  if (await withPeerSession(donor, options, mayCloneServer)) return;
+  const group = findRunningGroup(facts);
+  if (group.type === "group" && group.primary !== undefined) {
+    await withPeerSession(group.primary, options, grantClonePrivilege);
+  }
+  throw new ActionError("unreachable", `the agents' account has no BACKUP_ADMIN on ${donor} yet`);
 }
 
 /** This agent's CLONE statement. It can fail before the server has a status for it. */
@@ -100,8 +115,7 @@ async function observeDonor(
   { options }: ActionContext,
 ): Promise<"online" | "left" | "unknown"> {
   try {
-    const session = await openPeerSession(donor, options);
-    const member = await readMemberFacts(session).finally(() => session.close());
+    const member = await withPeerSession(donor, options, readMemberFacts);
     if (isOnline(member)) return "online";
     return stateOf(member) === "ONLINE" ? "unknown" : "left";
   } catch (error) {

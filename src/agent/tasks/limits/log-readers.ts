@@ -14,7 +14,7 @@ import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
 import { internalGtids } from "../../replica/facts.ts";
 import { ownEndpoint, podNameOfMember } from "../../settings.ts";
-import { openPeerSession, parseAddress } from "../../observe/peers.ts";
+import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 
 export type PeerAndArchiveGtidTrackerOptions = ContextFields<
   "identity" | "login" | "open" | "clock" | "log"
@@ -112,9 +112,8 @@ export class PeerAndArchiveGtidTracker {
     return [executed, received].filter((set) => set !== "").join(",");
   }
 
-  async #readData(address: string): Promise<DataFacts> {
-    const session = await openPeerSession(address, this.#options);
-    return await readGtidsAndMetadata(session).finally(() => session.close());
+  #readData(address: string): Promise<DataFacts> {
+    return withPeerSession(address, this.#options, readGtidsAndMetadata);
   }
 
   #refresh(name: string, readGtids: ReadGtids): Promise<void> {

@@ -30,7 +30,10 @@ async function clone(end: End, ca?: string): Promise<{ steps: string[]; error?: 
     cluster: {},
     clock: { ...systemClock, sleep: () => new Promise(setImmediate) },
     login: async () => ({ user: "agent", password: new Secret("x"), ca }),
-    open: () => Promise.reject(new SqlError("refused", { refused: true })),
+    open: async () => {
+      if (steps.length > 0) throw new SqlError("refused", { refused: true });
+      return { query, close() {} };
+    },
   };
   const permit = { isStillHeld: () => true, release: async () => steps.push("release the Lease") };
   return await cloneFrom(DONOR, out(), { options, permit } as unknown as ActionContext)
