@@ -1,6 +1,6 @@
 // An object store in a directory, used for backups on a PersistentVolumeClaim.
 
-import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
+import { mkdir, open, opendir, readdir, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import {
   assertValidObjectKey,
@@ -32,8 +32,12 @@ export class FolderStore implements ObjectStore {
   ): Promise<void> {
     const path = this.#pathOf(key);
     await this.#try("write", key, async () => {
-      await mkdir(dirname(path), { recursive: true });
-      const file = await open(path + UNFINISHED_SUFFIX, "w", 0o640);
+      const create = async () => {
+        await mkdir(dirname(path), { recursive: true });
+        return await open(path + UNFINISHED_SUFFIX, "w", 0o640);
+      };
+      // Another process's delete() can remove the folder between the two steps.
+      const file = await create().catch(ignoreNotFound) ?? await create();
       try {
         for await (const part of parts) await file.writeFile(part, { signal });
         await file.sync();
@@ -75,24 +79,31 @@ export class FolderStore implements ObjectStore {
   }
 
   async delete(key: string): Promise<void> {
-    await this.#try("delete", key, () => rm(this.#pathOf(key), { force: true }));
+    const path = this.#pathOf(key);
+    await this.#try("delete", key, () => rm(path, { force: true }));
+    // Without this, each pruned log would leave its folder behind. It fails unless that is empty.
+    if (key.includes("/")) await rmdir(dirname(path)).catch(() => {});
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
-    const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-    const entries = await this.#try(
-      "list",
-      prefix,
-      () =>
-        readdir(join(this.#root, folder), { recursive: true, withFileTypes: true })
-          .catch(ignoreNotFound),
-    ) ?? [];
-    for (const entry of entries) {
-      const path = join(entry.parentPath, entry.name);
-      const key = path.slice(join(this.#root, "/").length);
-      if (!entry.isFile() || !key.startsWith(prefix) || key.endsWith(UNFINISHED_SUFFIX)) continue;
-      const found = await this.#try("stat", key, () => stat(path).catch(ignoreNotFound));
-      if (found !== undefined) yield { key, bytes: found.size };
+  /** Reads only the folders that can hold such keys, and a few entries at a time. */
+  async *list(prefix: string, signal?: AbortSignal, after = ""): AsyncGenerator<StoredObject> {
+    const parent = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+    const start = () => opendir(join(this.#root, parent)).catch(ignoreNotFound);
+    const folder = await this.#try("list", prefix, start);
+    if (folder === undefined) return;
+    const next = () => this.#try("list", prefix, () => folder.read().catch(ignoreNotFound));
+    try {
+      for (let entry = await next(); entry; entry = await next()) {
+        const key = parent + entry.name;
+        if (!key.startsWith(prefix)) continue;
+        if (entry.isDirectory()) yield* this.list(`${key}/`, signal, after);
+        if (!entry.isFile() || key <= after || key.endsWith(UNFINISHED_SUFFIX)) continue;
+        const path = join(this.#root, key);
+        const found = await this.#try("stat", key, () => stat(path).catch(ignoreNotFound));
+        if (found !== undefined) yield { key, bytes: found.size };
+      }
+    } finally {
+      await folder.close();
     }
   }
 

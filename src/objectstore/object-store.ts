@@ -3,6 +3,7 @@
 // so it is written and read in parts.
 
 import { sha256 } from "../base/hash.ts";
+import { prefetch } from "../base/prefetch.ts";
 
 /**
  * The content of an object to upload. It carries its SHA-256, so that the hash is computed only
@@ -33,19 +34,26 @@ export interface ObjectStore {
   getPart(key: string, from: number, signal: AbortSignal): Promise<Buffer | undefined>;
   /** Deletes the object. A missing object is not an error. @throws StoreError */
   delete(key: string, signal: AbortSignal): Promise<void>;
-  /** Lists the objects whose keys start with the prefix, in any order. @throws StoreError */
-  list(prefix: string, signal: AbortSignal): AsyncIterable<StoredObject>;
   /**
-   * Lists the folders whose paths start with the prefix, without descending into them. The paths
-   * have no trailing slash and are in any order.
+   * Lists the objects whose keys start with the prefix, in any order. The storage may leave out the
+   * keys that sort before or equal `after`, but not every S3 service does.
    * @throws StoreError
    */
-  folders(prefix: string, signal: AbortSignal): Promise<string[]>;
+  list(prefix: string, signal: AbortSignal, after?: string): AsyncIterable<StoredObject>;
+  /**
+   * Lists the folders whose paths start with the prefix, without descending into them. The paths
+   * have no trailing slash and are in any order. `after` works as in list(). A folder can be empty.
+   * @throws StoreError
+   */
+  folders(prefix: string, signal: AbortSignal, after?: string): Promise<string[]>;
   close(): Promise<void>;
 }
 
 /** The size of the parts in which a large object is uploaded and downloaded. */
 export const MULTIPART_PART_BYTES = 16 * 2 ** 20;
+
+/** How many small requests run at once, to hide the storage's latency. */
+const PARALLEL_REQUESTS = 8;
 
 /**
  * A storage operation failed. The message names the storage, the object, the cause and a remedy.
@@ -67,6 +75,16 @@ export function assertValidObjectKey(key: string): void {
       } is not a valid object key: use only letters, digits, ".", "_" and "-" between slashes, and do not start a segment with "."`,
     );
   }
+}
+
+/** Sends a small request for each item, several at a time, and returns the results in order. */
+export async function requestEach<T, R>(
+  items: readonly T[],
+  request: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const results: R[] = [];
+  for await (const one of prefetch(items, request, { limit: PARALLEL_REQUESTS })) results.push(one);
+  return results;
 }
 
 /** Lists all keys that start with the prefix. @throws StoreError */
@@ -92,6 +110,8 @@ export async function deleteObjects(
   signal: AbortSignal,
 ): Promise<void> {
   const isFirst = (key: string) => key.endsWith(first);
-  for (const key of keys.filter(isFirst)) await store.delete(key, signal);
-  for (const key of keys) if (!isFirst(key)) await store.delete(key, signal);
+  const remove = (key: string) => store.delete(key, signal);
+  for (const batch of [keys.filter(isFirst), keys.filter((key) => !isFirst(key))]) {
+    await requestEach(batch, remove);
+  }
 }

@@ -147,15 +147,15 @@ export class S3Store implements ObjectStore {
     await this.#call({ method: "DELETE", key }, signal);
   }
 
-  async *list(prefix: string, signal: AbortSignal): AsyncGenerator<StoredObject> {
-    for await (const page of this.#pages({ prefix }, signal)) {
+  async *list(prefix: string, signal: AbortSignal, after?: string): AsyncGenerator<StoredObject> {
+    for await (const page of this.#pages({ prefix, after }, signal)) {
       yield* parseObjectListing(page).objects;
     }
   }
 
-  async folders(prefix: string, signal: AbortSignal): Promise<string[]> {
+  async folders(prefix: string, signal: AbortSignal, after?: string): Promise<string[]> {
     const folders: string[] = [];
-    for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
+    for await (const page of this.#pages({ prefix, after, delimiter: "/" }, signal)) {
       folders.push(...parseListedFolders(page));
     }
     return folders.filter((folder) => folder.startsWith(prefix));
@@ -309,10 +309,15 @@ export class S3Store implements ObjectStore {
   }
 }
 
-type ListQuery = { readonly prefix: string; readonly delimiter?: string };
+type ListQuery = {
+  readonly prefix: string;
+  readonly delimiter?: string;
+  readonly after?: string | undefined;
+};
 
-function listCall(query: ListQuery, token?: string): S3Request {
-  const page = token === undefined ? {} : { "continuation-token": token };
+function listCall({ after, ...query }: ListQuery, token?: string): S3Request {
+  const start = after === undefined ? {} : { "start-after": after };
+  const page = token === undefined ? start : { "continuation-token": token };
   return { method: "GET", key: "", query: { "list-type": "2", ...query, ...page } };
 }
 

@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import t, { type Test } from "tap";
+import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
 import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
@@ -50,9 +51,21 @@ async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
   t.strictSame((await store.folders("f/x.", signal)).sort(), ["f/x.1", "f/x.2"]);
   t.strictSame(await store.folders("f/x.1/", signal), ["f/x.1/a"]);
   t.strictSame(await store.folders("no/such/", signal), []);
+  const later = await store.folders("f/", signal, "f/x.15");
+  t.ok(later.includes("f/x.2") && later.includes("f/y.1"), "no folder after a bound is left out");
+  const keys: string[] = [];
+  for await (const { key } of store.list("f/x.", signal, "f/x.1/b")) keys.push(key);
+  t.strictSame(keys.filter((key) => key > "f/x.1/b").sort(), ["f/x.1/c", "f/x.2/a", "f/x.3"]);
   await store.delete("a/large", signal);
   t.equal(await store.get("a/large", signal), undefined, "deleted");
 }
+
+t.test("the in-memory server of other tests stores and lists objects in the same way", async (t) => {
+  const { destroy, endpoint } = await startMemoryS3();
+  t.teardown(destroy);
+  const keys = t.testdir({ accessKey: ACCESS_KEY, secretKey: SECRET_KEY });
+  await storesObjects(t, storageAt(keys, endpoint));
+});
 
 for (const [name, start] of Object.entries(SERVERS)) {
   t.test(name, async (t) => {

@@ -31,6 +31,18 @@ t.test("a folder stores objects, lists only complete ones by key prefix, and del
   await t.rejects(store.get("../secret", signal), { code: "OBJECT_STORE" });
 });
 
+t.test("a listing skips keys up to a bound, and a deletion leaves no empty folder", async (t) => {
+  const root = t.testdir({ a: { log: { "1": "", "2": "" }, "other": { "1": "" } } });
+  const store = new FolderStore(root);
+  const keys: string[] = [];
+  for await (const { key } of store.list("a/l", signal, "a/log/1")) keys.push(key);
+  t.strictSame(keys, ["a/log/2"]);
+  await store.delete("a/log/1");
+  t.strictSame((await store.folders("a/")).sort(), ["a/log", "a/other"]);
+  await store.delete("a/log/2");
+  t.strictSame(await store.folders("a/"), ["a/other"]);
+});
+
 t.test("a file system error names the remedy", async (t) => {
   const root = t.testdir({ a: "a file" });
   const store = new FolderStore(root);
