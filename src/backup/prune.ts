@@ -1,16 +1,25 @@
 // Removes archived binary logs that no stored backup needs. Every backup in the storage is
 // considered, regardless of which schedule made it.
 
-import { type ArchivedLog, binlogArchiveFolder } from "../api/backup/log-archive.ts";
+import {
+  type ArchivedLog,
+  binlogArchiveFolder,
+  binlogChunkName,
+} from "../api/backup/log-archive.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid-set.ts";
-import { deleteObjects } from "../objectstore/object-store.ts";
+import { deleteObjects, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { putJsonObject } from "../objectstore/records.ts";
-import { listArchiveFolders, readArchivedLogMetadata } from "./point-in-time/archive-index.ts";
+import {
+  listArchiveFolders,
+  listLogChunks,
+  readArchivedLogMetadata,
+} from "./point-in-time/archive-index.ts";
 import { type BackupCatalogLocation, syncBackupCatalog } from "./catalog.ts";
 
-type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
+type PruneCandidate = {
+  readonly isClosed: boolean;
   /**
    * True if every backup that uses this log's archive folder already contains all transactions up
    * to the end of the log.
@@ -55,13 +64,17 @@ export async function pruneArchivedLogs(
     return 0;
   }
   let count = 0;
-  for (const { epoch, keys, logs } of epochs) {
+  for (const { epoch, logs } of epochs) {
     const backups = entries.filter((one) => one.epoch === epoch)
       .map(({ gtids }) => new GtidSet(gtids));
     if (backups.length === 0) {
       // No backup can use the logs in this archive folder (epoch), so delete them. The newest
       // folder is an exception: the Cluster still writes to it, and its first backup may follow.
       if (epoch === epochs.at(-1)?.epoch) continue;
+      const folder = binlogArchiveFolder(root, epoch);
+      await store.delete(`${folder}/alive`, signal);
+      for (const log of logs) await deleteLog(store, log, signal);
+      const keys = await listObjectKeys(store, `${folder}/`, signal);
       await deleteObjects(store, { keys, first: "/alive" }, signal);
       count += logs.length;
       continue;
@@ -84,18 +97,21 @@ export async function pruneArchivedLogs(
         signal,
       );
     }
-    for (const { chunks, folder } of unneeded) {
-      // Delete the log's `end.json` last, in case this Job is interrupted. The GTIDs in that file
-      // prove that no backup needs the log. With that proof, a restore skips the partly deleted
-      // log, and a retry of this Job finishes deleting it.
-      const logKeys = [
-        `${folder}/begin.json`,
-        ...chunks.map(({ key }) => key),
-        `${folder}/end.json`,
-      ];
-      for (const key of logKeys) await store.delete(key, signal);
-      count++;
-    }
+    for (const log of unneeded) await deleteLog(store, log, signal);
+    count += unneeded.length;
   }
   return count;
+}
+
+/**
+ * Deletes `end.json` last, in case this Job is interrupted. The GTIDs in that file prove that no
+ * backup needs the log. With that proof, a restore skips the partly deleted log, and a retry of this
+ * Job finishes deleting it.
+ */
+async function deleteLog(store: ObjectStore, log: ArchivedLog, signal: AbortSignal): Promise<void> {
+  const chunks = await listLogChunks(store, log, signal);
+  const keys = ["begin.json", ...chunks.map(({ from, to }) => binlogChunkName(from, to))]
+    .map((name) => `${log.folder}/${name}`);
+  await deleteObjects(store, { keys, first: "/begin.json" }, signal);
+  await store.delete(`${log.folder}/end.json`, signal);
 }

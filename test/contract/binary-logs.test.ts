@@ -3,14 +3,19 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
+import { type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import {
-  groupObjectKeysByBinlog,
+  binlogChunkName,
   parseArchiveCheckpoint,
   parseArchivePosition,
   parseBinlogFileEndRecord,
 } from "../../src/api/backup/log-archive.ts";
+import {
+  addChunksToIndex,
+  listLogChunks,
+  readArchiveIndex,
+} from "../../src/backup/point-in-time/archive-index.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
@@ -94,11 +99,10 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
 
   const store = new FolderStore(root);
   const folder = "c/logs/aaaaaaaa-0";
-  const keys: string[] = [];
-  for await (const { key } of store.list(`${folder}/`)) keys.push(key);
   const newest = parseArchiveCheckpoint(String(await store.get(`${folder}/alive`, signal)));
   t.equal(newest?.gtids, await withSession(second, readExecutedGtids), "the checkpoint");
-  const logs = groupObjectKeysByBinlog(folder, keys);
+  const index = await readArchiveIndex({ store, root: "c", epoch: "aaaaaaaa-0" }, signal);
+  const { logs } = await addChunksToIndex(store, index, signal);
   const servers = new Map<string, Mysqld>();
   for (const server of [first, second]) {
     const { server: uuid } = await withSession(server, readBinlogPosition);
@@ -108,10 +112,10 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
   for (const { chunks, folder, isClosed, number, server: uuid } of logs) {
     const server = servers.get(uuid) as Mysqld;
     const parts = await Promise.all(
-      chunks.map(async (chunk) =>
+      chunks.map(({ from, to }) => binlogChunkName(from, to)).map(async (name) =>
         await decryptAndDecompress(
-          await store.get(chunk.key, signal) as Buffer,
-          chunk.key.split("/").at(-1) ?? "",
+          await store.get(`${folder}/${name}`, signal) as Buffer,
+          name,
           key,
         )
       ),
@@ -170,9 +174,40 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
   ended.add(second);
   await two.archive.close();
   const last = logs.at(-1);
-  const kept: string[] = [];
-  for await (const { key } of store.list(`${last?.folder}/`)) kept.push(key);
-  const end = groupObjectKeysByBinlog(folder, kept).at(-1)?.chunks.at(-1)?.to;
+  const end = last && (await listLogChunks(store, last, signal)).at(-1)?.to;
   const file = `${second.directory}/data/binlog.${String(last?.number).padStart(6, "0")}`;
   t.equal(end, readFileSync(file).length, "the last writes before a shutdown are archived");
+});
+
+t.test("an old log is closed without a new GTID, and archiving continues", async (t) => {
+  const server = await startMysqld({ port: 15_982, serverId: 1 });
+  t.teardown(() => server.destroy());
+  await server.query("SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF");
+  const store = new FolderStore(t.testdir({}));
+  let skippedMs = 0;
+  const archive = new BinlogArchiver({
+    log,
+    clock: { ...clock, now: () => clock.now() + skippedMs },
+    place: () => Promise.resolve({ store, root: "c", intervalMs: 200 }),
+    openSession: () => openTestSession(server, clock),
+    isRunning: () => Promise.resolve(true),
+    dataDirectory: `${server.directory}/data`,
+    reached: () => {},
+  });
+  t.teardown(() => archive.close());
+  const read = () => readArchiveIndex({ store, root: "c", epoch: "aaaaaaaa-0" }, signal);
+  const untilArchived = (gtids: string, logs: number) =>
+    waitFor("the archive", 20_000, async () => {
+      pollTask(archive, { archiveRole: "primary", cluster: status }, clock);
+      const { checkpoints } = await read();
+      const isDone = checkpoints.length >= logs && checkpoints.at(-1)?.gtids === gtids;
+      return isDone || `${JSON.stringify(checkpoints)} ${archive.failure}`;
+    });
+  await untilArchived(await withSession(server, readExecutedGtids), 1);
+  skippedMs = 86_400_000;
+  await server.query("CREATE DATABASE app");
+  const executed = await withSession(server, readExecutedGtids);
+  await untilArchived(executed, 2);
+  t.strictSame((await read()).logs.map(({ end }) => end?.after), [executed, undefined]);
+  t.equal(await withSession(server, readExecutedGtids), executed);
 });

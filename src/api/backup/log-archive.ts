@@ -191,28 +191,39 @@ export type ArchivedLog = {
   /** The first eight characters of the server_uuid of the server that wrote the log. */
   readonly server: string;
   readonly number: number;
-  /** The uploaded byte ranges of the log, sorted by offset. */
-  readonly chunks: readonly { readonly from: number; readonly to: number; readonly key: string }[];
-  readonly isClosed: boolean;
 };
 
-/**
- * Groups the object keys under `folder` by the binary log that they belong to, oldest log first.
- */
-export function groupObjectKeysByBinlog(folder: string, keys: readonly string[]): ArchivedLog[] {
-  const logs = new Map<string, { chunks: ArchivedLog["chunks"][number][]; isClosed: boolean }>();
-  for (const key of keys.toSorted()) {
-    const [name = "", file = ""] = key.slice(folder.length + 1).split("/");
-    if (file === "") continue;
-    const log = logs.get(name) ?? { chunks: [], isClosed: false };
-    logs.set(name, log);
-    if (file === "end.json") log.isClosed = true;
-    const [, from, to] = /^(\d+)-(\d+)$/.exec(file) ?? [];
-    if (from !== undefined) log.chunks.push({ from: Number(from), to: Number(to), key });
-  }
-  return [...logs].flatMap(([name, log]) => {
-    const [, server, number] = /^\d+-([\da-f]+)\.(\d+)$/.exec(name) ?? [];
-    if (server === undefined) return [];
-    return [{ folder: `${folder}/${name}`, server, number: Number(number), ...log }];
+/** Returns the logs among an epoch's folders, oldest first. */
+export function parseArchivedLogFolders(folders: readonly string[]): ArchivedLog[] {
+  return folders.toSorted().flatMap((folder) => {
+    const [, server, number] = /\/\d+-([\da-f]+)\.(\d+)$/.exec(folder) ?? [];
+    return server === undefined ? [] : [{ folder, server, number: Number(number) }];
   });
+}
+
+/** Sorts after the logs in `epochFolder` whose upload started before `time`, and before the rest. */
+export const archivedLogFolderBound = (epochFolder: string, time: string): string =>
+  `${epochFolder}/${time.replace(/\D/g, "")}`;
+
+/** One uploaded byte range of a log. */
+export type BinlogChunk = { readonly from: number; readonly to: number };
+
+/**
+ * Returns the chunks in a listing of one log's folder, sorted by offset. The keys are not kept,
+ * because each would hold its entire page of the listing in memory.
+ */
+export async function collectBinlogChunks(
+  listing: AsyncIterable<{ readonly key: string }>,
+): Promise<BinlogChunk[]> {
+  const chunks: BinlogChunk[] = [];
+  for await (const { key } of listing) {
+    const [, from, to] = /\/(\d+)-(\d+)$/.exec(key) ?? [];
+    if (from !== undefined) chunks.push({ from: Number(from), to: Number(to) });
+  }
+  return chunks.sort((a, b) => a.from - b.from || a.to - b.to);
+}
+
+/** The offset at which the sorted chunks first leave out a byte, counted from `start`. */
+export function contiguousBytes(chunks: readonly BinlogChunk[], start = 0): number {
+  return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, start);
 }

@@ -1,6 +1,6 @@
 // Reads the metadata of the binary log archive: the list of logs, each log's files `begin.json` and
 // `end.json`, and the checkpoints. A checkpoint pairs a time with the GTID set executed by then. No
-// log content is downloaded.
+// log content is downloaded, and a log's chunks are listed only on request.
 
 import {
   type ArchiveCheckpoint,
@@ -8,18 +8,19 @@ import {
   type ArchivedLog,
   archivedLogId,
   binlogArchiveFolder,
+  type BinlogChunk,
   type BinlogFileEndRecord,
   type BinlogFileStartRecord,
-  groupObjectKeysByBinlog,
+  collectBinlogChunks,
   parseArchiveCheckpoint,
+  parseArchivedLogFolders,
   parseArchivePosition,
   parseBinlogFileEndRecord,
   parseBinlogFileStartRecord,
   parseReplayStops,
   type ReplayStop,
 } from "../../api/backup/log-archive.ts";
-import { prefetch } from "../../base/prefetch.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
 
 /**
@@ -29,11 +30,17 @@ import { getObjectText } from "../../objectstore/records.ts";
 export type ArchivedLogWithMetadata = ArchivedLog & {
   readonly begin: BinlogFileStartRecord | undefined;
   readonly end: BinlogFileEndRecord | undefined;
+  /** Whether `end.json` exists, even if it is damaged. */
+  readonly isClosed: boolean;
 };
 
-export type BinaryLogArchiveIndex = {
+export type ArchivedLogWithChunks = ArchivedLogWithMetadata & {
+  readonly chunks: readonly BinlogChunk[];
+};
+
+export type BinaryLogArchiveIndex<Log = ArchivedLogWithMetadata> = {
   /** The archived logs, in the order in which their uploads began. */
-  readonly logs: readonly ArchivedLogWithMetadata[];
+  readonly logs: readonly Log[];
   /**
    * All checkpoints, each of which pairs a time with the GTID set executed by then. The newest is
    * also in `head`. The older ones come from the logs' `begin.json` files.
@@ -61,8 +68,6 @@ export type ArchiveFolderLocation = {
   readonly root: string;
   readonly epoch: string;
 };
-
-const PARALLEL_READS = 8;
 
 /**
  * Reads the list of logs and the checkpoints in one folder of the binary log archive.
@@ -94,10 +99,31 @@ export async function readArchiveIndex(
   };
 }
 
+/** Adds every log's chunks, which takes a listing of the entire epoch. @throws StoreError */
+export async function addChunksToIndex(
+  store: ObjectStore,
+  index: BinaryLogArchiveIndex,
+  signal: AbortSignal,
+): Promise<BinaryLogArchiveIndex<ArchivedLogWithChunks>> {
+  const read = async (log: ArchivedLogWithMetadata) => ({
+    ...log,
+    chunks: await listLogChunks(store, log, signal),
+  });
+  return { ...index, logs: await requestEach(index.logs, read) };
+}
+
+/** @throws StoreError */
+export function listLogChunks(
+  store: ObjectStore,
+  { folder }: ArchivedLog,
+  signal: AbortSignal,
+): Promise<BinlogChunk[]> {
+  return collectBinlogChunks(store.list(`${folder}/`, signal));
+}
+
 export type ArchiveFolder = {
   readonly epoch: string;
   readonly logs: readonly ArchivedLog[];
-  readonly keys: readonly string[];
 };
 
 /**
@@ -111,26 +137,28 @@ export async function listArchiveFolders(
   signal: AbortSignal,
 ): Promise<ArchiveFolder[]> {
   const prefix = binlogArchiveFolder(root, "");
-  const keysByEpoch = new Map<string, string[]>();
-  for await (const { key } of store.list(prefix, signal)) {
-    const epoch = key.slice(prefix.length, key.indexOf("/", prefix.length));
-    const keys = keysByEpoch.get(epoch) ?? [];
-    keysByEpoch.set(epoch, keys);
-    keys.push(key);
+  const epochs: ArchiveFolder[] = [];
+  for (const folder of await store.folders(prefix, signal)) {
+    const logs = parseArchivedLogFolders(await store.folders(`${folder}/`, signal));
+    while (logs[0] !== undefined && await isEmpty(store, logs[0], signal)) logs.shift();
+    if (logs.length > 0) epochs.push({ epoch: folder.slice(prefix.length), logs });
   }
   const startOf = ({ logs }: ArchiveFolder): string => logs[0]?.folder.split("/").at(-1) ?? "";
-  return [...keysByEpoch]
-    .map(([epoch, keys]) => ({
-      epoch,
-      keys,
-      logs: groupObjectKeysByBinlog(binlogArchiveFolder(root, epoch), keys),
-    }))
-    .filter(({ logs }) => logs.length > 0)
-    .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
+  return epochs.sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
+}
+
+/** On a volume, a crash or an earlier release's pruning can leave a log's folder without objects. */
+async function isEmpty(
+  store: ObjectStore,
+  log: ArchivedLog,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for await (const _ of store.list(`${log.folder}/`, signal)) return false;
+  return true;
 }
 
 /**
- * Reads the files `begin.json` and `end.json` of each archived log.
+ * Reads the files `begin.json` and `end.json` of each archived log. Empty folders are left out.
  * @throws StoreError, or Error if a newer operator wrote those files
  */
 export async function readArchivedLogMetadata(
@@ -138,17 +166,18 @@ export async function readArchivedLogMetadata(
   logs: readonly ArchivedLog[],
   signal: AbortSignal,
 ): Promise<ArchivedLogWithMetadata[]> {
-  const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata> => {
-    const begin = parseBinlogFileStartRecord(
-      await getObjectText(store, `${log.folder}/begin.json`, signal),
-    );
-    const end = log.isClosed
-      ? await getObjectText(store, `${log.folder}/end.json`, signal)
-      : undefined;
+  const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata[]> => {
+    const text = await getObjectText(store, `${log.folder}/begin.json`, signal);
+    const end = await getObjectText(store, `${log.folder}/end.json`, signal);
+    if ((text ?? end) === undefined && await isEmpty(store, log, signal)) return [];
+    const begin = parseBinlogFileStartRecord(text);
     const belongsToLog = begin?.log === undefined || begin.log === archivedLogId(log.folder);
-    return { ...log, begin: belongsToLog ? begin : undefined, end: parseBinlogFileEndRecord(end) };
+    return [{
+      ...log,
+      begin: belongsToLog ? begin : undefined,
+      end: parseBinlogFileEndRecord(end),
+      isClosed: end !== undefined,
+    }];
   };
-  const indexed: ArchivedLogWithMetadata[] = [];
-  for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);
-  return indexed;
+  return (await requestEach(logs, read)).flat();
 }

@@ -1,7 +1,12 @@
 // Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts chooses.
 
 import { open, rm } from "node:fs/promises";
-import type { ArchivedLog } from "../../api/backup/log-archive.ts";
+import {
+  type ArchivedLog,
+  archivedLogId,
+  type BinlogChunk,
+  binlogChunkName,
+} from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { prefetch } from "../../base/prefetch.ts";
@@ -13,7 +18,7 @@ import {
   isEncrypted,
 } from "../../objectstore/seal.ts";
 import type { Manifest } from "../manifest.ts";
-import { readArchiveIndex } from "./archive-index.ts";
+import { listLogChunks, readArchiveIndex } from "./archive-index.ts";
 import type { BinaryLogTransactionCollector } from "./log-content.ts";
 import {
   markArchiveIfClusterRecreated,
@@ -76,12 +81,16 @@ export async function downloadArchivedLogs(
   const sameNameEpochs = isLatest ? await readArchivesOfSameNameClusters(store, root, signal) : [];
   const history = markArchiveIfClusterRecreated(index, sameNameEpochs, { ...backup, root });
   const chain = new PointInTimeRecoveryPlanner(history, backup, until);
+  const checkedBytes = new Map(index.checkpoints.map(({ bytes, log }) => [log, bytes]));
   const report = createProgressLogger({
     clock,
     log: logger,
     activity: "reading archived binary logs",
     unit: "bytes",
-    total: chain.unread.reduce((sum, { chunks }) => sum + (chunks.at(-1)?.to ?? 0), 0),
+    total: chain.unread.reduce(
+      (sum, { end, folder }) => sum + (end?.bytes ?? checkedBytes.get(archivedLogId(folder)) ?? 0),
+      0,
+    ),
   });
   let downloaded = 0;
   let count = 0;
@@ -118,7 +127,7 @@ export async function downloadArchivedLogs(
   return { ...logs, warning };
 }
 
-type Chunk = ArchivedLog["chunks"][number];
+type LoadedChunk = BinlogChunk & { key: string; data?: Buffer; problem?: string };
 
 /**
  * Yields the bytes of an archived log in order. Where two chunks overlap, the shared bytes are
@@ -131,21 +140,21 @@ async function* readChunks(
   { keys, store }: Pick<LogDownloadOptions, "keys" | "store">,
   signal: AbortSignal,
 ): AsyncGenerator<{ data: Buffer; key: string }> {
-  const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {
+  const load = async (range: BinlogChunk): Promise<LoadedChunk> => {
+    const name = binlogChunkName(range.from, range.to);
+    const chunk = { ...range, key: `${log.folder}/${name}` };
     const sealed = await store.get(chunk.key, signal);
     if (sealed === undefined) return { ...chunk, problem: "is missing in the storage" };
-    const data = await decryptAndDecompressWithAnyKey(
-      sealed,
-      chunk.key.split("/").at(-1) ?? "",
-      keys,
-    );
+    const data = await decryptAndDecompressWithAnyKey(sealed, name, keys);
     if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
     const wrongKey = "is damaged, or encrypted with a key that was not given: " +
       "name the archive's Secret as until.encryptionKeySecret";
     return { ...chunk, problem: !data && isEncrypted(sealed) ? wrongKey : "is damaged" };
   };
-  const weigh = ({ from, to }: Chunk): number => Math.max(to - from, MIN_PREFETCH_BYTES_PER_CHUNK);
-  for await (const chunk of prefetch(log.chunks, load, { limit: PREFETCH_BYTES, weigh })) {
+  const weigh = ({ from, to }: BinlogChunk): number =>
+    Math.max(to - from, MIN_PREFETCH_BYTES_PER_CHUNK);
+  const chunks = await listLogChunks(store, log, signal);
+  for await (const chunk of prefetch(chunks, load, { limit: PREFETCH_BYTES, weigh })) {
     const { data, from, key, problem, to } = chunk;
     const at = content.readBytes;
     // Skip bytes that were already read. A retried upload may have stored overlapping chunks.

@@ -56,11 +56,11 @@ export async function readArchivesOfSameNameClusters(
  *   - It started archiving after the backed-up Cluster's archive ended. This rules out a copy that
  *     runs at the same time in another Kubernetes cluster.
  */
-export function markArchiveIfClusterRecreated(
-  index: BinaryLogArchiveIndex,
+export function markArchiveIfClusterRecreated<Log>(
+  index: BinaryLogArchiveIndex<Log>,
   sameNameEpochs: readonly SameNameClusterArchiveFolder[],
   { gtidExecuted, root }: { readonly root: string; readonly gtidExecuted: string },
-): BinaryLogArchiveIndex {
+): BinaryLogArchiveIndex<Log> {
   if (index.head === undefined) return index;
   const endedAt = index.head.until.replace(/\D/g, "").slice(0, "YYYYMMDDhhmmss".length);
   const backup = new GtidSet(gtidExecuted);

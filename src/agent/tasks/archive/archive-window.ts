@@ -11,7 +11,7 @@ import {
   parseBackupCatalogEntry,
 } from "../../../api/backup/log-archive.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
-import { listObjectKeys } from "../../../objectstore/object-store.ts";
+import { listObjectKeys, requestEach } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { BinlogArchiveLocation } from "./archive-writer.ts";
 
@@ -79,9 +79,13 @@ export class OldestUsableBackupFinder {
 
   async #readCatalog({ root, store }: BinlogArchiveLocation, signal: AbortSignal): Promise<void> {
     const entries = new Map<string, BackupCatalogEntry>();
-    for (const key of await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal)) {
-      const entry = this.#entries.get(key) ??
-        parseBackupCatalogEntry(await getObjectText(store, key, signal));
+    const keys = await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal);
+    const read = async (key: string) => ({
+      key,
+      entry: this.#entries.get(key) ??
+        parseBackupCatalogEntry(await getObjectText(store, key, signal)),
+    });
+    for (const { entry, key } of await requestEach(keys, read)) {
       if (entry !== undefined) entries.set(key, entry);
     }
     this.#entries = entries;

@@ -8,17 +8,15 @@
 import { open, stat } from "node:fs/promises";
 import {
   type ArchiveCheckpoint,
-  type ArchivedLog,
+  archivedLogFolderBound,
   archivedLogFolderName,
   archivedLogId,
   binlogArchiveFolder,
   type BinlogArchiveJsonRecord,
   binlogChunkName,
   buildBinlogFileStartRecord,
-  groupObjectKeysByBinlog,
   parseArchiveCheckpoint,
   parseArchivePosition,
-  parseBinlogFileEndRecord,
   parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
@@ -31,13 +29,10 @@ import { BINLOG_MAGIC_NUMBER } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
-import {
-  listObjectKeys,
-  type ObjectStore,
-  toUploadBody,
-} from "../../../objectstore/object-store.ts";
+import { type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
+import { findArchiveEnd, readStoredBytes } from "./archive-end.ts";
 import { BinlogInspector, type LogInspectorOptions } from "./log-inspector.ts";
 
 export type BinlogArchiveLocation = {
@@ -72,6 +67,9 @@ type WriterOptions = LogInspectorOptions & {
 type LogInProgress = { readonly folder: string; readonly number: number; stored: number };
 
 const MAX_CHUNK_BYTES = 8 << 20;
+/** With 2.5 uploads in each interval, a log of this age has at most 21,600 chunks. */
+const MAX_LOG_INTERVALS = 8_640;
+const MAX_LOG_MS = 86_400_000;
 
 export class BinlogArchiveWriter {
   readonly epoch: string;
@@ -111,21 +109,21 @@ export class BinlogArchiveWriter {
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseArchiveCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
-    const keys = await listObjectKeys(store, `${this.#epochFolder}/`, signal);
-    const archived = groupObjectKeysByBinlog(this.#epochFolder, keys);
+    const place = { epochFolder: this.#epochFolder, now: clock.now() };
+    const { end, isLastClosed, last } = await findArchiveEnd(store, place, signal);
     const { number: current, numbers, server } = await readBinlogPosition(session);
-    const last = archived.at(-1);
     const begin = last && parseBinlogFileStartRecord(await this.#read(`${last.folder}/begin.json`));
-    const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
+    const isOwn = last !== undefined && !isLastClosed && server.startsWith(last.server) &&
       numbers.includes(last.number);
     // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
     // The server UUID and log number are not enough, because a clone restarts the numbering at 1.
     if (isOwn && begin?.previous === await readPreviousGtids(session, last.number)) {
-      const resumed = { folder: last.folder, number: last.number, stored: storedBytes(last) };
-      return this.#continueWith(resumed, begin.previous);
+      const { folder, number } = last;
+      // An old log can have any number of chunks, because earlier releases never closed a log.
+      const trusted = this.#isOld(folder) ? this.#checkpointOffsetIn(folder) : 0;
+      const stored = await readStoredBytes(store, { folder, trusted }, signal);
+      return this.#continueWith({ folder, number, stored }, begin.previous);
     }
-    const closed = archived.findLast(({ isClosed }) => isClosed);
-    const end = closed && parseBinlogFileEndRecord(await this.#read(`${closed.folder}/end.json`));
     const known = [this.#checkpoint?.gtids, begin?.previous, end?.after]
       .filter((set) => set !== undefined);
     const covered = new GtidSet(known.join(","));
@@ -195,6 +193,20 @@ export class BinlogArchiveWriter {
     this.#checkpoint = checkpoint;
   }
 
+  /**
+   * Makes the server start a new log if the current one is old and still grows. Slow writes would
+   * otherwise need months to fill a log, and a log can only be restored or pruned as a whole.
+   */
+  async rotateIfOld(
+    session: Session,
+    previous: BinlogPositionSample,
+    current: BinlogPositionSample,
+  ): Promise<void> {
+    const isGrowing = current.number === previous.number && current.position > previous.position;
+    // LOCAL keeps the statement from getting a GTID.
+    if (isGrowing && this.#isOld(this.#log.folder)) await session.query("FLUSH LOCAL BINARY LOGS");
+  }
+
   async #openLog(session: Session, number: number): Promise<void> {
     const { clock, log } = this.#options;
     const { server } = await readBinlogPosition(session);
@@ -214,15 +226,24 @@ export class BinlogArchiveWriter {
   #continueWith(log: LogInProgress, previous: string): void {
     this.#log = log;
     this.#gtidsBeforeCurrentLog = previous;
-    const checkpoint = this.#checkpoint;
-    const isInLog = checkpoint?.log === archivedLogId(log.folder);
+    const checked = this.#checkpointOffsetIn(log.folder);
     this.#inspector = new BinlogInspector(this.#options, {
       store: this.#options.location.store,
       epochFolder: this.#epochFolder,
       path: this.#path,
       previous,
-      inspected: isInLog && checkpoint.bytes <= log.stored ? checkpoint.bytes : 0,
+      inspected: checked <= log.stored ? checked : 0,
     });
+  }
+
+  #checkpointOffsetIn(folder: string): number {
+    return this.#checkpoint?.log === archivedLogId(folder) ? this.#checkpoint.bytes : 0;
+  }
+
+  #isOld(folder: string): boolean {
+    const { clock, location: { intervalMs } } = this.#options;
+    const limit = formatTime(clock.now() - Math.min(MAX_LOG_INTERVALS * intervalMs, MAX_LOG_MS));
+    return folder < archivedLogFolderBound(this.#epochFolder, limit);
   }
 
   /** Uploads the rest of a log that the server no longer writes to. Returns the log's size. */
@@ -278,12 +299,4 @@ export class BinlogArchiveWriter {
   #write(key: string, record: BinlogArchiveJsonRecord): Promise<void> {
     return putJsonObject(this.#options.location.store, { key, record }, this.#options.signal);
   }
-}
-
-/**
- * Returns how many bytes of a binary log are in the archive. The count stops at the first missing
- * chunk, so that this chunk is uploaded again.
- */
-function storedBytes({ chunks }: ArchivedLog): number {
-  return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
 }

@@ -293,6 +293,7 @@ export class BinlogArchiver implements Task {
     this.#sample = { at, gtids, number, position };
     if (previous === undefined) return;
     await this.#writer.store(previous);
+    await this.#writer.rotateIfOld(session, previous, this.#sample);
     if (previous.gtids === undefined || this.#writer.checkpoint === undefined) return;
     if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= location.intervalMs) {
       const start = await this.#backups.findOldest(location, epoch, signal);

@@ -37,7 +37,6 @@ function recover({ alive, isClosed = false, isSuperseded = false, logs, until }:
       folder: `r/logs/${id}`,
       server: "a",
       number,
-      chunks: [],
       isClosed: closed,
       begin: {
         format: 1 as const,

@@ -48,6 +48,9 @@ function start(t: Test, dataDirectory = "/nowhere") {
     async *list(prefix: string) {
       for (const key of objects.keys()) if (key.startsWith(prefix)) yield { key };
     },
+    folders: async (prefix: string) => [
+      ...new Set([...objects.keys()].flatMap((key) => key.match(`^${prefix}[^/]+(?=/)`) ?? [])),
+    ],
     close: async () => {},
   } as unknown as ObjectStore;
   // One row that answers every query. The log stays empty, so no file is read.

@@ -1,0 +1,62 @@
+// Finds where the archive ends, for a writer that starts. The number of requests does not depend on
+// the archive's age: only recent log folders are listed, and the chunks of at most one log.
+
+import {
+  type ArchivedLog,
+  archivedLogFolderBound,
+  binlogChunkName,
+  type BinlogFileEndRecord,
+  collectBinlogChunks,
+  contiguousBytes,
+  parseArchivedLogFolders,
+  parseBinlogFileEndRecord,
+} from "../../../api/backup/log-archive.ts";
+import { formatTime } from "../../../base/clock.ts";
+import type { ObjectStore } from "../../../objectstore/object-store.ts";
+import { getObjectText } from "../../../objectstore/records.ts";
+
+export type ArchiveEnd = {
+  /** The log whose upload started last. */
+  readonly last: ArchivedLog | undefined;
+  readonly isLastClosed: boolean;
+  /** The end.json of the newest closed log. */
+  readonly end: BinlogFileEndRecord | undefined;
+};
+
+/** A Cluster that closes no log in this time has few log folders, so all of them can be listed. */
+const RECENT_MS = 3_600_000;
+
+/** @throws StoreError */
+export async function findArchiveEnd(
+  store: ObjectStore,
+  { epochFolder, now }: { readonly epochFolder: string; readonly now: number },
+  signal: AbortSignal,
+): Promise<ArchiveEnd> {
+  let last: ArchivedLog | undefined;
+  const recent = archivedLogFolderBound(epochFolder, formatTime(now - RECENT_MS));
+  for (const after of [recent, undefined]) {
+    const logs = parseArchivedLogFolders(await store.folders(`${epochFolder}/`, signal, after));
+    last = logs.at(-1);
+    for (const log of logs.toReversed()) {
+      const text = await getObjectText(store, `${log.folder}/end.json`, signal);
+      if (text === undefined) continue;
+      return { last, isLastClosed: log === last, end: parseBinlogFileEndRecord(text) };
+    }
+  }
+  return { last, isLastClosed: false, end: undefined };
+}
+
+/**
+ * Returns how many bytes of a log are in the archive. The count stops at the first missing chunk,
+ * so that this chunk is uploaded again. The first `trusted` bytes are not checked.
+ * @throws StoreError
+ */
+export async function readStoredBytes(
+  store: ObjectStore,
+  { folder, trusted }: { readonly folder: string; readonly trusted: number },
+  signal: AbortSignal,
+): Promise<number> {
+  const after = trusted === 0 ? undefined : `${folder}/${binlogChunkName(trusted, 0)}`;
+  const chunks = await collectBinlogChunks(store.list(`${folder}/`, signal, after));
+  return contiguousBytes(chunks, trusted);
+}
