@@ -64,9 +64,9 @@ export async function syncBackupCatalog(
   const stale = new Set(await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal));
   const entries: BackupCatalogEntry[] = [];
   const unknown: string[] = [];
-  for await (const found of store.list(`${root}/backups/`, signal)) {
-    const folder = found.key.slice(0, found.key.lastIndexOf("/"));
-    if (found.key !== manifestObjectKey(folder)) continue;
+  for (const folder of await store.folders(`${root}/backups/`, signal)) {
+    const manifestKey = manifestObjectKey(folder);
+    if (!(await listObjectKeys(store, manifestKey, signal)).includes(manifestKey)) continue;
     stale.delete(backupCatalogKey(folder));
     const listed = parseBackupCatalogEntry(
       await getObjectText(store, backupCatalogKey(folder), signal),
@@ -75,7 +75,7 @@ export async function syncBackupCatalog(
       entries.push(listed);
       continue;
     }
-    const data = await store.get(found.key, signal);
+    const data = await store.get(manifestKey, signal);
     if (data === undefined) continue;
     const manifest = await decodeManifest(data, key).catch(() => void unknown.push(folder));
     if (manifest?.epoch === undefined) continue;

@@ -7,7 +7,10 @@ import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { deriveRecoveryWindow } from "../../src/backup/offline/recovery-window.ts";
-import { readArchiveIndex } from "../../src/backup/point-in-time/archive-index.ts";
+import {
+  addChunksToIndex,
+  readArchiveIndex,
+} from "../../src/backup/point-in-time/archive-index.ts";
 import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
 import { classifyStatementForReplay } from "../../src/mysql/binlog/logged-statements.ts";
@@ -172,7 +175,11 @@ t.test("transactions that a replay cannot apply", async (t) => {
   const store = new FolderStore(recovery.place.backupsDirectory);
   const listedWindow = async (path: string) =>
     deriveRecoveryWindow(
-      await readArchiveIndex({ store, root: ROOT, epoch: EPOCH }, signal),
+      await addChunksToIndex(
+        store,
+        await readArchiveIndex({ store, root: ROOT, epoch: EPOCH }, signal),
+        signal,
+      ),
       (await prepare(path, "")).backup,
     );
 

@@ -12,7 +12,12 @@ import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
-import { type BinaryLogArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
+import {
+  addChunksToIndex,
+  type ArchivedLogWithChunks,
+  type BinaryLogArchiveIndex,
+  readArchiveIndex,
+} from "../point-in-time/archive-index.ts";
 import { chunkName, computeChunkLayout, type Manifest, manifestObjectKey } from "../manifest.ts";
 import {
   clusterFolderWithoutUid,
@@ -214,11 +219,12 @@ function createWindowFinder(
   sameNameEpochs: readonly SameNameClusterArchiveFolder[],
   signal: AbortSignal,
 ): FindRecoveryWindow {
-  const indexes = new Map<string, Promise<BinaryLogArchiveIndex>>();
+  const indexes = new Map<string, Promise<BinaryLogArchiveIndex<ArchivedLogWithChunks>>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
     const root = storageRootOfBackup(location);
-    const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
+    const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal)
+      .then((read) => addChunksToIndex(store, read, signal));
     indexes.set(epoch, index);
     try {
       const history = markArchiveIfClusterRecreated(await index, sameNameEpochs, {

@@ -3,11 +3,15 @@
 // chunk names, not the content of the logs. So the window may be shorter than what a restore can
 // reach, but is never longer.
 
-import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
+import {
+  type ArchiveCheckpoint,
+  archivedLogId,
+  contiguousBytes,
+} from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type {
-  ArchivedLogWithMetadata,
+  ArchivedLogWithChunks,
   BinaryLogArchiveIndex,
 } from "../point-in-time/archive-index.ts";
 import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
@@ -42,7 +46,7 @@ type GtidsAtOffset = Pick<ArchiveCheckpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
 export function deriveRecoveryWindow(
-  index: BinaryLogArchiveIndex,
+  index: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
   backup: RecoveryBaseBackup,
 ): BackupRecoveryWindow {
   const start = Date.parse(backup.copiedAt);
@@ -68,7 +72,7 @@ export function deriveRecoveryWindow(
 }
 
 function findReachableTime(
-  { checkpoints, head, logs }: BinaryLogArchiveIndex,
+  { checkpoints, head, logs }: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
   backup: RecoveryBaseBackup,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
@@ -76,7 +80,7 @@ function findReachableTime(
   const holds = (gtids: string): boolean => recovered.contains(new GtidSet(gtids));
   const checkpointsOf = Map.groupBy(checkpoints, ({ log }) => log);
   const unread = new Set(logs.filter(({ end }) => !(end && holds(end.after))));
-  const next = (): ArchivedLogWithMetadata | undefined => {
+  const next = (): ArchivedLogWithChunks | undefined => {
     for (const log of unread) if (log.begin && holds(log.begin.previous)) return log;
     return undefined;
   };
@@ -85,7 +89,7 @@ function findReachableTime(
     unread.delete(log);
     const records: GtidsAtOffset[] = [...checkpointsOf.get(archivedLogId(log.folder)) ?? []];
     if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
-    const stored = contiguousBytes(log);
+    const stored = contiguousBytes(log.chunks);
     const covered = records.filter(({ bytes }) => bytes <= stored);
     const isUsable = trustsUnanchored || isKnownGapFree(log, covered, recovered);
     for (const { gtids } of isUsable ? covered : []) recovered.addAll(new GtidSet(gtids));
@@ -106,10 +110,6 @@ function findReachableTime(
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
 }
 
-function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
-  return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
-}
-
 /**
  * True if the metadata proves that no transaction is missing between `recovered` and this log.
  *
@@ -122,7 +122,7 @@ function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
  * must be in `recovered`.
  */
 function isKnownGapFree(
-  { begin, end }: ArchivedLogWithMetadata,
+  { begin, end }: ArchivedLogWithChunks,
   covered: readonly GtidsAtOffset[],
   recovered: GtidSet,
 ): boolean {

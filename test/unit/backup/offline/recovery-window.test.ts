@@ -4,7 +4,7 @@
 import t from "tap";
 import type { ArchiveCheckpoint } from "../../../../src/api/backup/log-archive.ts";
 import type {
-  ArchivedLogWithMetadata,
+  ArchivedLogWithChunks,
   BinaryLogArchiveIndex,
 } from "../../../../src/backup/point-in-time/archive-index.ts";
 import { deriveRecoveryWindow } from "../../../../src/backup/offline/recovery-window.ts";
@@ -32,11 +32,11 @@ function build({ alive, isSuperseded = false, logs }: Archive) {
   const checkpoints: ArchiveCheckpoint[] = [];
   const contents: Buffer[] = [];
   const indexed = logs.map(
-    ({ closed = false, from, lacksBegin, lost, old, to }, number): ArchivedLogWithMetadata => {
+    ({ closed = false, from, lacksBegin, lost, old, to }, number): ArchivedLogWithChunks => {
       const numbers = Array.from({ length: to - from + 1 }, (_, index) => from + index);
       const { bytes, ends } = buildLog(numbers.map((one) => ({ number: one, time: one * 1000 })));
       const id = `e/${number}`;
-      const chunks = ends.map((end, index) => ({ from: ends[index - 1] ?? 0, to: end, key: "" }));
+      const chunks = ends.map((end, index) => ({ from: ends[index - 1] ?? 0, to: end }));
       const [gone] = lost === undefined ? [] : chunks.splice(lost - from, 1);
       contents.push(bytes.subarray(0, gone?.from));
       const second = number === logs.length - 1 ? alive : to + 0.5;
@@ -62,7 +62,12 @@ function build({ alive, isSuperseded = false, logs }: Archive) {
   );
   const newest = logs.at(-1)?.old ? { until: iso(alive ?? 0) } : checkpoints.at(-1);
   const head = alive === undefined ? undefined : newest;
-  const index: BinaryLogArchiveIndex = { logs: indexed, checkpoints, head, isSuperseded };
+  const index: BinaryLogArchiveIndex<ArchivedLogWithChunks> = {
+    logs: indexed,
+    checkpoints,
+    head,
+    isSuperseded,
+  };
   return { index, contents };
 }
 
@@ -76,7 +81,8 @@ function refusalOf(
     for (let next = chain.next(); next; next = chain.next()) {
       const bytes = contents[next.log.number]!;
       next.content.push(bytes, "key");
-      if (next.log.chunks.some(({ to }) => to > bytes.length)) next.content.damage = "a hole";
+      const { chunks } = index.logs[next.log.number]!;
+      if (chunks.some(({ to }) => to > bytes.length)) next.content.damage = "a hole";
       chain.extend(next.log, next.content);
     }
     chain.finish();
