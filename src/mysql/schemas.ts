@@ -2,6 +2,12 @@
 // opened and no row is read.
 
 import { shortHash } from "../base/hash.ts";
+import {
+  DICTIONARY_TIMEOUT_MS as QUERY_TIMEOUT_MS,
+  type DictionarySlice,
+  readDictionarySlices,
+  renderSliceFilter,
+} from "./dictionary/slices.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import type { Session, SqlValue } from "./session.ts";
 
@@ -20,12 +26,15 @@ export type SchemaObjectChecksums = Map<string, string>;
  * covers columns and indexes, which different MySQL versions may describe differently. "complete"
  * adds defaults, constraints, partitions, the text of views and routines, triggers and events, and
  * survives a dump. It needs COMPLETE_SCOPE_PRIVILEGES, without which MySQL hides objects silently.
+ * "programs" is the part of "complete" that covers triggers and events.
  */
-export type SchemaChecksumScope = "names" | "definitions" | "complete";
+export type SchemaChecksumScope = "names" | "definitions" | "complete" | "programs";
+
+/** Some objects, or a slice of the dictionary. */
+export type SchemaSelection = readonly SchemaObject[] | DictionarySlice;
 
 const COMPLETE_SCOPE_PRIVILEGES = ["SELECT", "SHOW VIEW", "TRIGGER", "EVENT"];
 
-const QUERY_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_SECONDS = 60;
 
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
@@ -168,6 +177,7 @@ const VIEWS_BY_SCOPE = {
   names: VIEWS_FOR_NAMES,
   definitions: VIEWS_FOR_DEFINITIONS,
   complete: COMPLETE_VIEWS,
+  programs: COMPLETE_VIEWS.filter(({ view }) => view === "TRIGGERS" || view === "EVENTS"),
 } as const;
 
 /** Checksums from two processes can be compared only if both have the same value here. */
@@ -198,40 +208,45 @@ export async function readDdlStatementCount(session: Session): Promise<number> {
   return rows.reduce((sum, row) => sum + Number(row.Value), 0);
 }
 
-/** Reads a single checksum over all objects. @throws SqlError */
+/** Reads a single checksum over a slice's objects. @throws SqlError */
 export async function readCombinedSchemaChecksum(
   session: Session,
   depth: SchemaChecksumScope,
+  slice: DictionarySlice,
 ): Promise<string> {
-  const { sql } = checksumRowsSql(depth);
+  const { sql, values } = checksumRowsSql(depth, slice);
   const [row] = await session.query(
     `SELECT COUNT(*) objects, SUM(crc) digest FROM (${sql}) parts`,
-    [],
+    values,
     QUERY_TIMEOUT_MS,
   );
   return `${row?.objects} ${row?.digest}`;
 }
 
 /**
- * Reads the checksum of each schema object. If only some objects are needed, list them in `only` to
- * speed up the query. The result may still include other objects.
+ * Reads the checksum of each schema object, one slice at a time. If only some objects are needed,
+ * give them as `only`. For a list of objects, the result may still include others.
  * @throws SqlError
  */
 export async function readSchemaObjectChecksums(
   session: Session,
   depth: SchemaChecksumScope,
-  only?: readonly SchemaObject[],
+  only?: SchemaSelection,
 ): Promise<SchemaObjectChecksums> {
-  const { sql, values } = checksumRowsSql(depth, only);
-  const rows = await session.query(
-    `SELECT kind, db, name, SUM(crc) crc FROM (${sql}) parts GROUP BY kind, db, name`,
-    values,
-    QUERY_TIMEOUT_MS,
-  );
-  return new Map(rows.map(({ crc, db, kind, name }) => [
-    schemaObjectKey({ kind: String(kind), schema: String(db), name: String(name) }),
-    String(crc),
-  ]));
+  const checksums: SchemaObjectChecksums = new Map();
+  for (const part of only === undefined ? await readDictionarySlices(session) : [only]) {
+    const { sql, values } = checksumRowsSql(depth, part);
+    const rows = await session.query(
+      `SELECT kind, db, name, SUM(crc) crc FROM (${sql}) parts GROUP BY kind, db, name`,
+      values,
+      QUERY_TIMEOUT_MS,
+    );
+    for (const { crc, db, kind, name } of rows) {
+      const object = { kind: String(kind), schema: String(db), name: String(name) };
+      checksums.set(schemaObjectKey(object), String(crc));
+    }
+  }
+  return checksums;
 }
 
 /**
@@ -275,7 +290,7 @@ export function parseSchemaObjectKey(key: string): SchemaObject {
  */
 function checksumRowsSql(
   depth: SchemaChecksumScope,
-  only?: readonly SchemaObject[],
+  only: SchemaSelection = {},
 ): { sql: string; values: SqlValue[] } {
   const values: SqlValue[] = [];
   const inList = (column: string, names: readonly string[]): string => {
@@ -286,8 +301,17 @@ function checksumRowsSql(
   const selects = VIEWS_BY_SCOPE[depth].map((source) => {
     const { detail = "''", kind, name = "''", schema, view, where = "TRUE" } = source;
     let filter = `${where} AND ${schema} NOT IN (${SYSTEM_SCHEMAS})`;
-    if (only !== undefined) filter += inList(schema, only.map((one) => one.schema));
-    if (only !== undefined && source.name) filter += inList(name, only.map((one) => one.name));
+    if ("length" in only) {
+      filter += inList(schema, only.map((one) => one.schema));
+      if (source.name) filter += inList(name, only.map((one) => one.name));
+    } else {
+      const slice = renderSliceFilter(only, {
+        schema,
+        table: kind === TABLE.kind ? name : undefined,
+      });
+      filter += slice.sql;
+      values.push(...slice.values);
+    }
     return `SELECT ${exact(kind)} kind, ${exact(schema)} db, ${exact(name)} name,
       CRC32(CONCAT_WS(0x00, CAST(${schema} AS BINARY), ${kind}, ${name}, ${detail})) crc
       FROM information_schema.${view} WHERE ${filter}`;

@@ -1,16 +1,17 @@
 // Read-only checks for anything that would block an upgrade to the next MySQL release series.
 
+import { findNamesInDictionary } from "./dictionary/slices.ts";
 import { readMemberFacts } from "./queries.ts";
 import { formatTruncatedNameList, MAX_LISTED_NAMES } from "./shell/reboot-check.ts";
 import type { Session } from "./session.ts";
 
 /** A query that selects the names of affected objects, and the message that reports them. */
 type UpgradeCheck = {
-  readonly sql: string;
+  /** A function if the query reads every table's definition; see findNamesInDictionary(). */
+  readonly sql: string | ((within: (alias: string) => string) => string);
   readonly describe: (names: readonly string[]) => string;
 };
 
-/** The timeout is long, because the queries are slow on servers with many thousands of tables. */
 const QUERY_TIMEOUT_MS = 60_000;
 
 const accountsSql = (condition: string): string =>
@@ -28,9 +29,9 @@ const NATIVE_PASSWORD_CHECK: UpgradeCheck = {
 
 /** Checks for uses of MySQL 8.0 features that 8.4 has removed. */
 const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
-  sql:
-    `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS
-         WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%'`,
+  sql: (within) =>
+    `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS c
+         WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%' ${within("c")}`,
   describe: (columns) =>
     `FLOAT or DOUBLE columns with AUTO_INCREMENT, on which the upgrade to 8.4 fails: ${
       formatTruncatedNameList(columns)
@@ -39,10 +40,11 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
 }, {
   // MySQL 8.4 rejects a prefix index on a column listed in PARTITION BY KEY (...). If that list is
   // empty, it rejects a prefix index on any column of the table.
-  sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
+  sql: (within) =>
+    `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
-           AND s.SUB_PART IS NOT NULL
+           AND s.SUB_PART IS NOT NULL ${within("p")} ${within("s")}
            AND (COALESCE(p.PARTITION_EXPRESSION, '') = ''
                 OR LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
   describe: (tables) =>
@@ -81,12 +83,12 @@ export async function readUpgradeObstacles(session: Session): Promise<string[]> 
   ];
   const obstacles: string[] = [];
   for (const { describe, sql } of checks) {
-    const rows = await session.query(
-      `${sql} ORDER BY 1 LIMIT ${MAX_LISTED_NAMES + 1}`,
-      [],
-      QUERY_TIMEOUT_MS,
-    );
-    if (rows.length > 0) obstacles.push(describe(rows.map(({ name }) => String(name))));
+    const limit = MAX_LISTED_NAMES + 1;
+    const names = typeof sql === "string"
+      ? (await session.query(`${sql} ORDER BY 1 LIMIT ${limit}`, [], QUERY_TIMEOUT_MS))
+        .map(({ name }) => String(name))
+      : await findNamesInDictionary(session, sql, limit);
+    if (names.length > 0) obstacles.push(describe(names));
   }
   return obstacles;
 }

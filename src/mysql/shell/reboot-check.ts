@@ -2,23 +2,21 @@
 // without a primary key, and unmanaged replication channels. The read-only checks run while the
 // group is healthy.
 
+import { findNamesInDictionary } from "../dictionary/slices.ts";
 import { quoteIdentifier } from "../quote.ts";
 import type { Session } from "../session.ts";
 import { SOURCE_CHANNEL } from "../source/channel.ts";
 
 /** The maximum number of names in one message. */
 export const MAX_LISTED_NAMES = 10;
-/** The timeout is long, because the queries are slow on servers with many thousands of tables. */
-const QUERY_TIMEOUT_MS = 60_000;
 
-const TABLES_WITHOUT_KEY_SQL = `
+const tablesWithoutKeySql = (within: (alias: string) => string): string => `
   SELECT CONCAT(t.TABLE_SCHEMA, '.', t.TABLE_NAME) name FROM information_schema.TABLES t
-   WHERE t.TABLE_TYPE = 'BASE TABLE'
+   WHERE t.TABLE_TYPE = 'BASE TABLE' ${within("t")}
      AND t.TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')
      AND NOT EXISTS (SELECT 1 FROM information_schema.STATISTICS s
        WHERE s.TABLE_SCHEMA = t.TABLE_SCHEMA AND s.TABLE_NAME = t.TABLE_NAME AND s.NON_UNIQUE = 0
-       GROUP BY s.INDEX_NAME HAVING SUM(s.NULLABLE = 'YES') = 0)
-   ORDER BY 1 LIMIT ${MAX_LISTED_NAMES + 1}`;
+       GROUP BY s.INDEX_NAME HAVING SUM(s.NULLABLE = 'YES') = 0)`;
 const UNMANAGED_CHANNELS_SQL = `
   SELECT CHANNEL_NAME name FROM performance_schema.replication_connection_configuration
    WHERE CHANNEL_NAME NOT LIKE 'group\\_replication\\_%' AND CHANNEL_NAME NOT LIKE '\\_\\_mysql\\_innodb%' ORDER BY 1`;
@@ -28,8 +26,8 @@ const UNMANAGED_CHANNELS_SQL = `
  * @throws SqlError
  */
 export async function readGroupRebootBlockers(session: Session): Promise<string[]> {
-  const tables = await readNames(session, TABLES_WITHOUT_KEY_SQL);
-  const channels = await readNames(session, UNMANAGED_CHANNELS_SQL);
+  const tables = await findNamesInDictionary(session, tablesWithoutKeySql, MAX_LISTED_NAMES + 1);
+  const channels = (await session.query(UNMANAGED_CHANNELS_SQL)).map(({ name }) => String(name));
   const [table = ""] = tables;
   // A change on a standby would make it diverge.
   const remedy = channels.includes(SOURCE_CHANNEL)
@@ -52,10 +50,6 @@ export async function readGroupRebootBlockers(session: Session): Promise<string[
 export function formatTruncatedNameList(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED_NAMES).join(", ") +
     (names.length > MAX_LISTED_NAMES ? " and more" : "");
-}
-
-async function readNames(session: Session, sql: string): Promise<string[]> {
-  return (await session.query(sql, [], QUERY_TIMEOUT_MS)).map(({ name }) => String(name));
 }
 
 function quoteTable(table: string): string {

@@ -14,6 +14,7 @@ import {
   readViewsOnMetadata,
   REPLAY_OBSTACLES,
 } from "../../../mysql/binlog/replay-obstacles.ts";
+import { isTimeout } from "../../../mysql/dictionary/pace.ts";
 import { formatGtid, GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
@@ -42,6 +43,7 @@ const READ_BYTES = 1 << 20;
 /** Enough for the log's first event, which tells the scanner whether events have checksums. */
 const HEAD_BYTES = 256;
 const MAX_STOPS = 100;
+const UNCHECKED = "may not be replayable: listing the views that it can depend on timed out";
 
 export class BinlogInspector {
   readonly #options: LogInspectorOptions;
@@ -68,14 +70,22 @@ export class BinlogInspector {
     await this.#scan(until);
     const needsViews = this.#pending.some(({ statement }) => statement && mayOpenViews(statement));
     const views = needsViews ? await this.#readViewsOnMetadata() : [];
-    const found = this.#pending.flatMap((transaction) => {
-      const obstacle = findReplayObstacle(transaction, views);
-      return obstacle === undefined ? [] : [{ ...transaction, obstacle }];
-    });
+    const found = this.#pending.flatMap(
+      (transaction): (BinlogTransaction & { problem: string })[] => {
+        const { statement } = transaction;
+        const obstacle = findReplayObstacle(transaction, views ?? []);
+        if (obstacle !== undefined) {
+          return [{ ...transaction, problem: REPLAY_OBSTACLES[obstacle] }];
+        }
+        const isUnchecked = views === undefined && statement !== undefined &&
+          mayOpenViews(statement);
+        return isUnchecked ? [{ ...transaction, problem: UNCHECKED }] : [];
+      },
+    );
     const [first] = found;
     if (first !== undefined) {
       const gtids = new GtidSet(found.map(({ gtid }) => formatGtid(gtid)).join());
-      const cause = `transaction ${formatGtid(first.gtid)} ${REPLAY_OBSTACLES[first.obstacle]}`;
+      const cause = `transaction ${formatGtid(first.gtid)} ${first.problem}`;
       await this.#recordGap({ gtids, cause, at: first.committedAt });
     }
     this.#pending = [];
@@ -92,15 +102,20 @@ export class BinlogInspector {
     await this.#recordGap({ gtids: new GtidSet(executed), cause, at: this.#lastCommit });
   }
 
-  /** Archiving must go on even if root cannot log in, or mysqld has exited. */
-  async #readViewsOnMetadata(): Promise<string[]> {
+  /**
+   * Returns undefined if the query does not finish. Archiving must go on even then, and if root
+   * cannot log in or mysqld has exited.
+   */
+  async #readViewsOnMetadata(): Promise<string[] | undefined> {
     const { log, openRootSession } = this.#options;
+    let isConnected = false;
     try {
       const session = await openRootSession();
+      isConnected = true;
       return await readViewsOnMetadata(session).finally(() => session.close());
     } catch (error) {
       log.warn("cannot list the views on the metadata schema", { err: describeError(error) });
-      return [];
+      return isConnected && isTimeout(error) ? undefined : [];
     }
   }
 

@@ -72,16 +72,24 @@ export async function findSchemaDifferences(
     await peer.catchUp();
     suspects = unchanged(suspects, peerChecksums, await peer.read(objects));
   }
-  return withoutNestedObjects([...kept, ...suspects].sort(), []).slice(
-    0,
-    MAX_OBJECTS_IN_MESSAGE + 1,
-  ).map((
-    key,
-  ) => ({
+  return mergeSchemaDifferences([...kept, ...suspects].map((key) => ({
     ...parseSchemaObjectKey(key),
     on: !peerChecksums.has(key) ? "own" : !localChecksums.has(key) ? "peer" : "both",
-  }));
+  })));
 }
+
+/** Pure: joins the results for several slices of the dictionary, and keeps the first few. */
+export function mergeSchemaDifferences(
+  differences: readonly SchemaDifference[],
+): SchemaDifference[] {
+  const byKey = new Map(differences.map((one) => [schemaObjectKey(one), one]));
+  return withoutNestedObjects([...byKey.keys()].sort(), []).slice(0, MAX_OBJECTS_IN_MESSAGE + 1)
+    .flatMap((key) => byKey.get(key) ?? []);
+}
+
+/** True if the warning has no room for further objects. */
+export const isListFull = (differences: readonly SchemaDifference[]): boolean =>
+  differences.length > MAX_OBJECTS_IN_MESSAGE;
 
 function unchanged(
   keys: readonly string[],

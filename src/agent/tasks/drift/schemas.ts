@@ -1,10 +1,12 @@
 // Reports members whose schemas differ from the primary's. The primary's agent compares the schemas
 // after DDL, after a membership change, and otherwise every few minutes. It opens separate MySQL
-// sessions for the comparison.
+// sessions for the comparison, and reads one slice of the dictionary at a time.
 
 import { describeError } from "../../../base/errors.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
+import { derivePauseMs, readPostponementMs, ScanTimer } from "../../../mysql/dictionary/pace.ts";
+import { type DictionarySlice, readDictionarySlices } from "../../../mysql/dictionary/slices.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   readCombinedSchemaChecksum,
@@ -24,7 +26,9 @@ import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers
 import {
   describeSchemaDifferences,
   findSchemaDifferences,
+  isListFull,
   type MemberSchemaReader,
+  mergeSchemaDifferences,
   type SchemaDifference,
 } from "./schema-difference.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
@@ -42,8 +46,12 @@ type Peer = { readonly pod: string; readonly address: string; readonly uuid: str
 type LocalSchemaReader = {
   readonly session: Session;
   readonly version: string;
+  readonly slices: readonly DictionarySlice[];
+  /** By scope and slice number. */
   readonly digests: Map<string, string>;
+  readonly timers: Timers;
 };
+type Timers = { readonly own: ScanTimer; readonly peers: ScanTimer };
 
 const DDL_POLL_INTERVAL_MS = 5_000;
 /**
@@ -56,12 +64,12 @@ const LONG_COMPARE_INTERVAL_MS = 300_000;
  * group with several primaries.
  */
 const SHORT_COMPARE_INTERVAL_MS = 30_000;
-/**
- * Limits the load that schema comparisons put on the server. The delay before the next comparison
- * is at least the time taken to read the local schemas, multiplied by this factor.
- */
-const MIN_DELAY_TO_READ_TIME_RATIO = 50;
 const AVERAGE_REREAD_DELAY_MS = 100;
+const TIMEOUT_FINDING: Finding = {
+  reason: "ActionFailing",
+  message: "comparing the members' schemas timed out, so it is unknown whether they differ. The " +
+    "agent tries again after a pause. Check the members' CPU and disk load",
+};
 
 export class SchemaDriftDetector implements Task {
   readonly name = "schema-comparison";
@@ -82,6 +90,8 @@ export class SchemaDriftDetector implements Task {
    */
   #comparedView: string | undefined;
   #canClearWarning = false;
+  #primarySince: number | undefined;
+  #hasTimedOut = false;
 
   constructor(options: SchemaDriftDetectorOptions) {
     this.#options = options;
@@ -89,7 +99,7 @@ export class SchemaDriftDetector implements Task {
 
   get findings(): readonly Finding[] {
     const message = describeSchemaDifferences(this.#options.identity.podName, this.#differences);
-    const failures = this.#failure.findings;
+    const failures = this.#hasTimedOut ? [TIMEOUT_FINDING] : this.#failure.findings;
     return message === undefined ? failures : [{ reason: "SchemasDiffer", message }, ...failures];
   }
 
@@ -113,9 +123,11 @@ export class SchemaDriftDetector implements Task {
       this.#differences = new Map();
       this.#compared.state = "";
       this.#comparedView = undefined;
-      this.#failure.succeeded();
+      this.#primarySince = undefined;
+      this.#succeeded();
       return;
     }
+    const primarySince = this.#primarySince ??= this.#options.clock.monotonic();
     for (const pod of this.#differences.keys()) {
       const isRemoved = (ordinalOf(pod) ?? 0) >= (cluster?.members ?? Infinity);
       if (isRemoved && !this.#peersOf(member).some((peer) => peer.pod === pod)) {
@@ -125,7 +137,7 @@ export class SchemaDriftDetector implements Task {
     const peers = this.#peersOf(member).length;
     this.#canClearWarning = cluster?.switchover?.schemasDiffer === true &&
       peers + 1 >= cluster.members && (peers === 0 || this.#comparedView === member.viewId);
-    scheduler.startIfDue(() => this.#round(member));
+    scheduler.startIfDue(() => this.#round(member, primarySince));
   }
 
   #peersOf(member: MemberFacts): Peer[] {
@@ -136,44 +148,53 @@ export class SchemaDriftDetector implements Task {
     });
   }
 
-  async #round(member: MemberFacts): Promise<number> {
+  #succeeded(): void {
+    this.#failure.succeeded();
+    this.#hasTimedOut = false;
+  }
+
+  async #round(member: MemberFacts, primarySince: number): Promise<number> {
     const { clock, local } = this.#options;
     const peers = this.#peersOf(member);
-    if (peers.length === 0) this.#failure.succeeded();
+    if (peers.length === 0) this.#succeeded();
     if (local.session === undefined || peers.length === 0) return DDL_POLL_INTERVAL_MS;
-    let readMs = 0;
+    const timers = { own: new ScanTimer(clock), peers: new ScanTimer(clock) };
+    let hasFailed = false;
     try {
       const state = [await readDdlStatementCount(local.session), member.viewId, peers.length]
         .join();
       if (state === this.#compared.state && clock.monotonic() < this.#compared.until) {
         return DDL_POLL_INTERVAL_MS;
       }
+      const primaryForMs = clock.monotonic() - primarySince;
+      const postponedMs = await local.withSession((one) => readPostponementMs(one, primaryForMs));
+      if (postponedMs > 0) return postponedMs;
       this.#compared = { state, until: clock.monotonic() + SHORT_COMPARE_INTERVAL_MS };
       const errors = await local.withSession(async (session) => {
         await setSessionLimitsForChecksums(session);
-        const began = clock.monotonic();
-        const digests = new Map([[
-          "definitions",
-          await readCombinedSchemaChecksum(session, "definitions"),
-        ]]);
-        readMs = clock.monotonic() - began;
-        return await this.#compareAll({ session, version: member.version, digests }, peers);
+        const slices = await timers.own.time(() => readDictionarySlices(session));
+        const own = { session, version: member.version, slices, digests: new Map(), timers };
+        return await this.#compareAll(own, peers);
       });
       if (errors.length > 0) throw errors[0];
       const isEveryMember = peers.length + 1 === member.members.length;
       this.#comparedView = isEveryMember ? member.viewId : undefined;
-      this.#failure.succeeded();
+      this.#succeeded();
       const writers = member.members.filter(({ role }) => role === "PRIMARY").length;
       const isQuiet = writers === 1 && this.findings.length === 0;
       this.#compared.until = clock.monotonic() +
         (isQuiet ? LONG_COMPARE_INTERVAL_MS : SHORT_COMPARE_INTERVAL_MS);
     } catch (error) {
-      // Warn only about SQL errors. Replication lag, a lost connection and a member that leaves the
-      // group are temporary, and the comparison is retried later.
+      // Warn only about SQL errors and unfinished reads. Replication lag, a lost connection and a
+      // member that leaves the group are temporary, and the comparison is retried later.
+      hasFailed = true;
+      this.#hasTimedOut ||= timers.own.hasTimedOut || timers.peers.hasTimedOut;
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       this.#options.log.debug("cannot compare the members' schemas", { err: describeError(error) });
     }
-    return Math.max(DDL_POLL_INTERVAL_MS, MIN_DELAY_TO_READ_TIME_RATIO * readMs);
+    // The peers' time counts only once, because a peer that hangs says nothing about the scan's cost.
+    const minMs = Math.max(DDL_POLL_INTERVAL_MS, timers.peers.readMs);
+    return derivePauseMs({ readMs: timers.own.readMs, hasFailed }, minMs);
   }
 
   /**
@@ -189,6 +210,7 @@ export class SchemaDriftDetector implements Task {
         results.set(peer.pod, await this.#compare(own, peer));
       } catch (error) {
         errors.push(error);
+        if (own.timers.own.hasTimedOut) break;
       }
     }
     // Store the results for all peers at once, so that the SchemasDiffer warning changes only once.
@@ -200,7 +222,7 @@ export class SchemaDriftDetector implements Task {
   }
 
   async #compare(
-    { digests, session: own, version }: LocalSchemaReader,
+    { digests, session: own, slices, timers, version }: LocalSchemaReader,
     peer: Peer,
   ): Promise<SchemaDifference[]> {
     const { clock } = this.#options;
@@ -212,22 +234,42 @@ export class SchemaDriftDetector implements Task {
       }
       await setSessionLimitsForChecksums(other);
       const depth = member.version === version ? "definitions" : "names";
-      if (!digests.has(depth)) digests.set(depth, await readCombinedSchemaChecksum(own, depth));
-      if (digests.get(depth) === await readCombinedSchemaChecksum(other, depth)) return [];
-      const asComparedMember = (session: Session, leader: Session): MemberSchemaReader => ({
-        read: (only) => readSchemaObjectChecksums(session, depth, only),
-        catchUp: () => waitUntilCaughtUpWith(session, leader),
-      });
-      return await findSchemaDifferences(
-        { own: asComparedMember(own, other), peer: asComparedMember(other, own) },
-        this.#differences.get(peer.pod) ?? [],
-        // Pause for a random time, so that the rereads do not coincide with an application's
-        // periodic DDL.
-        () =>
-          new Promise((resume) =>
-            clock.setTimer(AVERAGE_REREAD_DELAY_MS * (0.5 + clock.random()), resume)
-          ),
-      );
+      const known = this.#differences.get(peer.pod) ?? [];
+      // Pause for a random time, so that the rereads do not coincide with an application's periodic
+      // DDL.
+      const pause = (): Promise<void> =>
+        new Promise((resume) =>
+          clock.setTimer(AVERAGE_REREAD_DELAY_MS * (0.5 + clock.random()), resume)
+        );
+      let found: SchemaDifference[] = [];
+      for (const [number, slice] of slices.entries()) {
+        const digestOf = (session: Session) => () =>
+          readCombinedSchemaChecksum(session, depth, slice);
+        const digest = digests.get(`${depth} ${number}`) ?? await timers.own.time(digestOf(own));
+        digests.set(`${depth} ${number}`, digest);
+        if (digest === await timers.peers.time(digestOf(other))) continue;
+        const reader = (
+          session: Session,
+          leader: Session,
+          timer: ScanTimer,
+        ): MemberSchemaReader => ({
+          read: (only) =>
+            only
+              ? readSchemaObjectChecksums(session, depth, only)
+              : timer.time(() => readSchemaObjectChecksums(session, depth, slice)),
+          catchUp: () => waitUntilCaughtUpWith(session, leader),
+        });
+        const members = {
+          own: reader(own, other, timers.own),
+          peer: reader(other, own, timers.peers),
+        };
+        found = mergeSchemaDifferences([
+          ...found,
+          ...await findSchemaDifferences(members, known, pause),
+        ]);
+        if (isListFull(found)) break;
+      }
+      return found;
     } finally {
       other.close();
     }

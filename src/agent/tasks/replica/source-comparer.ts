@@ -5,6 +5,7 @@ import type { ReplicaSpec } from "../../../api/cluster/replica-fields.ts";
 import { isProviderAccount } from "../../../api/cluster/source-scope.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
+import { derivePauseMs } from "../../../mysql/dictionary/pace.ts";
 import {
   findMissingSchemaPrivileges,
   setSessionLimitsForChecksums,
@@ -44,11 +45,11 @@ type Request = {
 };
 type Result = Omit<Comparison, "isFinal"> & { readonly isComplete: boolean };
 
-/** The least pause between comparisons, and its ratio to the time spent reading the schemas. */
-const PACE = {
-  following: { pauseMs: 15_000, ratio: 50 },
-  cutover: { pauseMs: 1_000, ratio: 2 },
-};
+/** The least pause between comparisons. */
+const FOLLOWING_PAUSE_MS = 15_000;
+const CUTOVER_PAUSE_MS = 1_000;
+/** Before a cut-over, the pause is only this multiple of the time spent reading the schemas. */
+const CUTOVER_PAUSE_RATIO = 2;
 /** A failure is shown, and can be approved, once it has lasted this long. */
 const FAILURE_GRACE_MS = 5_000;
 
@@ -90,9 +91,12 @@ export class SourceComparer {
   #isDue(isRequested: boolean, isAwaited: boolean): boolean {
     const isFailing = this.#failingSince !== undefined;
     if (isAwaited && !isFailing) return true;
-    const { pauseMs, ratio } = isRequested || isAwaited ? PACE.cutover : PACE.following;
     const idleMs = this.#options.clock.monotonic() - this.#endedAt;
-    return idleMs >= Math.max(pauseMs, ratio * this.#schemas.readMs);
+    const { readMs } = this.#schemas;
+    return idleMs >=
+      (isRequested || isAwaited
+        ? Math.max(CUTOVER_PAUSE_MS, CUTOVER_PAUSE_RATIO * readMs)
+        : derivePauseMs({ readMs, hasFailed: isFailing }, FOLLOWING_PAUSE_MS));
   }
 
   async #run(request: Request): Promise<void> {
@@ -112,7 +116,7 @@ export class SourceComparer {
       this.#result = { ...await this.#compare({ local, source }, request), startedAt };
       this.#failingSince = undefined;
     } catch (error) {
-      this.#failingSince ??= clock.monotonic();
+      this.#failingSince ??= startedAt;
       if (clock.monotonic() - this.#failingSince >= FAILURE_GRACE_MS) {
         const errno = sqlErrno(error);
         const cause = errno === undefined ? describeError(error) : `MySQL error ${errno}`;

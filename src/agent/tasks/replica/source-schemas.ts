@@ -5,6 +5,7 @@
 import { AGENT_USER } from "../../../api/names.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { ScanTimer } from "../../../mysql/dictionary/pace.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import {
   findDifferingKeys,
@@ -31,12 +32,11 @@ class ChecksumCache {
   checksums: SchemaObjectChecksums = new Map();
   #stamp = "";
 
-  /** Returns true if it had to read. `stamp` must have been read before. */
-  async refresh(stamp: string, read: Read): Promise<boolean> {
-    if (stamp === this.#stamp) return false;
+  /** `stamp` must have been read before. */
+  async refresh(stamp: string, read: Read): Promise<void> {
+    if (stamp === this.#stamp) return;
     this.checksums = await read();
     this.#stamp = stamp;
-    return true;
   }
 
   /** The DDL counter rises when a statement starts, so a slow one can leave an outdated checksum. */
@@ -59,11 +59,15 @@ export class SchemaComparer {
   #epoch = 0;
   /** True if the peer's agent, which may be of an older release, has not shown its triggers and events. */
   #hidesPrograms = false;
-  /** How long the last comparison spent reading all checksums. */
-  readMs = 0;
+  #timers: ScanTimer[] = [];
 
   constructor(options: { readonly clock: Clock; readonly signal: AbortSignal }) {
     this.#options = options;
+  }
+
+  /** How long the last comparison, even a failed one, spent reading all checksums of one server. */
+  get readMs(): number {
+    return Math.max(0, ...this.#timers.map(({ readMs }) => readMs));
   }
 
   /**
@@ -77,20 +81,21 @@ export class SchemaComparer {
   ): Promise<Difference[] | undefined> {
     const { clock } = this.#options;
     const [source, local] = [this.#source, this.#local];
-    const readLocal: Read = (only) => readSchemaObjectChecksums(sessions.local, "complete", only);
-    const readSource: Read = (only) => this.#readSource(sessions.source, isPeer, only);
-    this.readMs = 0;
+    const timed = (read: Read): Read => {
+      const timer = new ScanTimer(clock);
+      this.#timers.push(timer);
+      return (only) => only === undefined ? timer.time(read) : read(only);
+    };
+    this.#timers = [];
+    const readLocal = timed((only) => readSchemaObjectChecksums(sessions.local, "complete", only));
+    const readSource = timed((only) => this.#readSource(sessions.source, isPeer, only));
     if (!await catchUp(sessions)) return undefined;
     const startedAt = clock.monotonic();
     if (!isReadOnly && startedAt - this.#epoch > CACHE_LIFETIME_MS) this.#epoch = startedAt;
     const stampOf = async (session: Session): Promise<string> =>
       `${uuid} ${this.#epoch} ${await readDdlStatementCount(session)}`;
     const stamps = [await stampOf(sessions.source), await stampOf(sessions.local)] as const;
-    const wasRead = await Promise.all([
-      source.refresh(stamps[0], readSource),
-      local.refresh(stamps[1], readLocal),
-    ]);
-    if (wasRead.includes(true)) this.readMs = clock.monotonic() - startedAt;
+    await Promise.all([source.refresh(stamps[0], readSource), local.refresh(stamps[1], readLocal)]);
     const suspects = this.#differingKeys();
     if (suspects.length === 0) return [];
     // A difference is real if the source's object stays the same while the standby catches up.
@@ -120,7 +125,8 @@ export class SchemaComparer {
     const request = { ...this.#options, agentUser: AGENT_USER, timeoutMs: PEER_ANSWER_TIMEOUT_MS };
     const programs = isPeer ? await requestProgramChecksums(session, request) : [];
     this.#hidesPrograms = programs === undefined;
-    return new Map([...checksums, ...programs ?? []]);
+    for (const [key, checksum] of programs ?? []) checksums.set(key, checksum);
+    return checksums;
   }
 }
 

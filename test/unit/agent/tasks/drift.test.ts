@@ -45,6 +45,10 @@ type Server = {
   /** The peer's transactions that this server lacks, at each check. */
   lacks?: () => string;
   hasStalledCommit?: boolean;
+  /** The tables of the schema app at which slices of the dictionary end. */
+  bounds?: readonly string[];
+  /** Each checksum query times out after this long. */
+  hangsMs?: number;
 };
 
 const TWO = [row(0), row(1)];
@@ -74,15 +78,24 @@ function world(...servers: Server[]) {
     if (sql.includes("GTID_SUBTRACT(?, ?)")) return [{ rest: set === within ? "" : set }];
     if (sql.includes("Com_")) return [{ Value: ddl }];
     if (sql.includes("WAIT_FOR")) return [{ late: server.lags ? 1 : 0 }];
+    if (/ROW_NUMBER|OFFSET/.test(sql)) {
+      return server.bounds?.map((name) => ({ db: "app", name })) ?? [];
+    }
     if (sql.includes("SUM(crc)")) {
+      if (server.bounds && !/TABLE_NAME (> \?(?! AND TABLE_NAME)|IN)/.test(sql)) return [];
       return [{ kind: "table", db: "app", name: "t", crc, digest: crc }];
     }
     return [];
   };
   const sessionOf = (ordinal: number) =>
     ({
-      query: (sql: string, values?: string[]) =>
-        Promise.resolve().then(() => answer(ordinal, sql, values)),
+      query: async (sql: string, values?: string[]) => {
+        const rows = answer(ordinal, sql, values);
+        const hangsMs = servers[ordinal]?.hangsMs;
+        if (hangsMs === undefined || !sql.includes("SUM(crc)")) return rows;
+        await new Promise<void>((resolve) => clock.setTimer(hangsMs, resolve));
+        throw new SqlError("no answer", { timedOut: true });
+      },
       close() {},
     }) as Session;
   const parts = {
@@ -127,6 +140,30 @@ t.test("schemas are compared again after DDL, and a finding lasts until they mat
   t.strictSame(await after(120, task), ["SchemasDiffer"], "lag neither ends it nor is a failure");
   peer.columns = 2;
   t.strictSame(await after(40, task), [], "repaired on the peer alone");
+});
+
+t.test("many tables are compared in slices, a minute after an election", async (t) => {
+  const bounds = ["a", "b"];
+  const { after, parts, statements } = world({ bounds }, { bounds, columns: 2 });
+  const task = new SchemaDriftDetector(parts);
+  const count = (text: string) => statements.filter((sql) => sql.includes(text)).length;
+  await after(55, task);
+  t.equal(count("SUM(crc)"), 0);
+  t.strictSame(await after(20, task), ["SchemasDiffer"], "a difference in a late slice");
+  t.equal(count("SUM(crc) digest"), 10, "five slices on each member");
+  const listings = statements.filter((sql) => sql.includes("GROUP BY") && !sql.includes("IN (?"));
+  t.equal(listings.length, 2, "only that slice's objects are listed");
+});
+
+t.test("a comparison that times out is reported as unknown, and followed by a long pause", async (t) => {
+  const own: Server = { hangsMs: 20_000 };
+  const { after, parts } = world(own, {});
+  const task = new SchemaDriftDetector(parts);
+  t.strictSame(await after(25, task), ["ActionFailing"]);
+  t.match(task.findings[0]?.message, "unknown whether they differ");
+  delete own.hangsMs;
+  t.strictSame(await after(190, task), ["ActionFailing"], "ten times its duration");
+  t.strictSame(await after(10, task), []);
 });
 
 t.test("a primary refutes SchemasDiffer only after comparing every member", async (t) => {

@@ -3,6 +3,7 @@
 import t, { type Test } from "tap";
 import { BinlogInspector } from "../../../../../src/agent/tasks/archive/log-inspector.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
+import { type Session, SqlError } from "../../../../../src/mysql/session.ts";
 import { FolderStore } from "../../../../../src/objectstore/folder.ts";
 import { buildLog, UUID } from "../../../backup/binlog-builder.ts";
 import { FakeClock } from "../../../base/fake-clock.ts";
@@ -43,6 +44,22 @@ t.test("a transaction is recorded once, however the log is split and resumed", a
     { until: iso(15), gtids: `${UUID}:15` },
     { until: iso(25), gtids: `${UUID}:25` },
   ]);
+});
+
+t.test("a statement on views is a gap if the views cannot be listed in time", async (t) => {
+  const { bytes } = buildLog([{ number: 11, time: 0, sql: "CREATE VIEW app.v AS SELECT 1" }]);
+  const folder = t.testdir({ log: bytes });
+  const store = new FolderStore(folder);
+  const gapAfter = async (query: () => Promise<never[]>) => {
+    const openRootSession = async () => ({ query, close() {} }) as unknown as Session;
+    await new BinlogInspector(
+      { clock: new FakeClock(), log, signal, onGap() {}, openRootSession },
+      { store, epochFolder: "e", path: `${folder}/log`, previous: "", inspected: 0 },
+    ).inspect(bytes.length);
+    return (await store.get("e/gap", signal))?.toString();
+  };
+  t.equal(await gapAfter(async () => []), undefined);
+  t.match(await gapAfter(() => Promise.reject(new SqlError("", { timedOut: true }))), /timed out/);
 });
 
 t.test("a failed write is repeated", async (t) => {
