@@ -206,8 +206,8 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SET GLOBAL group_replication_local_address/, (_, answer) => answer([])],
   [/^DROP USER/, (_, answer) => answer([])],
   [/^FLUSH OPTIMIZER_COSTS/, (_, answer) => answer([])],
-  // Every table has a primary key, and there are no extra replication channels.
-  [/^SELECT CONCAT\(t.TABLE_SCHEMA/, (_, answer) => answer([])],
+  // There are few tables, each has a primary key, and there are no extra replication channels.
+  [/^SELECT \/\*\+ MAX_EXECUTION_TIME/, (_, answer) => answer([])],
   [/^SELECT CHANNEL_NAME name/, (_, answer) => answer([])],
   [/^SELECT CONCAT\(EVENT_SCHEMA/, (_, answer) => answer([])],
   [/^SELECT .*@@event_scheduler/s, (_, answer) => answer([])],

@@ -155,14 +155,14 @@ export function createBackgroundTasks(
     regular: [
       site, // first, because later tasks read its role
       credentials,
-      reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
+      reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view) })),
       // rootRotation must come before ScheduledEventEnabler, which logs in as root. On a new
       // primary, that login may work only after root's password has been rotated.
       rootRotation,
       new ScheduledEventEnabler({ ...context, root: rootRotation, site }),
       new PeerAccountSync({ ...context, credentials, local, root: rootRotation }),
       new ProgramPublisher({ local, root: rootRotation }),
-      new MissingDefinerObserver(rootRotation),
+      new MissingDefinerObserver(rootRotation, context.clock),
       ...deps.volume === undefined ? [] : [new SavedRelayLogCleaner({ local, dataDirectory })],
       new ApplicationSync({ ...context, root: rootRotation, openAs, references, site }),
       new RevokedConnectionCloser({ ...context, local }),

@@ -119,6 +119,8 @@ export function mayOpenViews({ text }: QueryEvent): boolean {
   return /\bVIEW\b/i.test(text) || /^(GRANT|REVOKE)\b[^(]*\(/i.test(text);
 }
 
+/** Long enough for many views, and shorter than the lag at which archiving counts as late. */
+const VIEWS_TIMEOUT_MS = 20_000;
 const VIEWS_ON_METADATA_SQL = `
   WITH RECURSIVE uses AS (SELECT VIEW_SCHEMA, VIEW_NAME, TABLE_SCHEMA, TABLE_NAME
                             FROM information_schema.VIEW_TABLE_USAGE
@@ -134,6 +136,6 @@ const VIEWS_ON_METADATA_SQL = `
  */
 export async function readViewsOnMetadata(session: Session): Promise<string[]> {
   const pattern = "mysql_innodb_cluster_metadata%";
-  const rows = await session.query(VIEWS_ON_METADATA_SQL, [pattern, pattern]);
+  const rows = await session.query(VIEWS_ON_METADATA_SQL, [pattern, pattern], VIEWS_TIMEOUT_MS);
   return rows.map(({ name }) => String(name).toLowerCase());
 }

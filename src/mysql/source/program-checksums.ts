@@ -8,7 +8,6 @@ import { type Clock, startStopwatch } from "../../base/clock.ts";
 import { parseJson } from "../../base/json.ts";
 import {
   COMPLETE_SCOPE_FORMAT,
-  parseSchemaObjectKey,
   readSchemaObjectChecksums,
   type SchemaObjectChecksums,
   setSessionLimitsForChecksums,
@@ -44,8 +43,7 @@ export async function areProgramChecksumsRequested(session: Session): Promise<bo
 export async function publishProgramChecksums(root: Session, agent: Session): Promise<void> {
   await setSessionLimitsForChecksums(root);
   const at = await readTime(root);
-  const checksums = [...await readSchemaObjectChecksums(root, "complete")]
-    .filter(([key]) => isProgramKind(parseSchemaObjectKey(key).kind));
+  const checksums = [...await readSchemaObjectChecksums(root, "programs", {})];
   const answer = JSON.stringify({ format: COMPLETE_SCOPE_FORMAT, at, checksums });
   await agent.query(`SET @${VARIABLE} = ?`, [answer]);
 }
