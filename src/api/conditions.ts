@@ -146,8 +146,10 @@ const OPERATOR_REASONS = {
   NoBackup: "the archive's storage has no backup to replay the logs on",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   DataDiffers: "a comparison found that a member's data differs, or a standby's from its source",
-  RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
-  UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
+  RestartObstacle:
+    "after a complete outage, MySQL Shell would be unable to reboot the group, or the check for that fails",
+  UpgradeObstacle:
+    "the next MySQL release series drops a feature that is in use, or the check for that is unfinished",
   AgentVersionDiffers: "an agent runs another version than the operator",
   EvenMembers: "one member fewer would tolerate as many failures",
   SingleMember: "a single member tolerates no failure",

@@ -29,10 +29,15 @@ export function reportedServerVersions(reports: Iterable<InstanceReport>): strin
 
 /**
  * The problems, reported by the primary's agent, that would break clients after an upgrade to the
- * next MySQL release series.
+ * next MySQL release series. While members report but none is the primary, they are unknown.
  */
 export function upgradeObstacles(reports: Iterable<InstanceReport>): string[] {
-  return [...reports].flatMap((report) => report.upgradeObstacles ?? []);
+  const all = [...reports];
+  const found = all.flatMap((report) => report.upgradeObstacles ?? []);
+  if (found.length > 0 || all.length === 0 || all.some(({ role }) => role === "primary")) {
+    return found;
+  }
+  return ["whether a removed feature is in use is unknown until the group has a primary"];
 }
 
 /** Explains why the running versions cannot change to `wanted`; undefined if they can. */

@@ -4,6 +4,7 @@ import t from "tap";
 import {
   describeAllowedVersions,
   reportedServerVersions,
+  upgradeObstacles,
   whyVersionChangeRefused,
 } from "../../../../../src/controllers/cluster/operations/upgrade-mysql.ts";
 import { aReport } from "../builders.ts";
@@ -75,4 +76,14 @@ t.test("the members' versions are listed oldest first, and each series names its
   t.equal(describeAllowedVersions("8.4.7"), "another 8.4 or 9.7");
   t.equal(describeAllowedVersions("9.7.4"), "another 9.7");
   t.end();
+});
+
+t.test("the obstacles are unknown while no member is the primary", async (t) => {
+  const [primary, secondary] = [
+    aReport({ role: "primary" }),
+    aReport({ role: "secondary" }),
+  ];
+  t.strictSame(upgradeObstacles([primary, secondary]), []);
+  t.match(upgradeObstacles([secondary]), [/unknown until the group has a primary/]);
+  t.strictSame(upgradeObstacles([]), [], "a stopped Cluster can change its version");
 });
