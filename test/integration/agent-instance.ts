@@ -44,6 +44,14 @@ export type ServerProgram = {
   readonly plugins: string;
 };
 
+/** What another process needs to run an instance's agent. It survives JSON. */
+export type AgentLaunch = {
+  readonly config: AgentOptions;
+  readonly identity: Omit<Identity, "endpointOf">;
+  readonly firstPort: number;
+  readonly kubeconfig: string;
+};
+
 /** The node root's. */
 export function rootServer(root: ServerRoot): ServerProgram {
   const base = join(root.root, "usr");
@@ -272,10 +280,20 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     return code;
   }
 
-  /** The container `agent`, with the rights of its ServiceAccount. */
-  async startAgent(): Promise<void> {
+  async describeAgent(): Promise<AgentLaunch> {
     const ref = { namespace: this.#namespace, name: this.pod };
     const pod = await this.#world.client.of(pods).get(ref, LIMIT);
+    return {
+      config: this.#config(),
+      identity: this.#identity(pod?.metadata.uid ?? ""),
+      firstPort: this.#firstPort,
+      kubeconfig: await agentKubeconfig(this.#world, this.#namespace, this.#root),
+    };
+  }
+
+  /** The container `agent`, with the rights of its ServiceAccount. */
+  async startAgent(): Promise<void> {
+    const { config, identity: { podUid }, kubeconfig } = await this.describeAgent();
     const log = createLogger({
       level: "debug",
       format: "json",
@@ -287,7 +305,7 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     });
     const client = connect(
       await loadConnection({
-        kubeconfig: await agentKubeconfig(this.#world, this.#namespace, this.#root),
+        kubeconfig,
         env: {},
         log,
         clock: systemClock,
@@ -296,8 +314,8 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     );
     const stop = new AbortController();
     const settings = parseAgentSettings(await this.#settings());
-    const identity = this.#identity(pod?.metadata.uid ?? "");
-    const parts = { config: this.#config(), settings, identity, client, log, clock: systemClock };
+    const identity = this.#identity(podUid);
+    const parts = { config, settings, identity, client, log, clock: systemClock };
     const ended = startAgent(parts, stop.signal).finally(() => client.close());
     this.#agent = { stop, ended };
   }
