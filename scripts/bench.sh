@@ -12,6 +12,9 @@
 #       servers at max_connections. Three members without Pods; about 5 minutes.
 #   cutover [--tables 10,5000] [--runs 5]
 #       The write pause of a migration's cut-over. One member without a Pod; about 8 minutes.
+#   large [--tables 20000] [--objects 650000] [--chunks-per-log 21600] [--delay-ms 50] [--runs 3]
+#       The agents' peak memory, and the time until a new primary archives, with many tables and
+#       an old archive on slow storage. Two members without Pods.
 #   backup [--mb 200] [--times 10] [--minutes 60]
 #       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
 #       and the time to replay that many minutes of archived binary logs.
@@ -148,7 +151,7 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | operator | switchover | verify | watch) ;;
+  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"

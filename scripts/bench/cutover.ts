@@ -4,6 +4,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { TYPICAL_COLUMNS } from "../../fixtures/mysqld/many-tables.ts";
 import { startCutoverStage } from "../../test/integration/agent-cutover.ts";
 import { APP, CREATE_APP, untilRow } from "../../test/integration/agent-replica.ts";
 import { type Figure, figureTable, isMet } from "./figures.ts";
@@ -13,9 +14,6 @@ type Stage = Awaited<ReturnType<typeof startCutoverStage>>;
 const TARGET_SECONDS = 5;
 const MAX_PAUSE_MS = 120_000;
 const ER_READ_ONLY = 1290;
-const COLUMNS =
-  "id INT PRIMARY KEY, parent INT, name VARCHAR(80) NOT NULL DEFAULT '', note TEXT, " +
-  "price DECIMAL(9, 2), made TIMESTAMP DEFAULT CURRENT_TIMESTAMP, KEY (parent), KEY (name)";
 
 const { values: flags } = parseArgs({
   options: {
@@ -35,7 +33,7 @@ try {
   let tables = 0;
   for (const wanted of flags.tables.split(",").map(Number)) {
     for (; tables < wanted; tables++) {
-      await stage.atSource(`CREATE TABLE app.t${tables} (${COLUMNS})`);
+      await stage.atSource(`CREATE TABLE app.t${tables} (${TYPICAL_COLUMNS})`);
       if (tables % 100 === 0) await replicate(stage);
     }
     const values: number[] = [];
