@@ -87,15 +87,30 @@ export async function requestEach<T, R>(
   return results;
 }
 
+/**
+ * Collects what `parse` makes of each key of a listing. A key that is kept holds its entire page of
+ * the listing in memory, so use this for long listings.
+ * @throws StoreError
+ */
+export async function parseListing<T>(
+  listing: AsyncIterable<StoredObject>,
+  parse: (key: string) => T | undefined,
+): Promise<T[]> {
+  const results: T[] = [];
+  for await (const { key } of listing) {
+    const parsed = parse(key);
+    if (parsed !== undefined) results.push(parsed);
+  }
+  return results;
+}
+
 /** Lists all keys that start with the prefix. @throws StoreError */
-export async function listObjectKeys(
+export function listObjectKeys(
   store: ObjectStore,
   prefix: string,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of store.list(prefix, signal)) keys.push(key);
-  return keys;
+  return parseListing(store.list(prefix, signal), (key) => key);
 }
 
 /**

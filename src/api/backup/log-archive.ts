@@ -208,20 +208,14 @@ export const archivedLogFolderBound = (epochFolder: string, time: string): strin
 /** One uploaded byte range of a log. */
 export type BinlogChunk = { readonly from: number; readonly to: number };
 
-/**
- * Returns the chunks in a listing of one log's folder, sorted by offset. The keys are not kept,
- * because each would hold its entire page of the listing in memory.
- */
-export async function collectBinlogChunks(
-  listing: AsyncIterable<{ readonly key: string }>,
-): Promise<BinlogChunk[]> {
-  const chunks: BinlogChunk[] = [];
-  for await (const { key } of listing) {
-    const [, from, to] = /\/(\d+)-(\d+)$/.exec(key) ?? [];
-    if (from !== undefined) chunks.push({ from: Number(from), to: Number(to) });
-  }
-  return chunks.sort((a, b) => a.from - b.from || a.to - b.to);
+/** Returns undefined for a key that is not a chunk's. */
+export function parseBinlogChunkKey(key: string): BinlogChunk | undefined {
+  const [, from, to] = /\/(\d+)-(\d+)$/.exec(key) ?? [];
+  return from === undefined ? undefined : { from: Number(from), to: Number(to) };
 }
+
+export const byChunkOffset = (a: BinlogChunk, b: BinlogChunk): number =>
+  a.from - b.from || a.to - b.to;
 
 /** The offset at which the sorted chunks first leave out a byte, counted from `start`. */
 export function contiguousBytes(chunks: readonly BinlogChunk[], start = 0): number {

@@ -11,16 +11,17 @@ import {
   type BinlogChunk,
   type BinlogFileEndRecord,
   type BinlogFileStartRecord,
-  collectBinlogChunks,
+  byChunkOffset,
   parseArchiveCheckpoint,
   parseArchivedLogFolders,
   parseArchivePosition,
+  parseBinlogChunkKey,
   parseBinlogFileEndRecord,
   parseBinlogFileStartRecord,
   parseReplayStops,
   type ReplayStop,
 } from "../../api/backup/log-archive.ts";
-import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
+import { type ObjectStore, parseListing, requestEach } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
 
 /**
@@ -112,13 +113,14 @@ export async function addChunksToIndex(
   return { ...index, logs: await requestEach(index.logs, read) };
 }
 
-/** @throws StoreError */
-export function listLogChunks(
+/** Lists one log's chunks, sorted by offset. @throws StoreError */
+export async function listLogChunks(
   store: ObjectStore,
   { folder }: ArchivedLog,
   signal: AbortSignal,
 ): Promise<BinlogChunk[]> {
-  return collectBinlogChunks(store.list(`${folder}/`, signal));
+  const chunks = await parseListing(store.list(`${folder}/`, signal), parseBinlogChunkKey);
+  return chunks.sort(byChunkOffset);
 }
 
 export type ArchiveFolder = {

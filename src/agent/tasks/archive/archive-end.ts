@@ -6,13 +6,14 @@ import {
   archivedLogFolderBound,
   binlogChunkName,
   type BinlogFileEndRecord,
-  collectBinlogChunks,
+  byChunkOffset,
   contiguousBytes,
   parseArchivedLogFolders,
+  parseBinlogChunkKey,
   parseBinlogFileEndRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
-import type { ObjectStore } from "../../../objectstore/object-store.ts";
+import { type ObjectStore, parseListing } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 
 export type ArchiveEnd = {
@@ -57,6 +58,6 @@ export async function readStoredBytes(
   signal: AbortSignal,
 ): Promise<number> {
   const after = trusted === 0 ? undefined : `${folder}/${binlogChunkName(trusted, 0)}`;
-  const chunks = await collectBinlogChunks(store.list(`${folder}/`, signal, after));
-  return contiguousBytes(chunks, trusted);
+  const chunks = await parseListing(store.list(`${folder}/`, signal, after), parseBinlogChunkKey);
+  return contiguousBytes(chunks.sort(byChunkOffset), trusted);
 }
