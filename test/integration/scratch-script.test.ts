@@ -29,7 +29,7 @@ t.test("a server that cannot start fails the restore with its own reason", async
     "";
   t.notMatch(script, /\$[$(]/, "Kubernetes has nothing to expand");
   const env = { PATH: `${root}:/usr/bin:/bin` };
-  const args = ["-c", script.replaceAll(POD_PATHS.run, root)];
+  const args = ["-c", script.replaceAll(POD_PATHS.run, root).replaceAll(POD_PATHS.volume, root)];
   const child = spawn("/bin/sh", args, { cwd: root, env, detached: true });
   t.teardown(() => process.kill(-Number(child.pid), "SIGKILL"));
   let logged = "";
@@ -38,6 +38,7 @@ t.test("a server that cannot start fails the restore with its own reason", async
     return existsSync(`${root}/scratch-ended`) && logged.includes("Aborting") || logged;
   }, 20);
   t.match(logged, /starting with --defaults-file=.* --more\n/);
+  t.ok(logged.includes(`--tmpdir=${root}/tmp `) && existsSync(`${root}/tmp`), "on the volume");
 
   // The program fails for lack of a password here; the server's failure is the cause that it names.
   const resultFile = `${root}/result`;

@@ -36,6 +36,9 @@ export const POD_PATHS = {
 /** mysqld's data directory on a member's volume. */
 export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 
+/** The directory for mysqld's temporary files, such as those of a sort or an index build. */
+export const temporaryDirectoryOn = (volume: string): string => `${volume}/tmp`;
+
 /** A JSON file on the member's volume that tells the agent which backup was restored. */
 export const RESTORED_BACKUP_INFO_FILE = "restored.json";
 

@@ -9,6 +9,7 @@ import {
   POD_PATHS,
   TEMP_SERVER_ERRORS_FILE,
   TEMP_SERVER_EXIT_CODE_FILE,
+  temporaryDirectoryOn,
 } from "../../api/agent/pod-paths.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
@@ -97,6 +98,7 @@ const SCRATCH_OPTIONS = [
   "--super-read-only=OFF",
   "--read-only=OFF",
   "--bind-address=127.0.0.1",
+  `--tmpdir=${temporaryDirectoryOn(POD_PATHS.volume)}`,
   "--innodb-dedicated-server=OFF",
   "--innodb-buffer-pool-size=128M",
   "--innodb-redo-log-capacity=64M",
@@ -119,7 +121,8 @@ function renderScratchScript(more: readonly string[]): string {
   );
   // mysqld exits with code 16 to request a restart, so start it again in that case. Write any other
   // exit code to a file.
-  const serve = "code=16; while [ $code -eq 16 ]; do " +
+  const serve = `mkdir -p ${temporaryDirectoryOn(POD_PATHS.volume)}; ` +
+    "code=16; while [ $code -eq 16 ]; do " +
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
   // Pass mysqld's output on to the container's log, and copy the first 20 error lines to a file.
