@@ -120,7 +120,8 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
 
 function comparablePart(container: Container): Container {
   const { image: _image, imagePullPolicy: _pull, resources: _resources, ...rest } = container;
-  return { ...rest, volumeMounts: rest.volumeMounts?.filter(isRequiredVolume) ?? [] };
+  const { startupProbe: _probe, ...same } = rest; // it has no effect on a started container
+  return { ...same, volumeMounts: same.volumeMounts?.filter(isRequiredVolume) ?? [] };
 }
 
 /** Older Pods lack the slow query log's volume. Their agents report that if the log is wanted. */

@@ -68,6 +68,17 @@ function changedInPlace(ordinal: number): Pod {
   };
 }
 
+/** A Pod with the startup limit, grace period and placement of an earlier release. */
+function withEarlierDefaults(ordinal: number): Pod {
+  const pod = changedInPlace(ordinal);
+  const containers = pod.spec.containers.map((container) => ({
+    ...container,
+    startupProbe: { ...container.startupProbe, failureThreshold: 3600 },
+  }));
+  const { affinity: _affinity, topologySpreadConstraints: _spread, ...spec } = pod.spec;
+  return { ...pod, spec: { ...spec, containers, terminationGracePeriodSeconds: 120 } };
+}
+
 const rows: {
   name: string;
   spec: Cluster["spec"] & object;
@@ -93,6 +104,13 @@ const rows: {
     name: "the running Pods were updated in place",
     spec: DATA_VOLUME,
     pods: [0, 1, 2].map(changedInPlace),
+    reason: "AsExpected",
+    message: /^The spec is applied to every member$/,
+  },
+  {
+    name: "the Pods have the defaults of an earlier release",
+    spec: DATA_VOLUME,
+    pods: [0, 1, 2].map(withEarlierDefaults),
     reason: "AsExpected",
     message: /^The spec is applied to every member$/,
   },
