@@ -116,6 +116,9 @@ spec:
                 - rule: "!has(self.replica) || !(self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false))"
                   message: a multi-primary Cluster cannot follow a source; use a single-primary Cluster
                   fieldPath: .replica
+                - rule: "!self.?groupReplication.preemptiveGarbageCollection.orValue(false) || !(self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) && !self.version.startsWith('8.0') && self.groupReplication.consistency != 'EVENTUAL'"
+                  message: preemptive garbage collection needs a single primary, MySQL 8.4 or later, and a consistency other than EVENTUAL; remove preemptiveGarbageCollection
+                  fieldPath: .groupReplication.preemptiveGarbageCollection
                 - rule: (self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) == (oldSelf.?multiPrimary.orValue(false) || oldSelf.?multiMaster.orValue(false))
                   message: a Cluster cannot switch between single-primary and multi-primary mode; revert the change, or create a new Cluster and copy the data
                   fieldPath: .multiPrimary
@@ -689,7 +692,7 @@ spec:
                     - rule: "self.all(k, !((k.startsWith('loose_') ? k.substring(6) : k) in ['auto_increment_increment', 'auto_increment_offset', 'bind_address', 'binlog_do_db', 'binlog_format', 'binlog_ignore_db', 'daemonize', 'datadir', 'disable_log_bin', 'enforce_gtid_consistency', 'gtid_mode', 'host_cache_size', 'init_file', 'log_bin', 'log_error', 'log_replica_updates', 'max_connect_errors', 'mysqlx', 'offline_mode', 'performance_schema', 'persisted_globals_load', 'pid_file', 'plugin_load', 'port', 'read_only', 'relay_log', 'relay_log_recovery', 'replica_preserve_commit_order', 'report_host', 'report_port', 'server_id', 'skip_grant_tables', 'skip_log_bin', 'skip_name_resolve', 'skip_networking', 'skip_replica_start', 'socket', 'ssl_ca', 'ssl_cert', 'ssl_key', 'super_read_only', 'tmpdir', 'user']))"
                       message: spec.mysqld sets a variable that the operator manages; remove the variable; deploy/docs/reference/api.md lists the refused variables
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('group_replication_'))"
-                      message: Group Replication is configured by the operator and MySQL Shell; remove the variable; spec.groupReplication has only autoRejoinTries, consistency, expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds
+                      message: Group Replication is configured by the operator and MySQL Shell; remove the variable; spec.groupReplication has only autoRejoinTries, consistency, expelTimeoutSeconds, flowControl, messageCacheSize, preemptiveGarbageCollection, transactionSizeLimit and unreachableMajorityTimeoutSeconds
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('replicate_'))"
                       message: replication filters are not allowed, because a member would miss transactions; remove the variable
                   maxProperties: 200
@@ -731,7 +734,7 @@ spec:
                   nullable: true
                 topologySpreadConstraints:
                   type: array
-                  description: "How the Pods spread over zones or nodes. Default: only the affinity applies."
+                  description: "How the Pods spread over zones or nodes. Default: they prefer different zones."
                   maxItems: 8
                   items:
                     type: object
@@ -770,11 +773,10 @@ spec:
                   maxLength: 253
                 terminationGracePeriodSeconds:
                   type: integer
-                  description: "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 120."
-                  default: 120
+                  description: "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 3600, or 120 with sidecars."
                   format: int64
                   minimum: 10
-                  maximum: 3600
+                  maximum: 86400
                 ipAllowlist:
                   type: array
                   description: "Addresses or CIDR blocks that may connect to the members; include your monitoring. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the network plugin enforces NetworkPolicies. Default: all."
@@ -918,7 +920,7 @@ spec:
                       maximum: 2016
                     transactionSizeLimit:
                       type: integer
-                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. Default: MySQL's 150000000."
+                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. Default: MySQL's 150000000, or less for a small server with preemptiveGarbageCollection."
                       x-kubernetes-validations:
                         - rule: self == 0 || self >= 1000000
                           message: the limit is in bytes, and a limit below 1000000 would make ordinary writes fail; write 150000000 for 150 MB, or 0 for no limit
@@ -930,6 +932,20 @@ spec:
                       description: "Size in bytes of the message cache from which a briefly unreachable member catches up (group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, depending on the server container's memory."
                       format: int64
                       minimum: 134217728
+                    flowControl:
+                      type: object
+                      description: "Throttling of writes. Default: only while a member's queue is long."
+                      properties:
+                        maxQuota:
+                          type: integer
+                          description: "Write transactions a second that a primary commits at most (group_replication_flow_control_max_quota); further commits wait. Set it to let a member catch up. Needs no restart. Default: 0, no limit."
+                          format: int64
+                          minimum: 0
+                          maximum: 2147483647
+                      nullable: true
+                    preemptiveGarbageCollection:
+                      type: boolean
+                      description: "Bounds the memory that certification data takes in a bulk load. A change takes effect when all members are stopped and started. Default: true for a new single-primary group from MySQL 8.4, unless consistency is EVENTUAL; otherwise no change."
                 deletionPolicy:
                   type: string
                   description: "What happens to the data volumes when the Cluster is deleted. A new Cluster of the same name reuses the retained volumes. Default: Retain."

@@ -34,6 +34,9 @@ export const FINDING_REASONS = {
   SizingPending: "mysqld gets its automatic sizes only after a restart or a running resize",
   SlowLogUnavailable: "spec.logs.slowQueries cannot take effect on a member",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
+  ShutdownKilled: "mysqld was killed while it shut down, usually when the Pod's grace period ended",
+  GroupRestartNeeded: "a change of spec.groupReplication needs all members stopped and started",
+  MixedArchitectures: "members run on different processor architectures, so clones can fail",
   RootAccountUnusable:
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
   DrainRefused: "a client called /drain on a Pod that was not stopping",
@@ -73,6 +76,9 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   SizingPending: "warning",
   SlowLogUnavailable: "unapplied",
   OutOfMemory: "warning",
+  ShutdownKilled: "warning",
+  GroupRestartNeeded: "unapplied",
+  MixedArchitectures: "warning",
   RootAccountUnusable: "warning",
   DrainRefused: "warning",
 };

@@ -52,11 +52,23 @@ export const groupReplicationSchema = z.object({
     "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones " +
       "fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members " +
       "hold several copies of a transaction in memory, so raise the memory limit too. Default: " +
-      "MySQL's 150000000.",
+      "MySQL's 150000000, or less for a small server with preemptiveGarbageCollection.",
   ).optional(),
   messageCacheSize: z.int().min(134_217_728).describe(
     "Size in bytes of the message cache from which a briefly unreachable member catches up " +
       "(group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, " +
       "depending on the server container's memory.",
+  ).optional(),
+  flowControl: z.object({
+    maxQuota: z.int().min(0).max(2_147_483_647).describe(
+      "Write transactions a second that a primary commits at most " +
+        "(group_replication_flow_control_max_quota); further commits wait. Set it to let a " +
+        "member catch up. Needs no restart. Default: 0, no limit.",
+    ).optional(),
+  }).describe("Throttling of writes. Default: only while a member's queue is long.").optional(),
+  preemptiveGarbageCollection: z.boolean().describe(
+    "Bounds the memory that certification data takes in a bulk load. A change takes effect " +
+      "when all members are stopped and started. Default: true for a new single-primary group " +
+      "from MySQL 8.4, unless consistency is EVENTUAL; otherwise no change.",
   ).optional(),
 }).describe("Settings of Group Replication.").prefault({});

@@ -41,7 +41,8 @@ const rules: ValidationRule<Settings>[] = [{
     !Object.keys(map).some((key) => normalizeOptionName(key).startsWith("group_replication_")),
   message: "Group Replication is configured by the operator and MySQL Shell",
   remedy: "remove the variable; spec.groupReplication has only autoRejoinTries, consistency, " +
-    "expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds",
+    "expelTimeoutSeconds, flowControl, messageCacheSize, preemptiveGarbageCollection, " +
+    "transactionSizeLimit and unreachableMajorityTimeoutSeconds",
 }, {
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[1]}'))`,
   check: (map) =>

@@ -91,7 +91,7 @@ export const topologySpreadSchema = z.array(
       .optional(),
   }).describe("One topology spread constraint, as in a Pod."),
 ).max(8).meta({
-  description: "How the Pods spread over zones or nodes. Default: only the affinity applies.",
+  description: "How the Pods spread over zones or nodes. Default: they prefer different zones.",
   "x-kubernetes-list-type": "atomic",
 });
 

@@ -143,9 +143,10 @@ const fields = {
   priorityClassName: z.string().min(1).max(253).describe(
     "PriorityClass of the Pods. Default: none.",
   ).optional(),
-  terminationGracePeriodSeconds: z.int().min(10).max(3600).describe(
-    "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 120.",
-  ).default(120),
+  terminationGracePeriodSeconds: z.int().min(10).max(86_400).describe(
+    "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 3600, " +
+      "or 120 with sidecars.",
+  ).optional(),
   ipAllowlist: ipAllowlistSchema.optional(),
   services: servicesSchema,
   recovery: recoveryPolicySchema,
@@ -234,6 +235,17 @@ const rules: ValidationRule<Fields>[] = [{
   at: "replica",
   message: "a multi-primary Cluster cannot follow a source",
   remedy: "use a single-primary Cluster",
+}, {
+  cel: "!self.?groupReplication.preemptiveGarbageCollection.orValue(false) || " +
+    `!${isMulti("self")} && !self.version.startsWith('8.0') && ` +
+    "self.groupReplication.consistency != 'EVENTUAL'",
+  check: ({ groupReplication: group, multiMaster, multiPrimary, version }) =>
+    !group.preemptiveGarbageCollection ||
+    !(multiPrimary || multiMaster || version.startsWith("8.0") || group.consistency === "EVENTUAL"),
+  at: "groupReplication.preemptiveGarbageCollection",
+  message: "preemptive garbage collection needs a single primary, MySQL 8.4 or later, and a " +
+    "consistency other than EVENTUAL",
+  remedy: "remove preemptiveGarbageCollection",
 }];
 
 const NEW_CLUSTER_REMEDY = "revert the change, or create a new Cluster and copy the data";

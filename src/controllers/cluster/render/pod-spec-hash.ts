@@ -47,10 +47,14 @@ const MAY_BE_EMPTY = [
   "volumes",
 ] as const;
 
+/** The default of earlier releases, which the API server has stored in their Clusters. */
+export const SHORT_GRACE_PERIOD_SECONDS = 120;
+
 export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec): string {
   const fields = SPEC_FIELDS_AFFECTING_PODS.filter((field) => field !== excludedField);
   const hashed = Object.fromEntries(fields.map((field) => [field, spec[field]]));
   hashed["metrics"] = spec.metrics?.exporterImage;
+  hashed["terminationGracePeriodSeconds"] ??= SHORT_GRACE_PERIOD_SECONDS;
   // Treat an empty object, such as `mysqld: {}`, like an absent field, so that both give the same
   // hash.
   for (const field of MAY_BE_EMPTY) {

@@ -13,7 +13,6 @@ t.test("parseClusterSpec() fills in the defaults of an empty spec", async (t) =>
         version: "9.7.4",
         members: 3,
         baseServerId: 1000,
-        terminationGracePeriodSeconds: 120,
         services: { primary: { type: "ClusterIP" }, replicas: { type: "ClusterIP" } },
         recovery: { completeOutage: "Automatic", diverged: "Report" },
         groupReplication: {

@@ -93,6 +93,7 @@ export const fullSpec = {
     unreachableMajorityTimeoutSeconds: 20,
     consistency: "AFTER",
     autoRejoinTries: 5,
+    flowControl: { maxQuota: 500 },
   },
   deletionPolicy: "Delete",
   paused: true,

@@ -142,6 +142,15 @@ const combinations: BadSpec[] = [
   row("a tag that is no version", ["version"], "latest"),
   row("no member at all", ["members"], 0),
   row("a transaction size in MB", ["groupReplication", "transactionSizeLimit"], 150),
+  ...Object.entries({
+    "several primaries": { multiPrimary: true },
+    "MySQL 8.0": { version: "8.0.45" },
+    EVENTUAL: { groupReplication: { consistency: "EVENTUAL", preemptiveGarbageCollection: true } },
+  }).map(([name, spec]) => ({
+    name: `preemptive garbage collection with ${name}`,
+    spec: { groupReplication: { preemptiveGarbageCollection: true }, ...spec },
+    path: "spec.groupReplication.preemptiveGarbageCollection",
+  })),
   row("a repository with a tag", ["repository"], "mysql/mysql-server:8.0"),
   row("both names of the pull secrets", ["imagePullSecret"], [{ name: "registry" }]),
   row("both names of multi-primary, contradicting", ["multiMaster"], false),

@@ -15,6 +15,7 @@ function parsed(spec: Spec) {
 
 t.test("podSpecHash() returns the same hash in every release", async (t) => {
   t.equal(podSpecHash(parsed({})), "d17e3a3ea8e22d3d");
+  t.equal(podSpecHash(parsed({ terminationGracePeriodSeconds: 120 })), "d17e3a3ea8e22d3d");
   t.equal(podSpecHash(parsed(EVERYTHING)), "bbd336f7a6211d2d");
   const amounts = (cpu: string | number): Spec => ({
     resources: { server: { requests: { cpu } } },
