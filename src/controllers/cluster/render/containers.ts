@@ -152,8 +152,8 @@ export function renderServerContainer(context: RenderContext): Container {
     ...serverImageContainerFields(context),
     command: ["/bin/sh", `${POD_PATHS.run}/mysqld.sh`],
     ports: [{ name: "mysql", containerPort: MYSQL_PORT, protocol: "TCP" }],
-    // Allow one hour for startup, because crash recovery of a large database can be slow.
-    startupProbe: probe("/startup", { periodSeconds: 1, failureThreshold: 3600 }),
+    // Startup has no time limit, because a killed crash recovery or upgrade only starts over.
+    startupProbe: probe("/startup", { periodSeconds: 1, failureThreshold: 2 ** 31 - 1 }),
     readinessProbe: READINESS_PROBE,
     // There is no liveness probe, because a server that is cloning or recovering would fail the
     // probe and must not be killed. The container's script restarts mysqld if it exits.

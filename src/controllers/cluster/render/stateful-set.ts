@@ -24,10 +24,10 @@ import {
   type PodTemplateSpec,
   type StatefulSet,
   statefulSets,
-  type TopologySpreadConstraint,
 } from "../../../api/kinds.ts";
 import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
-import { podSpecHash } from "./pod-spec-hash.ts";
+import { renderPlacement } from "./placement.ts";
+import { podSpecHash, SHORT_GRACE_PERIOD_SECONDS } from "./pod-spec-hash.ts";
 import { renderInitContainers, renderServerContainer, renderUserSidecars } from "./containers.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { renderMetricsExporterContainer } from "./exporter.ts";
@@ -37,6 +37,8 @@ const SAFE_TO_EVICT_VOLUMES_ANNOTATION =
   "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 /** The uid and gid that all containers run as. MySQL's own images use the same value. */
 const MYSQL_UID_AND_GID = 27;
+/** Flushing a large buffer pool takes long, and a kill costs an even longer crash recovery. */
+const LONG_GRACE_PERIOD_SECONDS = 3600;
 
 export function renderStatefulSet(context: RenderContext): StatefulSet {
   const { cluster, members } = context;
@@ -119,40 +121,9 @@ function renderPod(context: RenderContext): PodSpec {
       seccompProfile: { type: "RuntimeDefault" },
       ...(spec.securityContext as PodSpec["securityContext"]),
     },
-    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds,
+    // A sidecar that ignores SIGTERM holds up every restart for the whole grace period.
+    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds ??
+      (spec.sidecars?.length ? SHORT_GRACE_PERIOD_SECONDS : LONG_GRACE_PERIOD_SECONDS),
     ...renderPlacement(context),
-  };
-}
-
-function renderPlacement({ cluster, spec }: RenderContext): Partial<PodSpec> {
-  const labelSelector = { matchLabels: selectorLabels(cluster.metadata.name) };
-  const placement: Partial<PodSpec> = {
-    affinity: (spec.affinity as PodSpec["affinity"]) ?? defaultAntiAffinity(labelSelector),
-    nodeSelector: { "kubernetes.io/os": "linux", ...spec.nodeSelector },
-  };
-  if (spec.tolerations !== undefined) {
-    placement.tolerations = spec.tolerations as Record<string, unknown>[];
-  }
-  if (spec.topologySpreadConstraints !== undefined) {
-    placement.topologySpreadConstraints = spec.topologySpreadConstraints.map((constraint) => ({
-      labelSelector,
-      ...constraint,
-    })) as TopologySpreadConstraint[];
-  }
-  if (spec.priorityClassName !== undefined) placement.priorityClassName = spec.priorityClassName;
-  if (spec.imagePullSecrets.length > 0) placement.imagePullSecrets = spec.imagePullSecrets;
-  return placement;
-}
-
-/**
- * Spreads the members across nodes. The anti-affinity is preferred rather than required, because a
- * Cluster must also start on fewer nodes than it has members.
- */
-function defaultAntiAffinity(labelSelector: object): Record<string, unknown> {
-  const term = { labelSelector, topologyKey: "kubernetes.io/hostname" };
-  return {
-    podAntiAffinity: {
-      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: term }],
-    },
   };
 }

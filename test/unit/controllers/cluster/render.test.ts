@@ -75,6 +75,18 @@ t.test("a new operator version alone does not change the Pod template", async (t
   t.strictSame(renderStatefulSet(newer).spec.template, renderStatefulSet(context).spec.template);
 });
 
+t.test("the grace period is long, unless the spec sets it or has a sidecar", async (t) => {
+  const rows: [ClusterSpecInput, number][] = [
+    [{}, 3600],
+    [{ terminationGracePeriodSeconds: 120 }, 120],
+    [{ sidecars: [{ name: "shipper", image: "shipper:1" }] }, 120],
+  ];
+  for (const [spec, seconds] of rows) {
+    const pod = renderStatefulSet(contextOf(spec)).spec.template.spec;
+    t.equal(pod.terminationGracePeriodSeconds, seconds, JSON.stringify(spec));
+  }
+});
+
 t.test("the order of keys in the spec changes nothing", async (t) => {
   const shuffled = Object.fromEntries(Object.entries(EVERYTHING).reverse());
   const [a, b] = [EVERYTHING, shuffled].map((spec) => renderAll(contextOf(spec)).map(fingerprint));
