@@ -90,6 +90,19 @@ export function affinityForVolumeProvisioning({ metadata, spec }: PodTemplateSpe
   return { ...rest, podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: toOthers } };
 }
 
+/**
+ * Returns the affinity for a Pod that clones a running member. MySQL refuses to clone between
+ * processor architectures, so the Pod requires the one that the members prefer.
+ */
+export function affinityForCloning({ spec }: PodTemplateSpec): Affinity {
+  const { nodeAffinity, podAffinity } = spec.affinity ?? {};
+  const term = termsOf(podAffinity).findLast((one) => one.topologyKey === "kubernetes.io/arch");
+  return {
+    ...(nodeAffinity && { nodeAffinity }),
+    ...(term && { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } }),
+  };
+}
+
 function termsOf(terms: Terms): Term[] {
   const preferred = terms?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
   return [

@@ -22,6 +22,7 @@ import {
   renderJob,
 } from "../jobs/storage-job.ts";
 import { findUnfitMembers, withUnfitMembers } from "../jobs/unfit-members.ts";
+import { affinityForCloning } from "../placement.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
@@ -67,6 +68,7 @@ export function renderBackupJob(
   const createArgs = ["--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch];
   const { container, volumes } = program(BACKUP_CONTAINER, ["create", ...createArgs]);
   const job = renderJob(metadata, template, spec, {
+    affinity: affinityForCloning(template),
     initContainers: [
       program("check", ["check"]).container, // test the storage before starting a server
       mysqldConfigInitContainer(template, cluster.metadata.name, JOB_RESOURCES),
