@@ -7,13 +7,13 @@ import t from "tap";
 import { waitFor } from "../e2e/wait.ts";
 import {
   renderDataDirectoryInitScript,
-  renderMysqldWrapperScript,
   renderVolumeOwnerFile,
 } from "../../src/agent/init/scripts.ts";
 import {
   AGENT_WILL_DRAIN_MARKER_FILE,
   DRAIN_REQUEST_MARKER_FILE,
 } from "../../src/agent/init/stop-signal.ts";
+import { renderMysqldWrapperScript } from "../../src/agent/init/wrapper-script.ts";
 
 const MARK = { cluster: "db/main", clusterUid: "uid", pod: "main-0" };
 const LIMIT_MS = 20_000;

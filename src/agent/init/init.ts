@@ -28,14 +28,13 @@ import {
   readPreviousSettings,
   SYNTAX_ERRORS_FILE,
 } from "./previous-settings.ts";
+import { dataDirectoryPath, renderDataDirectoryInitScript } from "./scripts.ts";
+import { issuedTlsDirectory } from "./server-certificate.ts";
 import {
-  dataDirectoryPath,
-  renderDataDirectoryInitScript,
   renderMysqldWrapperScript,
   START_OPTIONS_FILE,
   STARTUP_SQL_FILE,
-} from "./scripts.ts";
-import { issuedTlsDirectory } from "./server-certificate.ts";
+} from "./wrapper-script.ts";
 import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
 
 export type AgentInitOptions = {

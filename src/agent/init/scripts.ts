@@ -1,17 +1,11 @@
-// Renders two shell scripts, without any I/O. The scripts run in the MySQL image, which contains
-// none of this project's code. They use only POSIX sh and the tools of a minimal image. Paths come
-// from the operator and contain no shell metacharacters.
+// Renders initialize.sh, without any I/O. Like mysqld.sh (wrapper-script.ts), it runs in the MySQL
+// image, which contains none of this project's code. Both use only POSIX sh and the tools of a
+// minimal image. Paths come from the operator and contain no shell metacharacters.
 //
 // initialize.sh creates the data directory under a temporary name and renames it when complete, so
 // an interrupted run starts over. It refuses a directory that belongs to another instance. If the
 // data comes from a backup or from an earlier Cluster of the same name, the script sets this
 // Cluster's passwords in it.
-//
-// mysqld.sh runs mysqld. On SIGTERM, it waits for the agent to drain the Pod and then forwards the
-// signal (see stop-signal.ts). It restarts mysqld immediately in two cases, and records the cause:
-//   1. mysqld asks for a restart with exit code 16, as it does after a clone.
-//   2. A signal killed mysqld. The limit is five such restarts in ten minutes.
-// Any other exit ends the container, and the kubelet restarts it.
 
 import { ordinalOf } from "../../api/names.ts";
 import {
@@ -25,7 +19,6 @@ import {
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { renderFallBackShellFunction } from "./previous-settings.ts";
-import { renderWaitForDrainShellFunction } from "./stop-signal.ts";
 
 export type StartupScriptPaths = {
   /** Mount point of the data volume. */
@@ -46,24 +39,9 @@ export type VolumeOwner = {
   readonly previousData?: PreviousDataPolicy;
 };
 
-/** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
-export const STARTUP_SQL_FILE = "first-start.sql";
-
-/** Sizes for mysqld's command line, one "NAME VALUE" a line (see tasks/sizing/start-options.ts). */
-export const START_OPTIONS_FILE = "sizes";
-/** While this file exists, mysqld.sh keeps releasing the page cache of mysqld's files. */
-export const DROP_PAGE_CACHE_FILE = "drop-page-cache";
-
-/** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
-export const OOM_RESTART_CAUSE = "out-of-memory";
-
 export function dataDirectoryPath(places: StartupScriptPaths): string {
   return dataDirectoryOn(places.volumeDirectory);
 }
-
-// mysqld.sh restarts a crashed mysqld at most MAX_RESTARTS_IN_WINDOW times within this window.
-const RESTART_WINDOW_SECONDS = 600;
-const MAX_RESTARTS_IN_WINDOW = 5;
 
 /**
  * Renders the file that records which Cluster and Pod the volume belongs to. The file is stored
@@ -121,8 +99,8 @@ function renderDeletePreviousData(
   return `rm -rf ${before} || refuse "cannot remove ${before}"`;
 }
 
-const SCRIPT_HEADER = `#!/bin/sh
-# Written by the agent for this instance; see src/agent/init/scripts.ts.
+export const SCRIPT_HEADER = `#!/bin/sh
+# Written by the agent for this instance; see src/agent/init/.
 set -u
 PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec"
 export PATH
@@ -247,95 +225,5 @@ initialize_new
 write_mark
 mv "$new" "$data" || refuse "cannot rename $new to $data"
 sync_volume
-`;
-}
-
-export function renderMysqldWrapperScript(places: StartupScriptPaths): string {
-  const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
-  const data = dataDirectoryPath(places);
-  return `${SCRIPT_HEADER}
-restarts=${run}/restarts
-running=${run}/mysqld.running
-stopping=
-child=
-
-${renderWaitForDrainShellFunction(run)}
-
-stop() {
-  stopping=1
-  await_drain
-  [ -n "$child" ] && kill -TERM "$child" 2>/dev/null
-}
-trap stop TERM INT
-
-# mysqld asks for a restart only if this is its parent.
-MYSQLD_PARENT_PID=$$
-export MYSQLD_PARENT_PID
-
-crashes_lately() {
-  since=$(($(date +%s) - ${RESTART_WINDOW_SECONDS}))
-  count=0
-  if [ -f "$restarts" ]; then
-    while read -r at cause; do
-      [ "$cause" != exit-16 ] && [ "$at" -ge "$since" ] && count=$((count + 1))
-    done < "$restarts"
-  fi
-  echo "$count"
-}
-
-# Of this container, with cgroup version 2 or 1.
-oom_kills() {
-  sed -n 's/^oom_kill //p' ${cgroup}/memory.events ${cgroup}/memory/memory.oom_control 2>/dev/null
-}
-
-# The kubelet refuses to lower a memory limit below the current usage, which includes the page cache.
-# This runs here because the agent's image has no dd.
-while sleep 5 && kill -0 $$; do
-  [ -f ${run}/${DROP_PAGE_CACHE_FILE} ] || continue
-  for file in ${data}/* ${data}/*/*; do
-    [ -f "$file" ] && dd if="$file" iflag=nocache count=0
-  done
-done > /dev/null 2>&1 &
-
-while [ -z "$stopping" ]; do
-  kills=$(oom_kills)
-  : > "$running"
-  set --
-  [ -f ${run}/${STARTUP_SQL_FILE} ] && set -- --init-file=${run}/${STARTUP_SQL_FILE}
-  # For an agent that starts while every connection is taken. The user's own settings win.
-  grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
-  [ -f ${run}/${START_OPTIONS_FILE} ] && while read -r name value; do
-    grep -Eqs "^(loose_)?$name( |$)" ${run}/my.cnf || set -- "$@" "--$name=$value"
-  done < ${run}/${START_OPTIONS_FILE}
-  mysqld --defaults-file=${run}/my.cnf "$@" &
-  child=$!
-  [ -n "$stopping" ] && kill -TERM "$child" 2>/dev/null
-  wait "$child"
-  code=$?
-  # A signal for this script ends wait, not mysqld.
-  while kill -0 "$child" 2>/dev/null; do
-    wait "$child"
-    code=$?
-  done
-  child=
-  rm -f "$running"
-  [ -n "$stopping" ] && break
-  ended=signal-$((code - 128))
-  if [ "$code" -eq 137 ] && [ "$(oom_kills)" != "$kills" ]; then
-    echo "mysqld.sh: the kernel killed mysqld because it was out of memory" >&2
-    ended=${OOM_RESTART_CAUSE}
-  fi
-  if [ "$code" -eq 16 ]; then
-    echo "mysqld.sh: restarting mysqld as it asked" >&2
-    echo "$(date +%s) exit-16" >> "$restarts"
-  elif [ "$code" -gt 128 ] && [ "$(crashes_lately)" -lt ${MAX_RESTARTS_IN_WINDOW} ]; then
-    echo "mysqld.sh: mysqld was killed by signal $((code - 128)), starting it again" >&2
-    echo "$(date +%s) $ended" >> "$restarts"
-  else
-    echo "mysqld.sh: mysqld ended with exit code $code" >&2
-    exit "$code"
-  fi
-done
-exit "\${code:-0}"
 `;
 }

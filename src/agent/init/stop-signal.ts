@@ -14,6 +14,11 @@ export const AGENT_WILL_DRAIN_MARKER_FILE = "drain.offered";
  */
 export const DRAIN_REQUEST_MARKER_FILE = "drain.requested";
 
+/** This file on the data volume exists from mysqld's SIGTERM until its exit. */
+export const SHUTDOWN_MARKER_FILE = "shutting-down";
+/** mysqld.sh creates this file at its start if the last shutdown has left its marker behind. */
+export const KILLED_SHUTDOWN_FILE = "killed-shutdown";
+
 /**
  * How long mysqld.sh waits for the drain: the agent's drain timeout, plus time to disconnect
  * clients.

@@ -147,7 +147,9 @@ const FILE_KINDS: Readonly<
   },
   other: {
     name: "other files",
-    remedy: "You can also free space by deleting files that do not belong to MySQL",
+    remedy:
+      "You can also free space by ending a large sort or ALTER TABLE, whose temporary files " +
+      "are on this volume, or by deleting files that do not belong to MySQL",
   },
 };
 

@@ -1,11 +1,11 @@
 // Reports that the kernel's OOM killer has killed mysqld while its container kept running. The
-// wrapper script mysqld.sh (see init/scripts.ts) records these kills in a file. A kill of the
-// entire container is not reported here, because the Pod's status already shows it.
+// wrapper script mysqld.sh (see init/wrapper-script.ts) records these kills in a file. A kill of
+// the entire container is not reported here, because the Pod's status already shows it.
 
 import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
-import { OOM_RESTART_CAUSE } from "../../init/scripts.ts";
+import { OOM_RESTART_CAUSE } from "../../init/wrapper-script.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 const CHECK_INTERVAL_MS = 5_000;
@@ -44,6 +44,7 @@ export function outOfMemoryWarnings(restarts: string, now: number): Finding[] {
     `the kernel killed mysqld at ${formatTime(at)} because mysqld ran out of memory. ` +
     "Raise spec.resources.server.limits.memory, or lower innodb_buffer_pool_size or " +
     "max_connections in spec.mysqld. If a large transaction was running, split it or lower " +
-    "spec.groupReplication.transactionSizeLimit";
+    "spec.groupReplication.transactionSizeLimit. For bulk loads, see " +
+    "spec.groupReplication.preemptiveGarbageCollection";
   return [{ reason: "OutOfMemory", message }];
 }

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { replaceFile } from "../../init/files.ts";
-import { DROP_PAGE_CACHE_FILE, START_OPTIONS_FILE } from "../../init/scripts.ts";
+import { DROP_PAGE_CACHE_FILE, START_OPTIONS_FILE } from "../../init/wrapper-script.ts";
 
 export class StartOptionFiles {
   readonly #file: string;

@@ -1,0 +1,101 @@
+// What mysqld.sh leaves for the agent when its whole container is killed, and where it puts
+// temporary files. It runs with a real /bin/sh, and a script stands in for mysqld.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import process from "node:process";
+import t, { type Test } from "tap";
+import { isServerRunning, RUNNING_MARKER_FILE } from "../../src/agent/init/running-marker.ts";
+import { KILLED_SHUTDOWN_FILE, SHUTDOWN_MARKER_FILE } from "../../src/agent/init/stop-signal.ts";
+import { renderMysqldWrapperScript } from "../../src/agent/init/wrapper-script.ts";
+import { waitFor } from "../e2e/wait.ts";
+
+/** After SIGTERM, it exits as soon as the file `slow` does not exist. */
+const MYSQLD = `#!/bin/sh
+trap 'while [ -f slow ]; do sleep 0.05; done; exit 0' TERM
+echo "$@" > arguments.new && mv arguments.new arguments
+while :; do sleep 0.05; done
+`;
+
+const until = (what: string, check: () => boolean | Promise<boolean>): Promise<void> =>
+  waitFor(what, 20_000, async () => await check() || "not yet", 20);
+
+function createPod(t: Test): string {
+  const root = t.testdir({ mysqld: MYSQLD, run: {}, volume: { tmp: { leftover: "" } } });
+  chmodSync(`${root}/mysqld`, 0o755);
+  return root;
+}
+
+/** Starts the script in a process group of its own, which stands in for the container. */
+async function startContainer(t: Test, root: string, volumeDirectory = `${root}/volume`) {
+  rmSync(`${root}/arguments`, { force: true });
+  const script = renderMysqldWrapperScript({ volumeDirectory, runDirectory: `${root}/run` });
+  const env = { PATH: `${root}:/usr/bin:/bin` };
+  const child = spawn("/bin/sh", ["-c", script], {
+    cwd: root,
+    env,
+    detached: true,
+    stdio: "ignore",
+  });
+  const exit = once(child, "exit");
+  const kill = async (): Promise<void> => {
+    if (child.exitCode === null && child.signalCode === null) {
+      process.kill(-Number(child.pid), "SIGKILL");
+    }
+    await exit;
+  };
+  t.teardown(kill);
+  await until("mysqld runs", () => existsSync(`${root}/arguments`));
+  return { child, exit, kill, arguments: readFileSync(`${root}/arguments`, "utf8") };
+}
+
+t.test("mysqld does not count as running after its whole container was killed", async (t) => {
+  const root = createPod(t);
+  const isRunning = () => isServerRunning(`${root}/run`);
+  t.equal(await isRunning(), false);
+  for (const round of ["first", "restarted"]) {
+    const container = await startContainer(t, root);
+    t.equal(await isRunning(), true, `the ${round} container`);
+    await container.kill();
+    await until("the agent sees the kill", async () => !await isRunning());
+  }
+  t.notOk(existsSync(`${root}/run/${KILLED_SHUTDOWN_FILE}`), "no shutdown had begun");
+  rmSync(`${root}/run/${RUNNING_MARKER_FILE}`);
+  writeFileSync(`${root}/run/${RUNNING_MARKER_FILE}`, "");
+  t.equal(await isRunning(), true, "the plain file of an earlier release counts");
+});
+
+t.test("a killed shutdown is noted at the next start, and a finished one is not", async (t) => {
+  const root = createPod(t);
+  const isNoted = () => existsSync(`${root}/run/${KILLED_SHUTDOWN_FILE}`);
+  const first = await startContainer(t, root);
+  first.child.kill("SIGTERM");
+  await first.exit;
+  const second = await startContainer(t, root);
+  t.equal(isNoted(), false);
+  writeFileSync(`${root}/slow`, "");
+  second.child.kill("SIGTERM");
+  await until("the shutdown begins", () => existsSync(`${root}/volume/${SHUTDOWN_MARKER_FILE}`));
+  await second.kill();
+  await startContainer(t, root);
+  t.equal(isNoted(), true);
+  t.notOk(existsSync(`${root}/volume/${SHUTDOWN_MARKER_FILE}`), "it is noted only once");
+});
+
+t.test("temporary files go to an emptied directory on the data volume", async (t) => {
+  const root = createPod(t);
+  const container = await startContainer(t, root);
+  t.match(container.arguments, `--tmpdir=${root}/volume/tmp `);
+  t.strictSame(["tmp", "tmp/leftover"].map((path) => existsSync(`${root}/volume/${path}`)), [
+    true,
+    false,
+  ]);
+  await container.kill();
+  const unwritable = await startContainer(t, root, `${root}/missing`);
+  t.notMatch(
+    unwritable.arguments,
+    "--tmpdir",
+    "mysqld also starts if the volume takes no directory",
+  );
+});

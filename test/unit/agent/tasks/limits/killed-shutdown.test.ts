@@ -1,0 +1,23 @@
+// How long a killed shutdown is reported.
+
+import { utimesSync, writeFileSync } from "node:fs";
+import t from "tap";
+import { KILLED_SHUTDOWN_FILE } from "../../../../../src/agent/init/stop-signal.ts";
+import { KilledShutdownObserver } from "../../../../../src/agent/tasks/limits/killed-shutdown.ts";
+import type { TaskInput } from "../../../../../src/agent/tasks/task.ts";
+
+t.test("a killed shutdown is reported for an hour after the next start", async (t) => {
+  const directory = t.testdir();
+  const reasonsAt = async (seconds: number) => {
+    const task = new KilledShutdownObserver(directory, { now: () => seconds * 1000 });
+    await new Promise((resolve) =>
+      task.poll({} as TaskInput, { startIfDue: (run) => resolve(run()), hurry: () => {} })
+    );
+    return task.findings.map(({ reason }) => reason);
+  };
+  t.strictSame(await reasonsAt(1000), []);
+  writeFileSync(`${directory}/${KILLED_SHUTDOWN_FILE}`, "");
+  utimesSync(`${directory}/${KILLED_SHUTDOWN_FILE}`, 1000, 1000);
+  t.strictSame(await reasonsAt(4599), ["ShutdownKilled"]);
+  t.strictSame(await reasonsAt(4600), []);
+});
