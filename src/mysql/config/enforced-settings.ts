@@ -135,7 +135,11 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("ssl_cert", tls("tls.crt"), "set spec.sslSecret instead"),
   setting("ssl_key", tls("tls.key"), "set spec.sslSecret instead"),
   setting("super_read_only", "ON", "the group alone decides who is written to"),
-  setting("tmpdir", (instance) => instance.temporaryDirectory, "the root file system is read-only"),
+  setting(
+    "tmpdir",
+    (instance) => instance.temporaryDirectory,
+    "the start script puts temporary files on the data volume if it can",
+  ),
   setting("user", null, "the Pod's securityContext decides it"),
 ];
 
@@ -147,8 +151,10 @@ const REASON_BY_VARIABLE = new Map(
 const SPEC_FIELD_BY_GROUP_VARIABLE: ReadonlyMap<string, string> = new Map([
   ["group_replication_autorejoin_tries", "autoRejoinTries"],
   ["group_replication_consistency", "consistency"],
+  ["group_replication_flow_control_max_quota", "flowControl.maxQuota"],
   ["group_replication_member_expel_timeout", "expelTimeoutSeconds"],
   ["group_replication_message_cache_size", "messageCacheSize"],
+  ["group_replication_preemptive_garbage_collection", "preemptiveGarbageCollection"],
   ["group_replication_transaction_size_limit", "transactionSizeLimit"],
 ]);
 

@@ -63,6 +63,8 @@ export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
  * them.
  */
 export const defaultMysqldSettings: Readonly<Record<string, string>> = {
+  // MySQL 9.7 remembers ten million changed keys by default, which takes hundreds of MiB.
+  binlog_transaction_dependency_history_size: "250000",
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
   // Save the list of all cached pages at shutdown, so that a restarted member reloads them all.
   innodb_buffer_pool_dump_pct: "100",

@@ -34,6 +34,12 @@ const DEFAULT_CONNECTIONS_MEMORY_BYTES = 1.25 * GIB;
 /** The number of busy connections that fits into a limit of 1 GiB. */
 const FEWEST_CONNECTIONS = 100;
 
+/** MySQL's default for group_replication_transaction_size_limit. */
+export const DEFAULT_TRANSACTION_SIZE_LIMIT = 150_000_000;
+/** A committing transaction takes about this many times its size in memory. */
+const TRANSACTION_COPIES = 6;
+const SMALLEST_TRANSACTION_SIZE_LIMIT = 16 * MIB;
+
 /** How long after mysqld's start other operations wait for the buffer pool to be reloaded. */
 export const WARM_UP_MINUTES = 5;
 
@@ -128,6 +134,18 @@ export function decideServerSizes(input: SizingInput): ServerSizes {
 /** The options that save memory in a small container. They take effect when mysqld starts. */
 export function decideSmallServerOptions(memory: ContainerMemory): Record<string, number> {
   return isSmall(memory) ? SMALL_SERVER_OPTIONS : {};
+}
+
+/** The largest transaction that fits into the memory limit beside the smallest caches. */
+export function decideTransactionSizeLimit(memoryLimit = Infinity): number {
+  const spare = memoryLimit - BASE_MEMORY_BYTES - MYSQL_DEFAULT_SIZES.innodb_buffer_pool_size -
+    MIN_MESSAGE_CACHE_BYTES;
+  const fitting = clampAndRoundToMiB(
+    spare / TRANSACTION_COPIES,
+    SMALLEST_TRANSACTION_SIZE_LIMIT,
+    GIB,
+  );
+  return Math.min(fitting, DEFAULT_TRANSACTION_SIZE_LIMIT);
 }
 
 function usableMemory(bytes: number): number {

@@ -205,8 +205,10 @@ t.test("the refusal of a Group Replication variable names only fields that exist
   const fields = [
     "group_replication_autorejoin_tries",
     "group_replication_consistency",
+    "group_replication_flow_control_max_quota",
     "group_replication_member_expel_timeout",
     "loose-group-replication-message-cache-size",
+    "group_replication_preemptive_garbage_collection",
     "group_replication_transaction_size_limit",
   ].map((name) => /spec\.groupReplication\.(\w+)/.exec(whySettingIsForbidden(name) ?? "")?.[1]);
   const known = Object.keys(clusterSpecSchema.shape.groupReplication.unwrap().shape);
