@@ -197,8 +197,10 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   }],
   [
     /^SELECT @@global.group_replication_member_expel_timeout/,
-    (_, answer) => answer([GROUP_SETTINGS]),
+    (_, answer) => answer([{ ...GROUP_SETTINGS, transactionSizeLimit: 150_000_000, maxQuota: 0 }]),
   ],
+  // As before MySQL 8.4, there is no preemptive garbage collection.
+  [/^SELECT \(SELECT VARIABLE_VALUE.* preemptive$/s, (_, answer) => answer([])],
   [
     /^SELECT @@group_replication_local_address/,
     ({ server: { host, port } }, answer) => answer([{ address: `${host}:${port}` }]),

@@ -45,6 +45,7 @@ import {
   recordStart,
   runAndRecordRecoveryPlan,
 } from "./forced-recovery.ts";
+import { alignGarbageCollection } from "./garbage-collection.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import { prepareForGroupAction, writeFirstSiteRecord } from "./site-preparation.ts";
 import { ownEndpoint } from "../settings.ts";
@@ -58,6 +59,7 @@ export async function perform(
   const { options, permit } = context;
   const target = ownEndpoint(options.identity);
   await prepareForGroupAction(action, facts, options.local);
+  await alignGarbageCollection(action, facts, options);
   switch (action.type) {
     case "steady":
     case "idle":

@@ -71,6 +71,7 @@ t.test("create-cluster uses the Cluster's current spec", async (t) => {
   };
   const options = {
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
+    local: { withSession: async () => {} },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
   } as unknown as ActionDependencies;
   const permit = permitWithoutLease(() => true, new AbortController().signal);
