@@ -2,7 +2,7 @@
 // replaces all of it with one object of type AgentIo.
 
 import { existsSync, readFileSync } from "node:fs";
-import { access, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import type { BinlogArchiveLocation } from "./agent/tasks/archive/archive.ts";
 import type { ActionDependencies } from "./agent/act/call.ts";
 import { EncryptedPasswordHistory } from "./agent/tasks/accounts/password-history.ts";
@@ -23,6 +23,7 @@ import {
   writeClientOptionFile,
   writeStartupSql,
 } from "./agent/init/init.ts";
+import { isServerRunning } from "./agent/init/running-marker.ts";
 import { dataDirectoryPath } from "./agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
@@ -150,7 +151,7 @@ export function createAgentIo(
       const text = await readOptionalFile(config.exporterPasswordFile);
       return text === "" ? undefined : new Secret(text);
     },
-    isRunning: () => access(`${runDirectory}/mysqld.running`).then(() => true, () => false),
+    isRunning: () => isServerRunning(runDirectory),
     countRestarts: () => readSmallFile(`${runDirectory}/restarts`).split("\n").length - 1,
     readRestored: async () => {
       const text = await readOptionalFile(`${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}`);

@@ -38,6 +38,7 @@ import { SchemaDriftDetector } from "./drift/schemas.ts";
 import { ElectionWeightAdjuster } from "./election-weight.ts";
 import { EventSchedulerSuspender } from "./event-scheduler.ts";
 import { MemoryAndVolumeLimitsObserver } from "./limits/granted-resources.ts";
+import { KilledShutdownObserver } from "./limits/killed-shutdown.ts";
 import { BinaryLogPurger } from "./limits/log-purger.ts";
 import { PeerAndArchiveGtidTracker } from "./limits/log-readers.ts";
 import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
@@ -50,6 +51,7 @@ import { SavedRelayLogCleaner } from "./replica/saved-log-cleaner.ts";
 import { SiteTask } from "./replica/site-task.ts";
 import { SourceCredentials } from "./replica/source-credentials.ts";
 import { ScheduledEventEnabler } from "./scheduled-events.ts";
+import { ArchitectureObserver } from "./settings/architectures.ts";
 import { GroupSettingsSync } from "./settings/group-settings.ts";
 import { LiveSettingsApplier } from "./settings/live-settings.ts";
 import { SettingsSaver } from "./settings/settings-saver.ts";
@@ -214,6 +216,8 @@ function createTuningTasks(
         rootLogin: rootAccount.login,
       }),
       new OutOfMemoryObserver(runDirectory, context.clock),
+      new KilledShutdownObserver(runDirectory, context.clock),
+      new ArchitectureObserver(context),
       new VolumeGrowthObserver(parts),
       new SlowQueryLogger({ ...parts, directory: POD_PATHS.slowLog }),
     ],

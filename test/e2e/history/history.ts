@@ -32,6 +32,7 @@ const HARMLESS = [
   "MembersNotSpread",
   "NoBackup",
   "ArchiveLate",
+  "ShutdownKilled", // faults delete Pods by force
   "VolumeSpaceLow", // Restores that keep the previous data can fill most of the small volumes
 ];
 const EVENT_RECORD_SQL =
