@@ -1,8 +1,10 @@
 // `kubectl mysql import`: checks a dump, loads it on the primary, and waits until every member
 // has applied it.
 
+import { statSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
+import { PREEMPTIVE_COLLECTION_SQL } from "../../mysql/config/garbage-collection.ts";
 import { DumpError } from "../../mysql/dump/statement-reader.ts";
 import { KubectlError } from "../kubectl.ts";
 import { ClientOutput, describeClientError } from "./client-output.ts";
@@ -13,14 +15,23 @@ import { ImportScript, type ScriptOptions } from "./script.ts";
 const APPLY_TIMEOUT_SECONDS = 1800;
 const UTF_16_NOTE = "Converted the file from UTF-16. Check non-ASCII text and binary columns, " +
   "because PowerShell's > can damage them; mysqldump --result-file does not.";
-const SERVER_SQL = "SELECT @@max_allowed_packet; SELECT CONCAT(user, '@', host) FROM mysql.user";
+const SERVER_SQL = `SELECT @@max_allowed_packet, ${PREEMPTIVE_COLLECTION_SQL}; ` +
+  "SELECT CONCAT(user, '@', host) FROM mysql.user";
+/** A compressed dump of this size can hold a million rows. */
+const LARGE_DUMP_BYTES = 8 * 2 ** 20;
+const MEMORY_WARNING = "Warning: without spec.groupReplication.preemptiveGarbageCollection, " +
+  "millions of rows can take 700 MiB of memory on each member. If the memory limit is below " +
+  "4Gi, raise it first";
 
 type ImportOptions = TransferOptions & ScriptOptions;
 
 /** Returns the report for the user. @throws DumpError, KubectlError */
 export async function importDump(members: Members, given: TransferOptions): Promise<string> {
   const names = requireAllOnline(members);
-  const [packet, ...accounts] = await queryLines(members, SERVER_SQL);
+  const [server = "", ...accounts] = await queryLines(members, SERVER_SQL);
+  const [packet, preemptive] = server.split("\t");
+  const isLarge = (statSync(given.file, { throwIfNoEntry: false })?.size ?? 0) > LARGE_DUMP_BYTES;
+  if (isLarge && preemptive !== "ON") given.progress(MEMORY_WARNING);
   const options = { ...given, accounts, maxAllowedPacket: Number(packet) };
   // A dump drops each table before refilling it, so a damaged dump must not be started.
   const changes = await explain(checkDump(options), "Nothing was imported.");

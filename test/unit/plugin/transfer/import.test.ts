@@ -206,11 +206,12 @@ t.test("progress is written for a new activity, and then every two seconds", asy
   ]);
 });
 
-type Answers = { isOnline?: boolean; lastRow?: string; secondary?: string };
+type Answers = { isOnline?: boolean; lastRow?: string; secondary?: string; preemptive?: string };
 
 /** Two members whose clients exit with code 0 after giving these answers. */
 function scriptedMembers(
-  { isOnline = true, lastRow = `${END_MARKER}\t1\ta:1-5\n`, secondary = "0\n" }: Answers,
+  { isOnline = true, lastRow = `${END_MARKER}\t1\ta:1-5\n`, secondary = "0\n", preemptive = "ON" }:
+    Answers,
 ): Members {
   function answer(text: string): StreamingProcess {
     const stdout = new PassThrough().end(text);
@@ -223,7 +224,7 @@ function scriptedMembers(
     startDump: () => answer(""),
     startClient(flags, member) {
       if (member !== undefined) return answer(member === "main-1" ? secondary : "0\n");
-      return answer(flags.includes("--show-warnings") ? lastRow : "1024\nroot@%\n");
+      return answer(flags.includes("--show-warnings") ? lastRow : `1024\t${preemptive}\nroot@%\n`);
     },
   };
 }
@@ -238,5 +239,27 @@ t.test("an import succeeds only if the script ends and every member confirms it"
   ];
   for (const [answers, message] of rows) {
     await t.rejects(importDump(scriptedMembers(answers), OPTIONS), { message }, String(message));
+  }
+});
+
+t.test("a large import warns first if the group's memory use has no bound", async (t) => {
+  const large = `${SQL}${`-- ${"x".repeat(1020)}\n`.repeat(9000)}`;
+  const rows = [[large, "OFF", true], [large, "NULL", true], [large, "ON", false], [
+    SQL,
+    "OFF",
+    false,
+  ]] as const;
+  for (const [content, preemptive, warns] of rows) {
+    writeFileSync(file, content);
+    const lines: string[] = [];
+    await importDump(scriptedMembers({ preemptive }), {
+      ...OPTIONS,
+      progress: (line) => lines.push(line),
+    });
+    t.equal(
+      lines[0]?.includes("preemptiveGarbageCollection"),
+      warns,
+      `${content.length} ${preemptive}`,
+    );
   }
 });
