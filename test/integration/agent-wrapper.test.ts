@@ -11,15 +11,24 @@ import { KILLED_SHUTDOWN_FILE, SHUTDOWN_MARKER_FILE } from "../../src/agent/init
 import { renderMysqldWrapperScript } from "../../src/agent/init/wrapper-script.ts";
 import { waitFor } from "../e2e/wait.ts";
 
-/** After SIGTERM, it exits as soon as the file `slow` does not exist. */
+t.setTimeout(180_000);
+
+/** After SIGTERM, it writes to the disk while the file `slow` exists, and idles while `hung` does. */
 const MYSQLD = `#!/bin/sh
-trap 'while [ -f slow ]; do sleep 0.05; done; exit 0' TERM
+stop() {
+  while [ -f slow ]; do echo x >> flushed; sync flushed; sleep 0.05; done
+  while [ -f hung ]; do sleep 0.05; done
+  exit 0
+}
+trap stop TERM
 echo "$@" > arguments.new && mv arguments.new arguments
 while :; do sleep 0.05; done
 `;
 
+const HUNG_SECONDS = 2;
+
 const until = (what: string, check: () => boolean | Promise<boolean>): Promise<void> =>
-  waitFor(what, 20_000, async () => await check() || "not yet", 20);
+  waitFor(what, 60_000, async () => await check() || "not yet", 20);
 
 function createPod(t: Test): string {
   const root = t.testdir({ mysqld: MYSQLD, run: {}, volume: { tmp: { leftover: "" } } });
@@ -30,7 +39,10 @@ function createPod(t: Test): string {
 /** Starts the script in a process group of its own, which stands in for the container. */
 async function startContainer(t: Test, root: string, volumeDirectory = `${root}/volume`) {
   rmSync(`${root}/arguments`, { force: true });
-  const script = renderMysqldWrapperScript({ volumeDirectory, runDirectory: `${root}/run` });
+  const script = renderMysqldWrapperScript(
+    { volumeDirectory, runDirectory: `${root}/run` },
+    HUNG_SECONDS,
+  );
   const env = { PATH: `${root}:/usr/bin:/bin` };
   const child = spawn("/bin/sh", ["-c", script], {
     cwd: root,
@@ -81,6 +93,19 @@ t.test("a killed shutdown is noted at the next start, and a finished one is not"
   await startContainer(t, root);
   t.equal(isNoted(), true);
   t.notOk(existsSync(`${root}/volume/${SHUTDOWN_MARKER_FILE}`), "it is noted only once");
+});
+
+t.test("a shutdown may be slow, but is killed once it stops using the disk", async (t) => {
+  const root = createPod(t);
+  for (const file of ["slow", "hung", "flushed"]) writeFileSync(`${root}/${file}`, "");
+  const container = await startContainer(t, root);
+  container.child.kill("SIGTERM");
+  // 120 writes take at least six seconds.
+  await until("a long flush", () => readFileSync(`${root}/flushed`, "utf8").length > 240);
+  rmSync(`${root}/slow`);
+  t.strictSame(await container.exit, [137, null]);
+  await startContainer(t, root);
+  t.ok(existsSync(`${root}/run/${KILLED_SHUTDOWN_FILE}`));
 });
 
 t.test("temporary files go to an emptied directory on the data volume", async (t) => {

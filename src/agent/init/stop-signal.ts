@@ -39,3 +39,20 @@ export function renderWaitForDrainShellFunction(runDirectory: string): string {
   rm -f ${request}
 }`;
 }
+
+/**
+ * Renders the shell function `end_hung_shutdown`, which kills mysqld once it has neither read from
+ * nor written to a disk for `idleSeconds`. The Pod's long grace period is meant for a slow shutdown,
+ * and a hung one must not hold up a restart or a Restore for that long.
+ */
+export function renderHungShutdownShellFunction(idleSeconds: number): string {
+  return `end_hung_shutdown() {
+  before=
+  while sleep 1 && now=$(grep _bytes "/proc/$child/io"); do
+    [ "$now" = "$before" ] || idle=0
+    before=$now
+    idle=$((idle + 1))
+    [ "$idle" -le ${idleSeconds} ] || kill -KILL "$child"
+  done
+}`;
+}

@@ -11,6 +11,7 @@ import { RUNNING_MARKER_FILE } from "./running-marker.ts";
 import { dataDirectoryPath, SCRIPT_HEADER, type StartupScriptPaths } from "./scripts.ts";
 import {
   KILLED_SHUTDOWN_FILE,
+  renderHungShutdownShellFunction,
   renderWaitForDrainShellFunction,
   SHUTDOWN_MARKER_FILE,
 } from "./stop-signal.ts";
@@ -30,7 +31,10 @@ export const OOM_RESTART_CAUSE = "out-of-memory";
 const RESTART_WINDOW_SECONDS = 600;
 const MAX_RESTARTS_IN_WINDOW = 5;
 
-export function renderMysqldWrapperScript(places: StartupScriptPaths): string {
+export function renderMysqldWrapperScript(
+  places: StartupScriptPaths,
+  hungShutdownSeconds = 120,
+): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
   const data = dataDirectoryPath(places);
   return `${SCRIPT_HEADER}
@@ -43,10 +47,14 @@ child=
 
 ${renderWaitForDrainShellFunction(run)}
 
+${renderHungShutdownShellFunction(hungShutdownSeconds)}
+
 stop() {
   stopping=1
   await_drain
-  [ -n "$child" ] && kill -TERM "$child" 2>/dev/null && true > "$shutdown"
+  [ -n "$child" ] && kill -TERM "$child" 2>/dev/null || return
+  end_hung_shutdown > /dev/null 2>&1 &
+  true > "$shutdown"
 }
 trap stop TERM INT
 
@@ -109,7 +117,8 @@ while [ -z "$stopping" ]; do
     code=$?
   done
   child=
-  rm -f "$running" "$shutdown"
+  rm -f "$running"
+  [ -n "$stopping" ] && [ "$code" -ne 137 ] && rm -f "$shutdown"
   [ -n "$stopping" ] && break
   ended=signal-$((code - 128))
   if [ "$code" -eq 137 ] && [ "$(oom_kills)" != "$kills" ]; then

@@ -12,7 +12,7 @@ const WARNING_DURATION_MS = 3_600_000;
 const WARNING: Finding = {
   reason: "ShutdownKilled",
   message: "mysqld was killed before it had shut down, so this start needed a crash recovery. " +
-    "Unless the Pod was deleted by force or its node failed, raise " +
+    "Unless the shutdown hung, the Pod was deleted by force or its node failed, raise " +
     "spec.terminationGracePeriodSeconds",
 };
 
