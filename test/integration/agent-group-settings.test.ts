@@ -3,6 +3,8 @@
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
+import { pods } from "../../src/api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import {
   FORM_MS,
@@ -40,8 +42,10 @@ t.test("the members agree on the garbage collection, and take a quota at once", 
     );
   const untilReported = (isReported: boolean) =>
     waitFor(`GroupRestartNeeded is ${isReported}`, HEAL_MS, async () => {
-      const warnings = JSON.stringify((await world.cluster(namespace)).status?.warnings ?? []);
-      return warnings.includes("GroupRestartNeeded") === isReported || warnings;
+      const reports = (await world.list(pods, namespace))
+        .map(({ metadata }) => metadata.annotations?.[AGENT_REPORT_ANNOTATION] ?? "");
+      return reports.every((report) => report.includes("GroupRestartNeeded") === isReported) ||
+        reports.join();
     });
   const restartGroup = async (): Promise<void> => {
     await untilIdle(world, namespace);
