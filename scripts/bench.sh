@@ -37,6 +37,9 @@
 #                          errors that connection pools see in switchovers and rolling restarts,
 #                          compared with that operator; 15 minutes for each operator. The target
 #                          is a tenth of the errors of e22bd807
+#   join [--seconds 240] [--before VERSION|COMMIT]
+#                          the write rate while a second member clones the primary, compared with
+#                          that operator
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent                  CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
@@ -151,12 +154,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
+  agent | cluster | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | failover | handover | outage | replica | rolling | sql | sql-overhead | users)
+  agent | cluster | failover | handover | join | outage | replica | rolling | sql | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)

@@ -14,17 +14,16 @@ import type { AgentAction } from "../decide/actions.ts";
 import type { Facts } from "../decide/facts.ts";
 import { findRunningGroup } from "../decide/group.ts";
 import { mustStopBeforeRejoin } from "../decide/join.ts";
-import { openPeerSession } from "../observe/peers.ts";
+import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
 import { type ActionDependencies, requireServerUp } from "./call.ts";
 
-type Dependencies = Pick<ActionDependencies, "heartbeat" | "local" | "log">;
+type Dependencies = PeerConnectionOptions & Pick<ActionDependencies, "local" | "log">;
 
 const STARTING_ACTIONS: ReadonlySet<AgentAction["type"]> = new Set([
   "create-cluster",
   "reboot-cluster",
   "add-instance",
   "rejoin-instance",
-  "reclone-instance",
   "start-group-replication",
 ]);
 
@@ -67,7 +66,9 @@ export async function alignGarbageCollection(
       if (theirs === !wanted) await persistPreemptiveCollection(peer, wanted);
     };
     const peers = facts.peers.filter(({ reachable }) => reachable);
-    await Promise.all(peers.map(({ address }) => onPeer(address, dependencies, align).catch(warn)));
+    await Promise.all(
+      peers.map(({ address }) => withPeerSession(address, dependencies, align).catch(warn)),
+    );
   }).catch(warn);
 }
 
@@ -79,18 +80,5 @@ async function readFromGroup(
   const group = findRunningGroup(facts);
   const [member] = group.type === "group" ? group.online : [];
   if (member === undefined) return undefined;
-  return await onPeer(member.address, dependencies, readPreemptiveCollection) ?? false;
-}
-
-async function onPeer<T>(
-  address: string,
-  { heartbeat }: Dependencies,
-  work: (session: Session) => Promise<T>,
-): Promise<T> {
-  const session = await openPeerSession(address, heartbeat);
-  try {
-    return await work(session);
-  } finally {
-    session.close();
-  }
+  return await withPeerSession(member.address, dependencies, readPreemptiveCollection) ?? false;
 }

@@ -61,7 +61,11 @@ export async function cloneFrom(
 
 // During an upgrade, the primary's agent may be too old to grant the privilege, and is replaced only
 // after this member has joined.
-async function assertMayClone(donor: string, facts: Facts, { options }: ActionContext): Promise<void> {
+async function assertMayClone(
+  donor: string,
+  facts: Facts,
+  { options }: ActionContext,
+): Promise<void> {
   if (await withPeerSession(donor, options, mayCloneServer)) return;
   const group = findRunningGroup(facts);
   if (group.type === "group" && group.primary !== undefined) {

@@ -5,7 +5,7 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { addressOf } from "../../decide/facts.ts";
-import { openPeerSession } from "../../observe/peers.ts";
+import { withPeerSession } from "../../observe/peers.ts";
 import { podNameOfMember } from "../../settings.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
@@ -47,9 +47,7 @@ export class ArchitectureObserver implements Task {
     scheduler.startIfDue(async () => {
       const found = await Promise.all(members.map(async (member) => ({
         name: podNameOfMember(this.#options.identity, member) ?? member.host,
-        architecture: await readArchitecture(
-          await openPeerSession(addressOf(member), this.#options),
-        ),
+        architecture: await withPeerSession(addressOf(member), this.#options, readArchitecture),
       })));
       this.findings = mixedArchitectureWarnings(found);
       this.#checkedView = viewId;
@@ -58,9 +56,7 @@ export class ArchitectureObserver implements Task {
   }
 }
 
-/** Closes the session afterwards. */
 async function readArchitecture(session: Session): Promise<string> {
-  const [row] = await session.query("SELECT @@version_compile_machine machine")
-    .finally(() => session.close());
+  const [row] = await session.query("SELECT @@version_compile_machine machine");
   return String(row?.machine);
 }
