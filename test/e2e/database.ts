@@ -15,7 +15,13 @@ export type Database = {
   /** What spec.rootPasswordSecret names now, if anything. */
   rootSecret?: string;
 };
-type Meta = { name: string; uid: string; labels?: Record<string, string>; generation?: number };
+type Meta = {
+  name: string;
+  uid: string;
+  labels?: Record<string, string>;
+  annotations?: Record<string, string>;
+  generation?: number;
+};
 export type Pod = {
   metadata: Meta;
   spec: { nodeName?: string };

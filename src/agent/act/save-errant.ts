@@ -21,13 +21,9 @@ import {
   stat,
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
+import { listBinaryLogs, readBinaryLogEvents } from "../../mysql/binlog/listing.ts";
 import { gtidOfEvent, parseGtidSet } from "../../mysql/replication/gtid.ts";
-import {
-  listBinaryLogs,
-  readBinaryLogEvents,
-  readGtidsAndMetadata,
-  subtractGtids,
-} from "../../mysql/queries.ts";
+import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
 /** The local data that a clone or a reboot is about to discard. */

@@ -2,7 +2,7 @@
 // members should give a transaction the same GTID, but each computes it independently, so they can
 // disagree. Only a member's binary log shows which GTID that member used.
 
-import { readBinaryLogEvents } from "../queries.ts";
+import { readBinaryLogEvents } from "./listing.ts";
 import { gtidOfEvent, parseGtidSet } from "../replication/gtid.ts";
 import type { Gtid } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";

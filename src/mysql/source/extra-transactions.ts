@@ -3,7 +3,7 @@
 // Any other one means that the data differs.
 
 import { readExecutedGtids } from "../binlog/binary-logs.ts";
-import { readBinaryLogEvents } from "../queries.ts";
+import { readBinaryLogEvents } from "../binlog/listing.ts";
 import { gtidOfEvent, normaliseGtidSet } from "../replication/gtid.ts";
 import { GtidSet } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";

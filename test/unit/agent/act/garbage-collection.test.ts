@@ -105,7 +105,7 @@ for (
     const dependencies = {
       log,
       local: { withSession: (work: (session: Session) => unknown) => work(sessionOn(0)) },
-      heartbeat: {
+      ...{
         login: async () => ({}),
         open: async ({ server }: { server: { host: string } }) =>
           sessionOn(server.host === a.hostOf(1) ? 1 : 2),
