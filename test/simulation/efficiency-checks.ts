@@ -91,7 +91,8 @@ export class Waste {
   /** STOP GROUP_REPLICATION by the agent. */
   stops(server: Mysqld): void {
     const since = this.#returning.get(server) ?? -Infinity;
-    if (this.#now - since > REJOIN_MS) return;
+    // A member whose data was saved for a clone must not come back with that data.
+    if (this.#now - since > REJOIN_MS || server.volume.saved.length > 0) return;
     this.#blame(`${server.address} is stopped while it comes back by itself`);
   }
 

@@ -55,7 +55,7 @@ const rows: Record<string, Row> = {
     after: "OFF OFF OFF",
   },
   "an expelled member": {
-    type: "reclone-instance",
+    type: "rejoin-instance",
     state: "ERROR",
     before: "OFF ON ON",
     after: "ON ON ON",

@@ -70,9 +70,12 @@ function world(...servers: Server[]) {
     if (sql.includes("metadata.clusters")) return [{ name: "main", groupName: GROUP }];
     if (sql.includes("metadata.instances")) return instances?.map((address) => ({ address })) ?? [];
     if (sql.includes("gtid_purged")) {
-      return [{ executed: `${GROUP}:1-9`, groupName: GROUP, userSchemas: 1 }];
+      return [{
+        executed: server.isCloning ? "" : `${GROUP}:1-9`,
+        groupName: GROUP,
+        userSchemas: 1,
+      }];
     }
-    if (sql.includes("clone_progress")) return server.isCloning ? [{ stage: "DROP DATA" }] : [];
     if (sql.includes("handler commit")) return server.hasStalledCommit ? [{}] : [];
     if (sql.includes("gtid_owned")) return [{ unknown_gtids: server.lacks?.() }];
     if (sql.includes("GTID_SUBTRACT(?, ?)")) return [{ rest: set === within ? "" : set }];
