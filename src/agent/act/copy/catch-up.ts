@@ -22,7 +22,7 @@ import {
 import { type Facts, isOnline } from "../../decide/facts.ts";
 import { parseAddress } from "../../observe/peers.ts";
 import { type ActionContext, ActionError, assertLeaseHeld } from "../call.ts";
-import { readTrustedCaFile, stopGroupThreads, waitForNextPoll } from "./steps.ts";
+import { prepareForCopy, readTrustedCaFile, waitForNextPoll } from "./steps.ts";
 
 const POLL_INTERVAL_MS = 500;
 /** Both servers are busy, and a timeout would roll back the transaction that is being applied. */
@@ -56,7 +56,7 @@ export async function catchUpWith(
   let source: Session | undefined;
   try {
     source = await open({ server, login: account, clock, ...timeouts });
-    await stopGroupThreads(local, facts);
+    await prepareForCopy(local, facts);
     const caFile = await readTrustedCaFile(local, account);
     assertLeaseHeld(permit);
     await openCatchUpChannel(local, { ...server, caFile, verifyIdentity: false }, account);

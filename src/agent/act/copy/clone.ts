@@ -20,7 +20,7 @@ import { type Facts, isOnline, stateOf } from "../../decide/facts.ts";
 import { findRunningGroup } from "../../decide/group.ts";
 import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 import { type ActionContext, ActionError, assertLeaseHeld, requireServerUp } from "../call.ts";
-import { readTrustedCaFile, stopGroupThreads, waitForNextPoll } from "./steps.ts";
+import { prepareForCopy, readTrustedCaFile, waitForNextPoll } from "./steps.ts";
 
 const POLL_INTERVAL_MS = 1_000;
 /** MySQL itself would wait five minutes for a donor that does not answer. */
@@ -40,7 +40,7 @@ export async function cloneFrom(
     if (requireServerUp(facts).data?.cloneDonor === undefined) {
       await assertMayClone(donor, facts, context);
       const account = await login();
-      await stopGroupThreads(session, facts);
+      await prepareForCopy(session, facts);
       await removeCatchUpChannel(session);
       await suspendEventScheduler(session);
       assertLeaseHeld(permit);
@@ -97,7 +97,9 @@ async function watchClone(
     if (!seen.data.awaitsClone) return;
     if (!wasRunning && seen.data.cloneDonor === undefined) {
       const cause = statement.error ?? (seen.error || "it was interrupted");
-      throw new ActionError("other", `the clone of ${donor} failed: ${cause}`);
+      // A crash of the local server is no reason to try another donor, or to wait long.
+      const kind = statement.error === undefined ? "unreachable" : "other";
+      throw new ActionError(kind, `the clone of ${donor} failed: ${cause}`);
     }
     const state = await observeDonor(donor, context);
     if (state === "online") donorSeenAt = clock.monotonic();

@@ -3,7 +3,12 @@
 import { createAbortError } from "../../../base/errors.ts";
 import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channel.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
-import { eraseGroupState, stopApplier, stopGroupReplication } from "../../../mysql/statements.ts";
+import {
+  enterOfflineMode,
+  eraseGroupState,
+  stopApplier,
+  stopGroupReplication,
+} from "../../../mysql/statements.ts";
 import type { Facts } from "../../decide/facts.ts";
 import { mustStopBeforeRejoin } from "../../decide/join.ts";
 import { type ActionContext, requireServerUp } from "../call.ts";
@@ -15,10 +20,14 @@ export async function stopCopy(session: Session, facts: Facts): Promise<void> {
   if (data?.awaitsClone) await eraseGroupState(session, member.version);
 }
 
-/** Stops a member in ERROR, and the applier that an interrupted `apply-received` has left running. */
-export async function stopGroupThreads(session: Session, facts: Facts): Promise<void> {
+/**
+ * Stops a member in ERROR, and the applier that an interrupted `apply-received` has left running.
+ * It also turns offline_mode on, because doing so later would kill the copy's threads.
+ */
+export async function prepareForCopy(session: Session, facts: Facts): Promise<void> {
   const server = requireServerUp(facts);
   if (mustStopBeforeRejoin(server)) await stopGroupReplication(session);
+  if (!server.member.offlineMode) await enterOfflineMode(session);
   if (server.data?.hasApplier) await stopApplier(session);
 }
 
