@@ -4,6 +4,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import t from "tap";
+import { purgeBinaryLogs } from "../../../fixtures/mysqld/mod.ts";
 import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
 import { parseVersion, seriesOf } from "../../../src/api/cluster/version.ts";
 import { silentLogger } from "../../../src/base/log.ts";
@@ -11,10 +12,13 @@ import { clusters } from "../../../src/api/group.ts";
 import { configMaps, pods } from "../../../src/api/kinds.ts";
 import { SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
 import {
+  actionsSince,
   FORM_MS,
   groupStart,
   HEAL_MS,
+  onlineIn,
   startInstances,
+  untilApplied,
   untilHealthy,
   untilIdle,
   untilRestarted,
@@ -46,16 +50,42 @@ t.test(
     const world = await World.start(t);
     world.operator(t);
     const namespace = "versions";
-    const first = await serverOf("8.0.33");
+    const oldest = await serverOf("8.0.33");
     const instances = await startInstances(t, world, {
       ...{ namespace, members: 3, port: PORT },
       spec: { version: "8.0.34" }, // the oldest that the API takes
-      prepare: (instance) => instance.useServer(first),
+      prepare: (instance) => instance.useServer(oldest),
     });
     const of = (pod: string): Instance => instances.find((one) => one.pod === pod)!;
     let primary = await untilHealthy(world, namespace, FORM_MS);
     await of(primary).sql("CREATE DATABASE app");
     await of(primary).sql("CREATE TABLE app.t (member VARCHAR(20) PRIMARY KEY)");
+
+    await of(primary).sql("CREATE TABLE app.filler (id SERIAL PRIMARY KEY)");
+    const fill = (instance: Instance) =>
+      instance.session(Array.from({ length: 150 }, () => "INSERT INTO app.filler VALUES ()"));
+    const [first, second, third] = instances as [Instance, Instance, Instance];
+
+    // Before 8.3, each change of the membership is a transaction, which a catch-up must copy too.
+    for (const copy of ["catch-up", "clone"]) {
+      await untilIdle(world, namespace);
+      await third.stopServer();
+      await fill(first);
+      await second.sql("STOP GROUP_REPLICATION");
+      await waitFor(
+        "the second member is back",
+        HEAL_MS,
+        async () => await onlineIn(second) === 2 || "no",
+      );
+      if (copy === "clone") {
+        for (const one of [first, second]) await purgeBinaryLogs((sql) => one.sql(sql));
+      }
+      const since = third.lines.length;
+      third.startServer();
+      await untilHealthy(world, namespace, UPGRADE_MS);
+      await untilApplied(first, instances);
+      t.equal(actionsSince(third, since)[0], copy, `8.0 joins after a ${copy}`);
+    }
 
     const steps = [
       { version: "8.4.2", server: await serverOf("8.4.2") },
@@ -76,6 +106,8 @@ t.test(
         await drain(instance);
         await instance.stopServer();
         await instance.stopAgent();
+        // The upgraded server catches up with an older primary.
+        if (instance.pod !== primary) await fill(of(primary));
         await instance.useServer(server);
         await instance.initialise(silentLogger);
         await instance.startAgent();
