@@ -166,7 +166,6 @@ export async function join(
   run: ShellRun,
   { primary, target, writes = false }: { primary: Mysqld; target: Mysqld; writes?: boolean },
 ): Promise<void> {
-  const { world } = run;
   await run.after(200, () => {
     run.reach(target.address);
     target.helper = undefined;
