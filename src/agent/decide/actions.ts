@@ -128,3 +128,11 @@ export function wait(
 ): Extract<AgentAction, { type: "wait" }> {
   return { type: "wait", reason, message };
 }
+
+export function waitForApiServer(): AgentAction {
+  return wait("ApiUnavailable", "the Cluster cannot be read from the API server");
+}
+
+export function waitForPrimary(): AgentAction {
+  return wait("WaitingForPrimary", "the group has no reachable primary");
+}

@@ -10,7 +10,6 @@
 // undo an interrupted creation and try again. Undoing it keeps any data restored from a backup.
 
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
 import { decideOutageAction } from "./recovery/reboot.ts";
 import {
@@ -18,11 +17,9 @@ import {
   type Facts,
   hasData,
   isInMetadata,
-  type RunningServer,
+  type ServerWithData,
   stateOf,
 } from "./facts.ts";
-
-type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action while no reachable member is ONLINE with quorum. */
 export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): AgentAction {

@@ -6,16 +6,20 @@ import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { countTransactions } from "../../mysql/replication/gtid.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
-import { type AgentAction, wait } from "./actions.ts";
-import { type Facts, hasData, type ReachablePeer, type RunningServer } from "./facts.ts";
+import { type AgentAction, wait, waitForApiServer, waitForPrimary } from "./actions.ts";
+import {
+  type Facts,
+  hasData,
+  type ReachablePeer,
+  type RunningServer,
+  type ServerWithData,
+} from "./facts.ts";
 import type { Group, RunningGroup } from "./group.ts";
 import { podNameOf } from "./recovery/outage.ts";
 import { listUnfitDonors, waitForRepairOf } from "./recovery/repair.ts";
 
-type ServerWithData = RunningServer & { readonly data: DataFacts };
-
 /** A server that lacks more transactions catches up first. It is low, as a transaction can be large. */
-export const CATCH_UP_THRESHOLD = 100;
+const CATCH_UP_THRESHOLD = 100;
 /** An empty server that lacks more is cloned, because the logs are at least as large as the data. */
 const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** After a failed catch-up, a server that lacks at most this many recovers inside the group. */
@@ -78,12 +82,8 @@ function chooseSource(
 }
 
 export function cloneOrWait(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
-  if (facts.cluster === undefined) {
-    return wait("ApiUnavailable", "the Cluster cannot be read from the API server");
-  }
-  if (group.primary === undefined) {
-    return wait("WaitingForPrimary", "the group has no reachable primary");
-  }
+  if (facts.cluster === undefined) return waitForApiServer();
+  if (group.primary === undefined) return waitForPrimary();
   const donor = chooseDonor(facts, local, group);
   return typeof donor === "string" ? { type: "clone", donor } : donor;
 }

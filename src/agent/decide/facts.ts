@@ -37,6 +37,8 @@ export type LocalServerState =
 /** An observation of the local server in which the server answered. */
 export type RunningServer = Extract<LocalServerState, { server: "up" }>;
 
+export type ServerWithData = RunningServer & { readonly data: DataFacts };
+
 /** An observation of a peer (another member's server), made over SQL. */
 export type PeerState =
   | {

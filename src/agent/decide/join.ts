@@ -3,13 +3,12 @@
 // safely join (see recovery/diverged.ts), and whether it must copy data first (see copy.ts).
 
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
-import { type AgentAction, wait } from "./actions.ts";
+import { type AgentAction, wait, waitForApiServer, waitForPrimary } from "./actions.ts";
 import { cloneOrWait, decideCopy } from "./copy.ts";
 import {
   decideWhenDiverged,
   listsAddress,
   resumeReclone,
-  type ServerWithData,
   waitIfInOtherGroup,
   waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
@@ -21,6 +20,7 @@ import {
   ownMemberRow,
   primariesOf,
   type RunningServer,
+  type ServerWithData,
   stateOf,
 } from "./facts.ts";
 import type { RunningGroup } from "./group.ts";
@@ -212,14 +212,6 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
     return { type: "remove-instance", via: contact.address };
   }
   return { type: "add-instance", via: contact.address };
-}
-
-function waitForApiServer(): AgentAction {
-  return wait("ApiUnavailable", "the Cluster cannot be read from the API server");
-}
-
-function waitForPrimary(): AgentAction {
-  return wait("WaitingForPrimary", "the group has no reachable primary");
 }
 
 /** Whether STOP GROUP_REPLICATION must run before the member can be started again. */

@@ -8,12 +8,17 @@ import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { AdminApiMetadata, DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { chooseDonor } from "../copy.ts";
-import { addressOf, type Facts, isInMetadata, type RunningServer, stateOf } from "../facts.ts";
+import {
+  addressOf,
+  type Facts,
+  isInMetadata,
+  type RunningServer,
+  type ServerWithData,
+  stateOf,
+} from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
 import { approvalCommand, isPlanApproved, planReclone } from "./recovery-plan.ts";
 import { classifyUnfinishedPlan, planRepair, waitForTurn } from "./repair.ts";
-
-export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 type Reclone = { readonly errant: string; readonly conflict: string; readonly plan?: RecoveryPlan };
 

@@ -6,7 +6,6 @@
 
 import { listUnprovenMembers } from "../../../api/agent/recovery-plan.ts";
 import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import type { DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { hasUnfinishedCopy } from "../copy.ts";
 import {
@@ -14,14 +13,12 @@ import {
   type Facts,
   hasData,
   hasDataWithoutGtids,
-  type RunningServer,
+  type ServerWithData,
   stateOf,
 } from "../facts.ts";
 import { assessOutage, type OutageAssessment, planReboot, podNameOf } from "./outage.ts";
 import { approvalCommand, describePlan, isPlanApproved } from "./recovery-plan.ts";
 import { decideRebootAction } from "./seed.ts";
-
-type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action for a server in a complete outage. */
 export function decideOutageAction(

@@ -8,8 +8,7 @@
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import type { ServerWithData } from "./diverged.ts";
-import { type Facts, isInMetadata } from "../facts.ts";
+import { type Facts, isInMetadata, type ServerWithData } from "../facts.ts";
 import type { OutageAssessment } from "./outage.ts";
 
 type Seed = {

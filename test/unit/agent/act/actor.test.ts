@@ -69,7 +69,7 @@ t.test("an action is decided again under the Lease, runs, and releases the Lease
   t.equal(w.lease.held, 0);
 });
 
-t.test("a copy releases the Lease, goes on, and reports its progress until it ends", async (t) => {
+t.test("a copy releases the Lease, continues, and reports its progress until it ends", async (t) => {
   const catchUp: AgentAction = { type: "catch-up", source: "main-0:3306" };
   const findings = [{ reason: "ActionFailing", message: "too slow" }] as const;
   const w: World = world({
@@ -88,7 +88,7 @@ t.test("a copy releases the Lease, goes on, and reports its progress until it en
   t.equal(w.actor.history.caughtUpAt, a.NOW);
 });
 
-t.test("failed rejoins cause one clone, not one after the other", async (t) => {
+t.test("failed rejoins cause only one clone", async (t) => {
   let action: AgentAction = { type: "rejoin-instance", via: "main-0:3306" };
   const w = world({
     decide: () => action,

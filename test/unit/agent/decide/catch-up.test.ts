@@ -14,19 +14,19 @@ function assess(seconds: number, applied: number, written: number, gap: number) 
   return assessCatchUp(samples, sampleAt(seconds));
 }
 
-const CASES: [string, Parameters<typeof assess>, "joins" | "goes on" | "stuck", string][] = [
+const CASES: [string, Parameters<typeof assess>, "joins" | "continues" | "stuck", string][] = [
   ["nothing is missing", [0, 0, 0, 0], "joins", "about 0 transactions behind"],
-  ["the first sample", [0, 0, 0, 101], "goes on", "about 100 transactions behind"],
+  ["the first sample", [0, 0, 0, 101], "continues", "about 100 transactions behind"],
   ["2 s of work remain", [3, 5_000, 1_000, 10_000], "joins", "about 10,000 transactions behind"],
   [
     "3 s of work remain",
     [20, 5_000, 1_000, 15_000],
-    "goes on",
+    "continues",
     "20,000 transactions behind, and gaining",
   ],
-  ["a few large transactions", [20, 2, 1, 50], "goes on", "50 transactions behind, and gaining"],
+  ["a few large transactions", [20, 2, 1, 50], "continues", "50 transactions behind, and gaining"],
   ["level, and near enough for flow control", [10, 1_000, 1_000, 30_000], "joins", "not gaining"],
-  ["level, and too far", [10, 1_000, 1_000, 31_000], "goes on", "not gaining"],
+  ["level, and too far", [10, 1_000, 1_000, 31_000], "continues", "not gaining"],
   [
     "losing for a minute",
     [60, 900, 1_000, 940_000],
@@ -39,7 +39,7 @@ const CASES: [string, Parameters<typeof assess>, "joins" | "goes on" | "stuck", 
 for (const [name, rates, expected, text] of CASES) {
   t.test(`a catch-up: ${name}`, (t) => {
     const { isStuck, mayJoin, progress } = assess(...rates);
-    t.equal(mayJoin ? "joins" : isStuck ? "stuck" : "goes on", expected);
+    t.equal(mayJoin ? "joins" : isStuck ? "stuck" : "continues", expected);
     t.ok(progress.endsWith(text), progress);
     t.end();
   });
