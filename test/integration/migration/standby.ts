@@ -70,7 +70,7 @@ export async function copySource(
       const statement = /Run: (.*);$/.exec(obstacle)?.[1];
       if (statement !== undefined) await run(source, [statement]);
       Object.assign(spec.mysqld, settingIn(obstacle));
-      if (/set TZ to the name of the source's zone/.test(obstacle)) {
+      if (/set TZ to the name of that zone/.test(obstacle)) {
         spec.env.TZ = migration.systemZone;
       }
       spec.env.TZ = /name: TZ, value: "(.*)"/.exec(obstacle)?.[1] ?? spec.env.TZ ?? "";
