@@ -29,6 +29,8 @@ const REMEDIES = {
     "Run SET PERSIST super_read_only = ON at the source. If a managed service forbids that, " +
     "stop every client of these accounts before you approve",
   Elections: "Stop every client of the source before you approve",
+  Peer: "Run the same release of the operator at both sites and check the peer's conditions, or " +
+    "compare them yourself before you approve",
   "Not compared": "Check the privileges of the account in spec.replica.source.credentialsSecret",
 } as const;
 

@@ -27,10 +27,18 @@ const CACHE_LIFETIME_MS = 600_000;
 const CATCH_UP_SECONDS = 2;
 const PEER_ANSWER_TIMEOUT_MS = 10_000;
 const MAX_OBJECTS_TO_READ_SINGLY = 100;
+const PROGRAMS_NOT_COMPARED: Difference = {
+  topic: "Peer",
+  text: "triggers and events were not compared, because the peer's agent did not list them",
+};
 
 class ChecksumCache {
   checksums: SchemaObjectChecksums = new Map();
   #stamp = "";
+
+  invalidate(): void {
+    this.#stamp = "";
+  }
 
   /** `stamp` must have been read before. */
   async refresh(stamp: string, read: Read): Promise<void> {
@@ -95,9 +103,10 @@ export class SchemaComparer {
     const stampOf = async (session: Session): Promise<string> =>
       `${uuid} ${this.#epoch} ${await readDdlStatementCount(session)}`;
     const stamps = [await stampOf(sessions.source), await stampOf(sessions.local)] as const;
+    if (this.#hidesPrograms) source.invalidate();
     await Promise.all([source.refresh(stamps[0], readSource), local.refresh(stamps[1], readLocal)]);
     const suspects = this.#differingKeys();
-    if (suspects.length === 0) return [];
+    if (suspects.length === 0) return this.#describe([]);
     // A difference is real if the source's object stays the same while the standby catches up.
     await source.reread(suspects, readSource);
     const before = suspects.map((key) => source.checksums.get(key));
@@ -107,7 +116,12 @@ export class SchemaComparer {
     if (suspects.some((key, index) => source.checksums.get(key) !== before[index])) {
       return undefined;
     }
-    return describeObjectDifferences(this.#differingKeys(), source.checksums, local.checksums);
+    return this.#describe(this.#differingKeys());
+  }
+
+  #describe(keys: readonly string[]): Difference[] {
+    const found = describeObjectDifferences(keys, this.#source.checksums, this.#local.checksums);
+    return this.#hidesPrograms ? [...found, PROGRAMS_NOT_COMPARED] : found;
   }
 
   #differingKeys(): string[] {
