@@ -9,7 +9,7 @@ import { hasExclusionMark, writeExclusionMark } from "../../mysql/replication/ex
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import { type Facts, stateOf } from "../decide/facts.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
-import { openPeerSession } from "../observe/peers.ts";
+import { withPeerSession } from "../observe/peers.ts";
 import { findDiscardedGtids, listForcedReboots } from "../observe/restarts.ts";
 import { type ActionContext, ActionError, assertLeaseHeld } from "./call.ts";
 
@@ -69,8 +69,7 @@ async function markIfAhead(address: string, { facts, options, plan }: Reboot): P
   const { bootstrap } = facts.cluster ?? {};
   const restarts = listForcedReboots(facts);
   const pod = podNameOf(facts, address);
-  const session = await openPeerSession(address, options);
-  try {
+  await withPeerSession(address, options, async (session) => {
     const member = await readMemberFacts(session);
     const { executed, received } = await readGtidsAndMetadata(session);
     // MySQL Shell refuses a server without GTIDs, and one with only another group's GTIDs.
@@ -84,7 +83,5 @@ async function markIfAhead(address: string, { facts, options, plan }: Reboot): P
     if (ahead === "" || hasExclusionMark(ahead)) return;
     await writeExclusionMark(session);
     options.log.warn("member excluded from the group until it is cloned", { pod, gtids: ahead });
-  } finally {
-    session.close();
-  }
+  });
 }

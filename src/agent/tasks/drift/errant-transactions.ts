@@ -21,7 +21,7 @@ import {
 } from "../../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
+import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type ErrantTransactionObserverOptions =
@@ -116,8 +116,7 @@ export class ErrantTransactionObserver implements Task {
     gtids: string,
     isPromoted: boolean,
   ): Promise<string | undefined> {
-    const other = await openPeerSession(address, this.#options);
-    try {
+    return await withPeerSession(address, this.#options, async (other) => {
       // A commit that is stalled on the primary would look errant on this secondary. Check for a
       // stall before comparing GTIDs. In the other order, a stall that ended between the two
       // queries would go unnoticed.
@@ -126,9 +125,7 @@ export class ErrantTransactionObserver implements Task {
       return isPromoted || isCoordinatingPrimary(await readMemberFacts(other))
         ? unknown
         : undefined;
-    } finally {
-      other.close();
-    }
+    });
   }
 
   #remember(errant: string, suspects: string): void {

@@ -22,7 +22,7 @@ import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
+import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import {
   describeSchemaDifferences,
   findSchemaDifferences,
@@ -226,8 +226,7 @@ export class SchemaDriftDetector implements Task {
     peer: Peer,
   ): Promise<SchemaDifference[]> {
     const { clock } = this.#options;
-    const other = await openPeerSession(peer.address, this.#options);
-    try {
+    return await withPeerSession(peer.address, this.#options, async (other) => {
       const member = await readMemberFacts(other);
       if (member.uuid !== peer.uuid || !isOnline(member)) {
         throw new Error("the peer has left the group");
@@ -270,8 +269,6 @@ export class SchemaDriftDetector implements Task {
         if (isListFull(found)) break;
       }
       return found;
-    } finally {
-      other.close();
-    }
+    });
   }
 }
