@@ -91,11 +91,9 @@ export function deriveInstances(
     const node = lastNodeOf(name, { cluster, pods });
     return deriveFromPod({ name, ordinal, node }, { now, pod, warning, report: reports.get(name) });
   });
-  const absent = membersMarkedAbsentInRecoveryPlans(
-    unverified.flatMap(({ report }) => report ?? []),
-  );
-  return unverified
-    .map((instance) => checkAgainstPeers(instance, unverified))
+  const checked = withoutFalseOutage(unverified.map((one) => checkAgainstPeers(one, unverified)));
+  const absent = membersMarkedAbsentInRecoveryPlans(checked.flatMap(({ report }) => report ?? []));
+  return checked
     .map((instance) =>
       absent.has(instance.name) ? withStopEvidence(instance, { cluster, nodes, reports }) : instance
     )
@@ -305,4 +303,22 @@ function checkAgainstPeers(instance: Instance, all: readonly Instance[]): Instan
     }
   }
   return instance;
+}
+
+/**
+ * A member that reaches no peer reports a complete outage. While a primary is Online, its plan and
+ * its remedy are withheld, because they ask the user to stop the members that still serve.
+ */
+function withoutFalseOutage(all: readonly Instance[]): Instance[] {
+  const primary = all.find(({ report, state }) => state === "Online" && report?.role === "primary");
+  return all.map((instance) => {
+    if (primary === undefined || instance.report === undefined) return instance;
+    const { plan: _, ...report } = instance.report;
+    if (report.waiting?.reason !== "CompleteOutage") return instance;
+    const message = `${primary.name} reports a running group, which this member has not reached. ` +
+      "If this lasts, check the network and the NetworkPolicies between the Pods";
+    report.waiting = { ...report.waiting, reason: "WaitingForPeers", message };
+    if (instance.state === "Unknown") return { ...instance, report };
+    return { ...instance, report, ...withMessage(instance.state, describeReport(report)) };
+  });
 }

@@ -199,6 +199,19 @@ t.test("Reconciling and Stalled distinguish changes that are in progress, done a
   t.equal(verdict(statusOf(pending, tuned), "Progressing"), "True Updating");
 });
 
+t.test("a member that is cut off from a running group is no complete outage", async (t) => {
+  const report = {
+    state: "Offline" as const,
+    waiting: { reason: "CompleteOutage" as const, message: "power off main-0", since: "" },
+    plan: { action: "RestartGroup" as const, hash: "h", seed: "main-2", members: [] },
+  };
+  const status = statusOf([...online.slice(0, 2), aPod(2, { report })]);
+  t.equal(verdict(status, "Ready"), "False MembersNotOnline");
+  t.equal(verdict(status, "Degraded"), "True MemberDown");
+  t.equal(status.plans, undefined);
+  t.match(status.instances?.[2]?.message, /^WaitingForPeers: main-0 reports a running group/);
+});
+
 t.test("an apply that only repeats what admission has changed is no update", async (t) => {
   const live = JSON.parse(JSON.stringify(liveObjects(healthy)).replaceAll('"20m"', '"50m"'));
   const snapshot = aSnapshot({ cluster: healthy, live, pods: online });
