@@ -1,11 +1,15 @@
 // bench.sh sql: sysbench through the primary Service of a three-member Cluster. The configurations
 // take turns on the same Pods; they are switched with SET GLOBAL, which the agents leave alone.
 
-import { statSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { primaryOf, sql } from "../../test/e2e/database.ts";
 import { untilApplied } from "../../test/e2e/day-two.ts";
-import { cgroupFolder, serverPids, unreclaimableMib } from "../../test/e2e/processes.ts";
+import {
+  cgroupFolder,
+  limitDisks,
+  serverPids,
+  unreclaimableMib,
+} from "../../test/e2e/processes.ts";
 import { sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 import {
@@ -82,18 +86,6 @@ async function configure(variables: Variables): Promise<void> {
       await sql(database, pod, `SELECT SUM(k) ${from} FORCE INDEX (k_${table})`);
     }
   }));
-}
-
-/** Limits each mysqld's disk operations, or with 0 lifts the limit. Needs cgroup v1. */
-function limitDisks(pids: readonly number[], iops: number): void {
-  for (const pid of pids) {
-    const { dev } = statSync(`/proc/${pid}/root/var/lib/mysql`);
-    const device = `${dev >> 8 & 0xfff}:${dev & 0xff | dev >> 12 & 0xfff00}`;
-    for (const direction of ["read", "write"]) {
-      const file = `${cgroupFolder(pid, "blkio")}/blkio.throttle.${direction}_iops_device`;
-      writeFileSync(file, `${device} ${iops / 2}`);
-    }
-  }
 }
 
 async function play({ access, name }: Workload) {

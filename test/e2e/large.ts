@@ -1,11 +1,12 @@
-// Makes a small Cluster behave like a large and busy one: its clones are throttled, its logs are
-// purged, and a scheduled event changes rows every second.
+// Makes a small Cluster behave like a large and busy one: its clones and disks are throttled, its
+// logs are purged, and a scheduled event changes rows every second.
 
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { type Database, getPods, manifest, primaryOf, sql } from "./database.ts";
 import { untilApplied } from "./day-two.ts";
 import { apply, kubectl } from "./kubectl.ts";
+import { cgroupFolder, limitDisks, serverPids } from "./processes.ts";
 import { waitFor } from "./wait.ts";
 
 export const STEP_TIMEOUT_MS = 600_000;
@@ -76,6 +77,13 @@ export async function purgeLogs(database: Database): Promise<void> {
 /** Lets the running clone of `pod` finish at full speed. */
 export async function unthrottle(database: Database, pod: string): Promise<void> {
   await sql(database, pod, "SET GLOBAL clone_max_data_bandwidth = 0");
+}
+
+/** Limits the disk operations of a member's container. Under cgroup v2, it does nothing. */
+export async function slowDownDisk(database: Database, pod: string, iops: number): Promise<void> {
+  const pid = (await serverPids(database)).get(pod);
+  if (pid === undefined) throw new Error(`${pod} runs no mysqld`);
+  if (cgroupFolder(pid, "blkio") !== undefined) limitDisks([pid], iops);
 }
 
 export async function reportOf(

@@ -1,6 +1,6 @@
 // Finds the processes of a Cluster's containers. The host's /proc shows those of all nodes.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { type Database, getPods } from "./database.ts";
 
 /** The host's process ID of each member's mysqld, by Pod name. */
@@ -44,6 +44,18 @@ export function cgroupFolder(pid: number, controller: string): string | undefine
   const cgroups = readFileSync(`/proc/${pid}/cgroup`, "utf8");
   const path = new RegExp(`^\\d+:${controller}:(.*)$`, "m").exec(cgroups)?.[1];
   return path && `/sys/fs/cgroup/${controller}${path}`;
+}
+
+/** Limits each mysqld's disk operations, or with 0 lifts the limit. Needs cgroup v1. */
+export function limitDisks(pids: readonly number[], iops: number): void {
+  for (const pid of pids) {
+    const { dev } = statSync(`/proc/${pid}/root/var/lib/mysql`);
+    const device = `${dev >> 8 & 0xfff}:${dev & 0xff | dev >> 12 & 0xfff00}`;
+    for (const direction of ["read", "write"]) {
+      const file = `${cgroupFolder(pid, "blkio")}/blkio.throttle.${direction}_iops_device`;
+      writeFileSync(file, `${device} ${iops / 2}`);
+    }
+  }
 }
 
 /** The process's memory that the kernel cannot reclaim, in MiB. */

@@ -4,9 +4,11 @@
 import type { Connection } from "mysql2/promise";
 import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import type { Chance } from "../../model/random.ts";
-import { getCluster, primaryOf, sql, uids } from "../database.ts";
+import { getCluster, primaryOf, secondariesOf, sql, uids, waitUntilRight } from "../database.ts";
 import { deletePod } from "../faults.ts";
 import { patchSpec } from "../kubectl.ts";
+import { actionsOf } from "../large.ts";
+import { requestPrimary } from "../pools.ts";
 import { waitFor } from "../wait.ts";
 import { APPLICATIONS } from "./applications.ts";
 import { connectToPrimary, type History, STEP_TIMEOUT_MS } from "./history.ts";
@@ -22,6 +24,7 @@ export const DAILY_USE_SETUP: readonly string[] = [
   "CREATE DATABASE other",
   "CREATE TABLE other.t (id INT PRIMARY KEY, n INT, b LONGBLOB)",
   "INSERT INTO other.t VALUES (1, 0, REPEAT('x', 2000000))",
+  "CREATE TABLE other.missed (id SERIAL)",
   `CREATE USER ${OTHER.user} IDENTIFIED BY '${OTHER.password}'`,
   `GRANT ALL ON other.* TO ${OTHER.user}`,
 ];
@@ -34,6 +37,8 @@ const BLOCKERS = [
 const FEW_CONNECTIONS = 40;
 /** Of 4 MB each, for each GiB of the volume. The logs' share of it is 256 MiB. */
 const CHURN_UPDATES = 75;
+/** Enough for a catch-up outside the group. */
+const MISSED_TRANSACTIONS = 300;
 
 const needsSecondary: Operation["weight"] = ({ members }) => members > 1 ? 3 : 0;
 
@@ -98,6 +103,11 @@ export const DAILY_USE = {
     },
   },
   "binary logs outgrow their share": { weight: () => 1, seconds: 40, run: outgrowLogShare },
+  "a member catches up and becomes the primary": {
+    weight: ({ members }) => members > 1 ? 1 : 0,
+    seconds: 35,
+    run: catchUpAndSwitchOver,
+  },
   ...TUNING,
   ...APPLICATIONS,
 } satisfies Record<string, Operation>;
@@ -169,4 +179,24 @@ async function outgrowLogShare({ database, pods }: History): Promise<void> {
       return await oldestLog(pod) !== before[index] || `${before[index]} is still there`;
     });
   }
+}
+
+/** The archive then continues from binary logs that the catch-up has written. */
+async function catchUpAndSwitchOver(history: History, chance: Chance): Promise<void> {
+  const { database, members } = history;
+  const pod = chance.of(await secondariesOf(database)) ?? "";
+  const connection = await connectToPrimary(database, OTHER);
+  try {
+    await deletePod(database, pod);
+    const sql = "INSERT INTO other.missed VALUES ();".repeat(MISSED_TRANSACTIONS);
+    await connection.query({ sql, timeout: STEP_TIMEOUT_MS });
+  } finally {
+    connection.destroy();
+  }
+  await waitUntilRight(database, members, STEP_TIMEOUT_MS);
+  const actions = await actionsOf(database, pod);
+  if (!actions.includes("catch-up")) throw new Error(`${pod} returned by ${actions.join(", ")}`);
+  await history.waitForEventRecord();
+  await requestPrimary(database, pod);
+  await waitForPrimary(history, pod);
 }

@@ -16,6 +16,7 @@ import {
   purgeLogs,
   replaceVolume,
   reportOf,
+  slowDownDisk,
   STEP_TIMEOUT_MS,
   unthrottle,
   untilDoing,
@@ -30,6 +31,7 @@ const CLONE_SECONDS = Number(process.env["LARGE_CLONE_SECONDS"] ?? 300);
 const BEHIND = Number(process.env["LARGE_BEHIND"] ?? 1_000_000);
 const ONLY = new RegExp(process.env["LARGE_ONLY"] ?? "");
 const JOIN_TIMEOUT_MS = 3_000_000;
+const SLOW_DISK_IOPS = 3_000;
 const COPYING = /clone: FILE COPY/;
 
 t.setTimeout(0);
@@ -107,11 +109,13 @@ await test("a new member joins, while another restarts and the primary changes",
   await joinsAtFirstAttempt(t, "main-2", 1);
 });
 
-await test("a replaced volume joins", 3, async (t) => {
+await test("a replaced volume joins on a slow disk", 3, async (t) => {
   const [pod = ""] = await secondariesOf(database);
   await replaceVolume(database, pod);
   await untilDoing(database, pod, COPYING);
+  await slowDownDisk(database, pod, SLOW_DISK_IOPS);
   await joinsAtFirstAttempt(t, pod, 1);
+  await slowDownDisk(database, pod, 0);
 });
 
 await test("a member that is far behind joins", 3, async (t) => {
