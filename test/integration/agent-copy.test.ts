@@ -4,6 +4,7 @@
 import t from "tap";
 import { purgeBinaryLogs } from "../../fixtures/mysqld/mod.ts";
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
+import { clusters } from "../../src/api/group.ts";
 import { pods } from "../../src/api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -65,6 +66,12 @@ t.test("a member copies its data outside the group", async (t) => {
     });
     return found;
   };
+  const setPaused = (paused: boolean) =>
+    world.client.of(clusters).patch(
+      { namespace, name: "main" },
+      { body: { spec: { paused } } },
+      LIMIT,
+    );
   const hasEveryRow = async (on: Instance): Promise<boolean> => {
     await untilApplied(on, instances);
     const sizes = await Promise.all(instances.map(async (one) => (await rowsOf(one)).size));
@@ -94,7 +101,8 @@ t.test("a member copies its data outside the group", async (t) => {
     );
     await untilReport(
       "the remedy",
-      ({ findings }) => /flowControl\.maxQuota/.test(JSON.stringify(findings)),
+      ({ findings }) =>
+        /waits for a lock of connection \d+ \(user root\)/.test(JSON.stringify(findings)),
     );
     reader.end();
     await untilHealthy(world, namespace, HEAL_MS);
@@ -113,7 +121,13 @@ t.test("a member copies its data outside the group", async (t) => {
     t.equal(donor, second, "a secondary is the donor");
     await joiner.stopAgent();
     const restarted = joiner.lines.length;
+    await setPaused(true);
     await joiner.startAgent();
+    await untilReport(
+      "a paused agent shows the clone",
+      ({ action, progress = "" }) => action === undefined && progress.startsWith("clone: FILE"),
+    );
+    await setPaused(false);
     await untilReport(
       "the next agent watches the clone",
       ({ progress = "" }) =>

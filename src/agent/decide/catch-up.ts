@@ -1,5 +1,8 @@
 // Pure: judges a running catch-up from its recent measurements.
 
+import type { Finding } from "../../api/agent/findings.ts";
+import type { Client } from "../../mysql/clients/activity.ts";
+
 /** How many transactions the server had executed, and how many of the source's it lacked. */
 export type GapSample = { readonly at: number; readonly executed: number; readonly gap: number };
 
@@ -37,6 +40,20 @@ export function assessCatchUp(samples: readonly GapSample[], last: GapSample): C
     mayJoin: last.gap === 0 || remainingMs <= limitMs,
     isStuck: isNoCloserThan(old),
     progress: `catch-up: about ${gap} transactions behind${trend ?? ""}`,
+  };
+}
+
+/** The warning for a stuck catch-up. `blockers` hold locks that its applier waits for. */
+export function deriveStuckFinding([blocker]: readonly Client[]): Finding {
+  const remedy = blocker === undefined
+    ? "Unless it is applying one long statement, limit the group's writes with " +
+      "spec.groupReplication.flowControl.maxQuota, or give the members more CPU or faster volumes"
+    : `It waits for a lock of connection ${blocker.id} (user ${blocker.user}). End that client's ` +
+      `work, or run KILL ${blocker.id} on this member`;
+  return {
+    reason: "ActionFailing",
+    message:
+      `this member has not gained on the group for a minute, and stays outside it. ${remedy}`,
   };
 }
 

@@ -2,8 +2,9 @@
 // The channel is opened under the Lease, so that no other agent's MySQL Shell is joining the server.
 // The catch-up itself runs without the Lease.
 
-import type { Finding } from "../../../api/agent/findings.ts";
+import { AGENT_USER } from "../../../api/names.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { readApplierBlockers } from "../../../mysql/clients/activity.ts";
 import { readGtidsAndMetadata, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   CATCH_UP_CHANNEL,
@@ -16,6 +17,7 @@ import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/sourc
 import {
   assessCatchUp,
   decideReceiving,
+  deriveStuckFinding,
   type GapSample,
   TREND_WINDOW_MS,
 } from "../../decide/catch-up.ts";
@@ -31,14 +33,6 @@ const SQL_TIMEOUT_MS = 20_000;
 const RELAY_LOG_LIMIT_IN_FILES = 4;
 /** MySQL deletes a relay log only when it is applied, so the limit must cover several of them. */
 const MIN_RELAY_LOG_LIMIT_BYTES = 256 * 2 ** 20;
-
-const CANNOT_CATCH_UP: Finding = {
-  reason: "ActionFailing",
-  message:
-    "this member has not gained on the group for a minute, and stays outside it. Unless it " +
-    "is applying one long statement, limit the group's writes with " +
-    "spec.groupReplication.flowControl.maxQuota, or give the members more CPU or faster volumes",
-};
 
 type Sessions = { readonly local: Session; readonly source: Session };
 
@@ -106,7 +100,10 @@ async function watchCatchUp(
     while (sample.at - (samples[1] ?? sample).at >= TREND_WINDOW_MS) samples.shift();
     const { isStuck, mayJoin, progress } = assessCatchUp(samples, sample);
     if (mayJoin) return;
-    permit.report({ progress, findings: isStuck ? [CANNOT_CATCH_UP] : [] });
+    const findings = isStuck
+      ? [deriveStuckFinding(await readApplierBlockers(local, AGENT_USER))]
+      : [];
+    permit.report({ progress, findings });
     const isApplied = mine.contains(new GtidSet(channel.received));
     const wanted = decideReceiving({
       bytes: channel.relayLogBytes ?? 0,

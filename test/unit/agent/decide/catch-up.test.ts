@@ -1,7 +1,11 @@
 // When a server that catches up may join, what it reports, and when its receiver pauses.
 
 import t from "tap";
-import { assessCatchUp, decideReceiving } from "../../../../src/agent/decide/catch-up.ts";
+import {
+  assessCatchUp,
+  decideReceiving,
+  deriveStuckFinding,
+} from "../../../../src/agent/decide/catch-up.ts";
 
 /** Samples of `seconds` at steady rates, in transactions a second, that end with the gap `gap`. */
 function assess(seconds: number, applied: number, written: number, gap: number) {
@@ -51,5 +55,13 @@ t.test("the receiver pauses at the limit, and resumes at half of it or for a lar
   t.strictSame([runs(99, true), runs(100, true)], [true, false]);
   t.strictSame([runs(50, false), runs(49, false)], [false, true]);
   t.equal(runs(500, false, true), true);
+  t.end();
+});
+
+t.test("the remedy for a stuck catch-up names a blocking client, or else the write quota", (t) => {
+  t.match(deriveStuckFinding([]).message, /flowControl\.maxQuota/);
+  const { message } = deriveStuckFinding([{ id: 7, user: "root", seconds: 70 }]);
+  t.match(message, /connection 7 \(user root\).*KILL 7/);
+  t.notMatch(message, /maxQuota/);
   t.end();
 });
