@@ -3,8 +3,9 @@
 // one encrypted object has been swapped for another.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { finished } from "node:stream/promises";
 import { promisify } from "node:util";
-import { constants, zstdCompress, zstdDecompress } from "node:zlib";
+import { constants, createZstdCompress, zstdDecompress } from "node:zlib";
 
 /** An encryption key. Its `id` identifies the key without revealing it. */
 export type EncryptionKey = { readonly bytes: Buffer; readonly id: string };
@@ -19,10 +20,6 @@ export const MIN_ENCRYPTION_KEY_LENGTH = 32;
  */
 const ZSTD_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-const compress = promisify(zstdCompress) as (
-  data: Buffer,
-  how: typeof ZSTD_OPTIONS,
-) => Promise<Buffer>;
 const decompress = promisify(zstdDecompress) as (data: Buffer) => Promise<Buffer>;
 
 /** Derives the encryption key from the text in a Secret. @throws if the text is too short */
@@ -37,17 +34,33 @@ export function deriveEncryptionKey(text: string): EncryptionKey {
   return { bytes: derive("data", 32), id: derive("id", 8).toString("hex") };
 }
 
-/** Compresses the data, and encrypts it if `key` is given. `name` is the stored object's name. */
+/**
+ * Compresses the data, and encrypts it if `key` is given. `name` is the stored object's name. Data
+ * that comes in pieces may reuse one buffer.
+ */
 export async function compressAndEncrypt(
-  data: Buffer,
+  data: Buffer | AsyncIterable<Buffer>,
   name: string,
   key?: EncryptionKey,
 ): Promise<Buffer> {
-  const packed = await compress(data, ZSTD_OPTIONS);
-  if (key === undefined) return packed;
+  const packed = await compress(Buffer.isBuffer(data) ? [data] : data);
+  if (key === undefined) return Buffer.concat(packed);
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key.bytes, nonce).setAAD(Buffer.from(name));
-  return Buffer.concat([nonce, cipher.update(packed), cipher.final(), cipher.getAuthTag()]);
+  const encrypted = packed.map((part) => cipher.update(part));
+  return Buffer.concat([nonce, ...encrypted, cipher.final(), cipher.getAuthTag()]);
+}
+
+// pipeline() would request the next piece while zstd still reads the previous one.
+async function compress(pieces: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<Buffer[]> {
+  const packed: Buffer[] = [];
+  const zstd = createZstdCompress(ZSTD_OPTIONS).on("data", (part: Buffer) => packed.push(part));
+  const feed = async (): Promise<void> => {
+    for await (const piece of pieces) await new Promise((consumed) => zstd.write(piece, consumed));
+    zstd.end();
+  };
+  await Promise.all([feed(), finished(zstd)]).finally(() => zstd.destroy());
+  return packed;
 }
 
 const ZSTD_MAGIC = 0xfd2fb528;

@@ -55,7 +55,10 @@ export class BinlogScanner {
     this.#onTransaction = onTransaction;
   }
 
-  /** Consumes the next bytes of the log. @throws if they are not valid binary log data */
+  /**
+   * Consumes the next bytes of the log. The caller may overwrite them afterwards.
+   * @throws if they are not valid binary log data
+   */
   push(bytes: Buffer): void {
     for (let offset = 0; offset < bytes.length;) {
       const needed = this.#at === 0
@@ -65,13 +68,14 @@ export class BinlogScanner {
       offset += piece.length;
       this.#receivedBytes += piece.length;
       this.#buffer(piece);
-      if (this.#receivedBytes < needed) return;
+      if (this.#receivedBytes < needed) break;
       if (this.#at === 0) this.#readMagic();
       else {
         this.#header ??= this.#readEventHeader();
         if (this.#receivedBytes === this.#header.length) this.#readEvent(this.#header);
       }
     }
+    if (this.#buffered.buffer === bytes.buffer) this.#buffered = Buffer.from(this.#buffered);
   }
 
   /** Continues at `offset`, where a transaction must start. Push the log's first event before. */

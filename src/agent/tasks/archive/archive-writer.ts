@@ -5,7 +5,7 @@
 // The writer reads the log files from the data volume. It queries the server only for log positions
 // and GTID sets.
 
-import { open, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import {
   type ArchiveCheckpoint,
   archivedLogFolderBound,
@@ -34,6 +34,7 @@ import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
 import { findArchiveEnd, readStoredBytes } from "./archive-end.ts";
 import { BinlogInspector, type LogInspectorOptions } from "./log-inspector.ts";
+import { readLogPieces } from "./read-log.ts";
 
 export type BinlogArchiveLocation = {
   readonly store: ObjectStore;
@@ -261,24 +262,10 @@ export class BinlogArchiveWriter {
     const log = this.#log;
     while (log.stored < until) {
       const to = Math.min(until, log.stored + MAX_CHUNK_BYTES);
-      const data = Buffer.allocUnsafe(to - log.stored);
-      const file = await open(this.#path);
-      const { bytesRead } = await file.read(data, 0, data.length, log.stored)
-        .finally(() => file.close());
-      if (bytesRead !== data.length) {
-        throw new Error(`binary log ${log.number} was truncated while it was being archived`);
-      }
-      if (
-        log.stored === 0 &&
-        !data.subarray(0, BINLOG_MAGIC_NUMBER.length).equals(BINLOG_MAGIC_NUMBER)
-      ) {
-        throw new Error(
-          "the server encrypts its binary logs, and a restore could not read them: " +
-            "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
-        );
-      }
+      if (log.stored === 0) await this.#assertNotEncrypted();
       await this.#inspector?.inspect(to);
       const name = binlogChunkName(log.stored, to);
+      const data = readLogPieces(this.#path, log.stored, to);
       await store.put(
         `${log.folder}/${name}`,
         toUploadBody(await compressAndEncrypt(data, name, key)),
@@ -286,6 +273,16 @@ export class BinlogArchiveWriter {
       );
       log.stored = to;
     }
+  }
+
+  async #assertNotEncrypted(): Promise<void> {
+    for await (const head of readLogPieces(this.#path, 0, BINLOG_MAGIC_NUMBER.length)) {
+      if (head.equals(BINLOG_MAGIC_NUMBER)) return;
+    }
+    throw new Error(
+      "the server encrypts its binary logs, and a restore could not read them: " +
+        "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
+    );
   }
 
   get #path(): string {

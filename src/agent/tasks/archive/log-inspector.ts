@@ -3,7 +3,6 @@
 //
 // Every byte is scanned once, before it is uploaded. Row events are skipped by their headers.
 
-import { open } from "node:fs/promises";
 import { parseArchivePosition, parseReplayStops } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -20,6 +19,7 @@ import type { Session } from "../../../mysql/session.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
+import { readLogPieces } from "./read-log.ts";
 
 export type LogInspectorOptions = ContextFields<"clock" | "log"> & {
   readonly signal: AbortSignal;
@@ -38,8 +38,6 @@ export type InspectedLog = {
   readonly inspected: number;
 };
 
-/** A small read keeps each scan short, so that the agent's main loop is not delayed. */
-const READ_BYTES = 1 << 20;
 /** Enough for the log's first event, which tells the scanner whether events have checksums. */
 const HEAD_BYTES = 256;
 const MAX_STOPS = 100;
@@ -120,30 +118,24 @@ export class BinlogInspector {
   }
 
   async #scan(until: number): Promise<void> {
-    const file = await open(this.#log.path);
-    try {
-      while (this.#scanned < until && !this.#isUnreadable) {
-        const data = Buffer.allocUnsafe(Math.min(READ_BYTES, until - this.#scanned));
-        const { bytesRead } = await file.read(data, 0, data.length, this.#scanned);
-        if (bytesRead === 0) throw new Error(`${this.#log.path} was truncated`);
-        this.#scanned += bytesRead;
-        try {
-          this.#scanner.push(data.subarray(0, bytesRead));
-        } catch (error) {
-          this.#options.log.warn("a binary log is damaged", { err: describeError(error) });
-          this.#isUnreadable = true;
-        }
+    if (this.#isUnreadable) return;
+    for await (const piece of readLogPieces(this.#log.path, this.#scanned, until)) {
+      this.#scanned += piece.length;
+      try {
+        this.#scanner.push(piece);
+      } catch (error) {
+        this.#options.log.warn("a binary log is damaged", { err: describeError(error) });
+        this.#isUnreadable = true;
+        return;
       }
-    } finally {
-      await file.close();
     }
   }
 
   #take(transaction: BinlogTransaction): void {
-    const { committedAt, editsRecoveryAccount, hasIncident, statement } = transaction;
+    const { committedAt, statement } = transaction;
     this.#lastCommit = committedAt;
-    const isDdl = statement !== undefined && statement.text !== "BEGIN";
-    if (isDdl || editsRecoveryAccount || hasIncident) this.#pending.push(transaction);
+    const dependsOnViews = statement !== undefined && mayOpenViews(statement);
+    if (dependsOnViews || findReplayObstacle(transaction)) this.#pending.push(transaction);
   }
 
   async #recordGap(

@@ -36,8 +36,10 @@ t.test("a log is cut between transactions, wherever it is truncated", async (t) 
     const size = chance.is(0.5) ? bytes.length : chance.below(bytes.length);
     const until = START + chance.below(written.at(-1)!.time - START + 2_000);
     const content = new BinaryLogTransactionCollector(new GtidSet(), { time: until });
+    const reused = Buffer.alloc(200);
     for (let at = 0; at < size;) {
-      content.push(bytes.subarray(at, at = Math.min(size, at + 1 + chance.below(200))), "key");
+      const length = bytes.copy(reused, 0, at, at = Math.min(size, at + 1 + chance.below(200)));
+      content.push(reused.subarray(0, length), "key");
     }
     const whole = written.filter((_, index) => ends[index]! <= size);
     const wanted = whole.filter(({ time }) => time <= until);
