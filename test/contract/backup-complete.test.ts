@@ -6,9 +6,11 @@ import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mo
 import { createBackup, type CreateBackupOptions } from "../../src/backup/create/create.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
+import { cloneInstance } from "../../src/mysql/replication/clone.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
+import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
-import { login } from "./mysql-session.ts";
+import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(600_000);
@@ -109,6 +111,26 @@ t.test("a Backup is complete or fails", async (t) => {
       t.match(message, `${own} (redo log)`);
     },
   );
+
+  // The next test shows that the temporary server can clone after such a refusal.
+  await t.test("a backup passes over a member that serves another clone", async (t) => {
+    // CLONE throttles only after its first 100 ms, in which a small copy can finish.
+    await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
+    const other = await startMysqld({ port: 13_892, serverId: 97, options: SCRATCH });
+    t.teardown(() => other.destroy());
+    await other.query("SET GLOBAL clone_max_data_bandwidth = 1");
+    const cloned = withSession(other, (session) => cloneInstance(session, primary, login));
+    await waitFor("the other clone", 120_000, async () => {
+      const rows = await other.query("SELECT 1 FROM performance_schema.clone_progress WHERE DATA");
+      return rows.length > 0 || "no data yet";
+    });
+    await t.rejects(backUp(scratch), {
+      message: /^no member can be copied: 127 is being cloned by a member or another backup/,
+    });
+    await other.query("SET GLOBAL clone_max_data_bandwidth = 0");
+    await cloned;
+    await primary.query("DROP TABLE shop.large");
+  });
 
   await t.test(safety("unusual files are accepted, and a lost chunk is noticed"), async (t) => {
     for (

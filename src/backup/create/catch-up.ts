@@ -13,6 +13,8 @@ export type DonorOptions = GroupConnectionOptions & {
   readonly catchUpSeconds?: number;
   /** The Pods whose data the Cluster's status reports as differing or errant. */
   readonly unfitMembers?: readonly string[];
+  /** The members that have refused a clone, because they serve another one. */
+  readonly busyMembers?: readonly GroupMemberRow[];
 };
 
 export type CaughtUpDonor = {
@@ -27,7 +29,8 @@ export type CaughtUpDonor = {
 const DEFAULT_CATCH_UP_SECONDS = 50;
 /** A secondary can commit a transaction just before the primary does. */
 const ERRANT_AFTER_SECONDS = 5;
-const REMEDY = "See the Cluster's conditions and status.plans, and try again after the repair";
+const REMEDY =
+  "See the Cluster's conditions and status.plans, and try again when a member is available";
 
 /**
  * Returns a secondary once it has caught up with the primary, or the primary if that takes too
@@ -45,6 +48,10 @@ export async function findCaughtUpDonor(
   const rejected = new Map(numbering.rejected);
   for (const member of online.filter((one) => unfitMembers.includes(podOf(one)))) {
     rejected.set(member, "has differing data or errant transactions");
+  }
+  for (const busy of options.busyMembers ?? []) {
+    const member = findSameServer(online, busy);
+    if (member !== undefined) rejected.set(member, "is being cloned by a member or another backup");
   }
   const completeUntil = clock.now();
   const gtids = await withMemberSession(options, primary, readExecutedGtids);
@@ -77,13 +84,20 @@ export async function confirmDonorNumbering(
 ): Promise<void> {
   if ((await withMemberSession(options, donor, readMemberFacts)).viewId === viewId) return;
   const { online, primary } = await findMember(options, chooseDonor);
-  const member = online.find(({ host, port }) => host === donor.host && port === donor.port);
+  const member = findSameServer(online, donor);
   if (member === undefined) throw new Error(`${podOf(donor)} left the group while it was copied`);
   const { isReadOnly, rejected } = await compareGtidNumbering(options, online);
   const pair = { donor: member, primary };
   const problem = rejected.get(member) ??
     (isReadOnly ? await describeIdleDifference(options, pair, online) : undefined);
   if (problem !== undefined) throw new Error(`the copy is discarded: ${podOf(donor)} ${problem}`);
+}
+
+function findSameServer(
+  rows: readonly GroupMemberRow[],
+  { host, port }: GroupMemberRow,
+): GroupMemberRow | undefined {
+  return rows.find((row) => row.host === host && row.port === port);
 }
 
 type Pair = Pick<CaughtUpDonor, "donor" | "primary">;

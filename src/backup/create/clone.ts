@@ -7,7 +7,7 @@ import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
-import { cloneInstance } from "../../mysql/replication/clone.ts";
+import { cloneInstance, isDonorBusy } from "../../mysql/replication/clone.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import type { Login, Session } from "../../mysql/session.ts";
@@ -34,11 +34,14 @@ import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../
  * The options for cloning a member into the temporary mysqld. The same root credentials (`login` in
  * TemporaryServer) are used to connect to the members and to the temporary mysqld.
  */
-export type CloneOptions = TemporaryServer & Pick<DonorOptions, "members" | "unfitMembers"> & {
-  /** Whether to run CHECK TABLE on every table of the copy. */
-  readonly checkTables: boolean;
-  readonly log: Logger;
-};
+export type CloneOptions =
+  & TemporaryServer
+  & Pick<DonorOptions, "members" | "unfitMembers" | "busyMembers">
+  & {
+    /** Whether to run CHECK TABLE on every table of the copy. */
+    readonly checkTables: boolean;
+    readonly log: Logger;
+  };
 
 export type CloneResult = {
   readonly donor: string;
@@ -83,7 +86,14 @@ export async function cloneMember(
   const before = await withMemberSession(options, primary, readScheduledEventVersions);
   const systemZone = await withMemberSession(options, primary, readSystemZoneRules);
   log.info("copying", { from: donor.host, role: donor.role });
-  await runClone(options, { session, donor, login }, signal);
+  try {
+    await runClone(options, { session, donor, login }, signal);
+  } catch (error) {
+    if (!(error instanceof Error && isDonorBusy(error.cause))) throw error;
+    log.warn("this member serves another clone", { member: donor.host });
+    const busyMembers = [...options.busyMembers ?? [], donor];
+    return await cloneMember({ ...options, busyMembers }, signal);
+  }
   const at = formatTime(clock.now() + 1000); // round up, as formatTime() truncates to seconds
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
   await confirmDonorNumbering(options, caughtUp);

@@ -16,6 +16,8 @@ export const HAS_CLONE_MARK_SQL =
 const CLONE_TIMEOUT_MS = 14 * 86_400_000;
 /** The MySQL error for a CLONE that finished, but could not restart the server by itself. */
 const ER_RESTART_SERVER_FAILED = 3707;
+const ER_CLONE_DONOR = 3862;
+const ER_TOO_MANY_CONCURRENT_CLONES = 3634;
 
 /** @throws SqlError */
 export async function markForClone(session: Session): Promise<void> {
@@ -56,6 +58,13 @@ export async function cloneInstance(
   await session.query(statement, values, CLONE_TIMEOUT_MS).catch((error: unknown) => {
     if (sqlErrno(error) !== undefined && sqlErrno(error) !== ER_RESTART_SERVER_FAILED) throw error;
   });
+}
+
+/** Whether CLONE failed because the donor serves another clone. The recipient is then unchanged. */
+export function isDonorBusy(error: unknown): boolean {
+  // MySQL passes on the donor's error number only in the text.
+  return sqlErrno(error) === ER_CLONE_DONOR &&
+    String(error).includes(`${ER_TOO_MANY_CONCURRENT_CLONES} :`);
 }
 
 /** The latest clone into a server. `running` is set until it fails or the server restarts. */
