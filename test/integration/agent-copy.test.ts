@@ -72,6 +72,14 @@ t.test("a member copies its data outside the group", async (t) => {
       { body: { spec: { paused } } },
       LIMIT,
     );
+  const killDonorsAndAwaitReboot = async (): Promise<void> => {
+    const before = await groupStart(first);
+    await Promise.all([first.killServer(), second.killServer()]);
+    await waitFor("the group is rebooted without it", COPY_MS, async () => {
+      const starts = await Promise.all([first, second].map(groupStart));
+      return starts.every((start) => start !== "" && start !== before) || starts.join();
+    });
+  };
   const hasEveryRow = async (on: Instance): Promise<boolean> => {
     await untilApplied(on, instances);
     const sizes = await Promise.all(instances.map(async (one) => (await rowsOf(one)).size));
@@ -142,11 +150,7 @@ t.test("a member copies its data outside the group", async (t) => {
     t.equal(await groupStart(first), before, "the group has not noticed");
     t.equal(again.donor, second, "the abandoned clone does not block its donor");
 
-    await Promise.all([first.killServer(), second.killServer()]);
-    await waitFor("the group is rebooted without it", COPY_MS, async () => {
-      const starts = await Promise.all([first, second].map(groupStart));
-      return starts.every((start) => start !== "" && start !== before) || starts.join();
-    });
+    await killDonorsAndAwaitReboot();
     await untilCopying(again.began);
     const [{ port } = {}] = await first.sql(
       "SELECT MEMBER_PORT port FROM performance_schema.replication_group_members WHERE MEMBER_ROLE = 'PRIMARY'",
@@ -189,6 +193,22 @@ t.test("a member copies its data outside the group", async (t) => {
       await hasEveryRow(primary),
       safety("every member has every row"),
     );
+  });
+
+  await t.test("a blocked catch-up does not hold up the reboot of the group", async (t) => {
+    await untilIdle(world, namespace);
+    const primary = await untilHealthy(world, namespace, HEAL_MS) === first.pod ? first : second;
+    await joiner.stopAgent();
+    await joiner.sql("STOP GROUP_REPLICATION");
+    await write(300, primary);
+    const reader = await joiner.connection({ user: "root", password: PASSWORDS.root });
+    await reader.query("LOCK TABLES app.t READ");
+    await joiner.startAgent();
+    await untilReport("a blocked catch-up", ({ progress = "" }) => /not gaining/.test(progress));
+    await killDonorsAndAwaitReboot();
+    reader.end();
+    const next = await untilHealthy(world, namespace, COPY_MS) === first.pod ? first : second;
+    t.ok(await hasEveryRow(next), safety("every member has every row"));
   });
 
   await t.test("a catch-up that meets other rows asks for approval", async (t) => {

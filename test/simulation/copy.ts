@@ -37,6 +37,7 @@ export const COPY_STATEMENTS: readonly [RegExp, Statement][] = [
   }],
   [/^SET GLOBAL clone_valid_donor_list/, (_, answer) => answer([])],
   [/^SELECT 1 FROM mysql.global_grants/, (_, answer) => answer([{}])],
+  [/^\s*SELECT DISTINCT holder.PROCESSLIST_ID/, (_, answer) => answer([])],
   [/^CLONE INSTANCE/, clone],
   [/^SELECT STATE state, PID connection/, ({ server: { clone } }, answer) => {
     answer(clone ? [{ state: "In Progress", connection: 7, donor: clone.donor.address }] : []);

@@ -2,6 +2,7 @@
 // no filters, because accounts and metadata must arrive too. Its relay log holds only copies, so the
 // channel can be removed at any time.
 
+import { killConnection } from "../clients/activity.ts";
 import type { Login, Session } from "../session.ts";
 import {
   type ChannelAddress,
@@ -16,6 +17,12 @@ export const HAS_CATCH_UP_CHANNEL_SQL =
 
 const FOR_CHANNEL = `FOR CHANNEL '${CATCH_UP_CHANNEL}'`;
 const TIMEOUT_MS = 120_000;
+/** STOP REPLICA waits for the running transactions, which can take hours. */
+const STOP_TIMEOUT_MS = 10_000;
+const BUSY_WORKERS_SQL = `SELECT PROCESSLIST_ID id
+  FROM performance_schema.replication_applier_status_by_worker
+  JOIN performance_schema.threads USING (THREAD_ID)
+  WHERE CHANNEL_NAME = '${CATCH_UP_CHANNEL}' AND APPLYING_TRANSACTION <> ''`;
 
 /** @throws SqlError */
 export async function openCatchUpChannel(
@@ -30,6 +37,13 @@ export async function openCatchUpChannel(
 
 /** @throws SqlError */
 export async function removeCatchUpChannel(session: Session): Promise<void> {
-  await ifChannelExists(session.query(`STOP REPLICA ${FOR_CHANNEL}`, [], TIMEOUT_MS));
+  await ifChannelExists(session.query(`STOP REPLICA ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS));
   await ifChannelExists(session.query(`RESET REPLICA ALL ${FOR_CHANNEL}`, [], TIMEOUT_MS));
+}
+
+/** Rolls back the transactions that the channel is applying. @throws SqlError */
+export async function interruptCatchUp(session: Session): Promise<void> {
+  for (const { id } of await session.query(BUSY_WORKERS_SQL)) {
+    await killConnection(session, Number(id));
+  }
 }

@@ -1,7 +1,10 @@
 // The steps that a clone and a catch-up share, and the removal of what an interrupted one has left.
 
 import { createAbortError } from "../../../base/errors.ts";
-import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channel.ts";
+import {
+  interruptCatchUp,
+  removeCatchUpChannel,
+} from "../../../mysql/replication/catch-up-channel.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import {
   enterOfflineMode,
@@ -16,6 +19,8 @@ import { type ActionContext, requireServerUp } from "../call.ts";
 /** Removes the catch-up channel, and finishes erasing a server that is marked for a clone. */
 export async function stopCopy(session: Session, facts: Facts): Promise<void> {
   const { data, member } = requireServerUp(facts);
+  // This action holds the Lease, and a reboot of the group may be waiting for it.
+  await interruptCatchUp(session);
   await removeCatchUpChannel(session);
   if (data?.awaitsClone) await eraseGroupState(session, member.version);
 }
