@@ -64,8 +64,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       return true;
     });
     await waitUntilRight(database, 3, STEP_TIMEOUT_MS);
+    await everyRowIsEverywhere(t, database, await writer.report());
     t.comment((await actionsOf(database, joiner)).join(", "));
   });
 }
-
-await everyRowIsEverywhere(t, database, await writer.stop());

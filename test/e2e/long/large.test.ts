@@ -44,13 +44,16 @@ await purgeLogs(database);
 /** Runs a selected test, after growing the Cluster at full speed to the size that it starts with. */
 async function test(name: string, members: number, run: (t: Test) => Promise<void>): Promise<void> {
   if (!ONLY.test(name)) return;
-  for (let size = 1 + (await secondariesOf(database)).length; size < members; size++) {
-    await patchSpec(database, { members: size + 1 });
-    await untilDoing(database, `main-${size}`, COPYING);
-    await unthrottle(database, `main-${size}`);
-    await waitUntilRight(database, size + 1, JOIN_TIMEOUT_MS);
-  }
-  await t.test(name, { timeout: 0 }, run);
+  await t.test(name, { timeout: 0 }, async (t) => {
+    for (let size = 1 + (await secondariesOf(database)).length; size < members; size++) {
+      await patchSpec(database, { members: size + 1 });
+      await untilDoing(database, `main-${size}`, COPYING);
+      await unthrottle(database, `main-${size}`);
+      await waitUntilRight(database, size + 1, JOIN_TIMEOUT_MS);
+    }
+    await run(t);
+    await everyRowIsEverywhere(t, database, await writer.report());
+  });
 }
 
 /** Returns the seconds from the deletion of a Pod until its successor is ONLINE. */
@@ -140,5 +143,3 @@ await test("a member that is far behind joins", 3, async (t) => {
   await joinsAtFirstAttempt(t, pod, 0);
   t.comment(`it joined after ${Math.round((Date.now() - start) / 1000)} s`);
 });
-
-await everyRowIsEverywhere(t, database, await writer.stop());
