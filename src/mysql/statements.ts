@@ -2,6 +2,7 @@
 // server, start and stop Group Replication, kill client connections, and undo an interrupted group
 // creation. Nothing here connects to another member.
 
+import { suspendEventScheduler } from "./event-scheduler.ts";
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL, METADATA_SCHEMA } from "./queries.ts";
@@ -29,6 +30,16 @@ export async function disableReadOnly(session: Session): Promise<void> {
 /** Disconnects and rejects all clients except those with CONNECTION_ADMIN. @throws SqlError */
 export async function enterOfflineMode(session: Session): Promise<void> {
   await session.query(`SET ${ADD_FENCE_MARKER_SQL}, GLOBAL offline_mode = ON`);
+}
+
+/**
+ * Stops clients and scheduled events. A commit that begins while the server leaves the group would
+ * delay the shutdown by a minute.
+ * @throws SqlError
+ */
+export async function prepareForShutdown(session: Session): Promise<void> {
+  await enterOfflineMode(session);
+  await suspendEventScheduler(session);
 }
 
 /** Accepts clients again. @throws SqlError */

@@ -5,6 +5,7 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../src/mysql/event-scheduler.ts";
+import { prepareForShutdown } from "../../src/mysql/statements.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -88,4 +89,11 @@ t.test("scheduled events run only on the new primary after a switchover", async 
   await withSession(second, suspendEventScheduler);
   await withSession(second, resumeEventScheduler);
   t.equal(await scheduler(), "OFF", "an administrator's choice stays");
+
+  await withSession(first, prepareForShutdown);
+  t.strictSame(
+    await first.query("SELECT @@event_scheduler state"),
+    [{ state: "OFF" }],
+    "no event starts during a shutdown",
+  );
 });

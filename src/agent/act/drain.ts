@@ -29,7 +29,7 @@ type Dependencies = "multiPrimary" | "lease" | "client" | "log";
 export type SwitchoverAndShutdownOptions = ContextFields<Dependencies> & SwitchPrimaryOptions & {
   readonly blockersOf: (primary: ViewMember) => SwitchoverBlockerKiller;
   readonly closerOf: (member: ViewMember) => IdleConnectionCloser;
-  /** Kills the application connections and refuses new ones. */
+  /** Kills the application connections, refuses new ones and stops scheduled events. */
   readonly close: () => Promise<unknown>;
 };
 

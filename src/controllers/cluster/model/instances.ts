@@ -208,6 +208,11 @@ function stateFromReport(
   if (!containerStatusOf(pod, "agent")?.state?.running) {
     return { state: "Unknown", message: problem ?? describeStoppedAgent(pod) };
   }
+  const isTerminating = pod.metadata.deletionTimestamp !== undefined;
+  // The agent sees only a mysqld that runs and does not answer.
+  if (isTerminating && report.state === "Starting") {
+    return { state: "Down", message: "its Pod is stopping, and waits for mysqld to shut down" };
+  }
   if (report.state !== "Online") {
     // Add the error from the Pod's status to the agent's message, because the kubelet may know why
     // mysqld is down.
@@ -219,7 +224,6 @@ function stateFromReport(
     const message = afterWaitReason(report, "the member is cut off from the majority of the group");
     return { state: "Unreachable", message };
   }
-  const isTerminating = pod.metadata.deletionTimestamp !== undefined;
   return withMessage(
     "Online",
     describeReport(report) ?? (isTerminating ? "its Pod is stopping" : undefined),

@@ -59,7 +59,10 @@ export function planShutdown(
     // A Restore does not wait for member 0 to be ONLINE, because restoring must work even if no
     // member is healthy. Stop all members at once. Each member keeps its data.
     if (restore !== undefined) return stop(0, `stopping all members; ${keptObjects}`);
-    return stop(running, `waiting for ${lastToStop} to be ONLINE, because it must stop last`);
+    return stop(
+      running,
+      `waiting for ${lastToStop} to be ONLINE, because it must stop last. Until then the members keep running`,
+    );
   }
   return stop(1, `stopping the other members first, then ${lastToStop}; ${keptObjects}`);
 }

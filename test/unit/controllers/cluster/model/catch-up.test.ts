@@ -130,6 +130,14 @@ t.test("only a member that belonged to the group, or is blocked, makes it Degrad
   }
 });
 
+t.test("a slow shutdown is not reported as a start", async (t) => {
+  const pod = aPod(2, { report: waiting("ServerStarting", "Starting"), leaving: true });
+  t.match(statusOf([anOnlinePod(0), anOnlinePod(1), pod]).instances?.[2], {
+    state: "Down",
+    message: "its Pod is stopping, and waits for mysqld to shut down",
+  });
+});
+
 t.test("a whole copy causes one Normal Event", async (t) => {
   const reports = [
     { state: "Offline" } as const,
