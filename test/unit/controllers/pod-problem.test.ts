@@ -106,3 +106,16 @@ t.test("without permission to list Events, no warning is quoted and no error is 
   const signal = new AbortController().signal;
   t.equal((await fetchPodWarningEvents(client, seen, signal)).size, 0);
 });
+
+t.test("an old failure to create a Pod is not quoted for a member that was stopped", async (t) => {
+  const items = [event(["StatefulSet", "main"], "FailedCreate", "pvc is being deleted", 1)];
+  const client = {
+    of: () => ({ list: () => Promise.resolve({ items }) }),
+  } as unknown as KubeClient;
+  const pods = [aPod(0, { containers: { state: { waiting: { reason: "ContainerCreating" } } } })];
+  const metadata = { creationTimestamp: "2026-01-01T00:00:00Z" };
+  for (const [replicas, quoted] of [[1, 0], [2, 1]]) {
+    const seen = { pods, statefulSet: { metadata, spec: { replicas } } as StatefulSet, now: NOW };
+    t.equal((await fetchPodWarningEvents(client, seen, new AbortController().signal)).size, quoted);
+  }
+});

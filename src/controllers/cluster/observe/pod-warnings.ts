@@ -30,7 +30,12 @@ export async function fetchPodWarningEvents(
   const { namespace } = statefulSet.metadata;
   const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_LISTED_EVENTS };
   try {
-    return latestWarningEventByObject((await client.of(events).list(selection, signal)).items);
+    const { items } = await client.of(events).list(selection, signal);
+    // A failure to create a Pod is over once the StatefulSet has all that it wants.
+    const lacksPods = pods.length < (statefulSet.spec.replicas ?? 0);
+    return latestWarningEventByObject(
+      items.filter(({ involvedObject }) => lacksPods || involvedObject.kind !== "StatefulSet"),
+    );
   } catch (error) {
     if (isForbidden(error)) return new Map(); // an older Role may not allow listing Events
     throw error;
