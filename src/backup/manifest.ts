@@ -72,6 +72,20 @@ export function backupRecoveryPointTime(
   return manifest.completeUntil ?? manifest.copiedAt;
 }
 
+const LONG_COPY_MS = 60_000;
+
+/** For a restore without a replay: the warning that a long copy's data is newer than that time. */
+export function deriveLongCopyWarning(
+  manifest: Pick<Manifest, "completeUntil" | "copiedAt">,
+): { readonly warning?: string } {
+  const { copiedAt } = manifest;
+  const copyMs = Date.parse(copiedAt) - Date.parse(backupRecoveryPointTime(manifest));
+  if (copyMs <= LONG_COPY_MS) return {};
+  return {
+    warning: `the data can also include writes up to ${copiedAt}, when the backup's copy ended`,
+  };
+}
+
 const encryptedManifestSchema = z.object({
   format: z.literal(FORMAT_VERSION),
   key: z.string(),

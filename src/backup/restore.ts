@@ -27,6 +27,7 @@ import {
   backupRecoveryPointTime,
   computeChunkLayout,
   decodeManifest,
+  deriveLongCopyWarning,
   findManifestEncryptionKey,
   type Manifest,
   manifestObjectKey,
@@ -137,6 +138,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     folder,
     gtidExecuted,
     time,
+    ...deriveLongCopyWarning(manifest),
     beside,
   });
   await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, request);

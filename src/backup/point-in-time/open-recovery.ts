@@ -11,6 +11,7 @@ import {
 import {
   backupRecoveryPointTime,
   decodeManifest,
+  deriveLongCopyWarning,
   findManifestEncryptionKey,
   type Manifest,
   manifestObjectKey,
@@ -70,7 +71,8 @@ export async function prepareRecovery(
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
       const time = Date.parse(backupRecoveryPointTime(backup));
-      return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
+      const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0 };
+      return { backup, target, time, ...noLogs, ...deriveLongCopyWarning(backup) };
     }
     const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
     const place = { store, root: storageRootOfBackup(path), keys };

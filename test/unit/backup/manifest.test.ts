@@ -5,6 +5,7 @@ import t from "tap";
 import {
   computeChunkLayout,
   decodeManifest,
+  deriveLongCopyWarning,
   encodeManifest,
   type Manifest,
 } from "../../../src/backup/manifest.ts";
@@ -106,4 +107,12 @@ t.test("decryption needs the same name, the same key and undamaged data", async 
   t.throws(() => deriveEncryptionKey("short"), {
     message: /has 5 characters but needs at least 32/,
   });
+});
+
+t.test("the restore of a long copy says up to when its data can reach", async (t) => {
+  const warningFor = (completeUntil?: string) =>
+    deriveLongCopyWarning({ ...manifest, completeUntil }).warning;
+  t.match(warningFor("2026-01-02T03:02:59Z"), /writes up to 2026-01-02T03:04:00Z/);
+  t.equal(warningFor("2026-01-02T03:03:00Z"), undefined);
+  t.equal(warningFor(), undefined, "an earlier release's backup reports the end of its copy");
 });
