@@ -11,7 +11,7 @@ const CHECK_INTERVAL_MS = 15_000;
 const WARNING_DURATION_MS = 3_600_000;
 const WARNING: Finding = {
   reason: "ShutdownKilled",
-  message: "mysqld was killed before it had shut down, so this start needed a crash recovery. " +
+  message: "mysqld was killed during its last shutdown, which normally costs a crash recovery. " +
     "Unless the shutdown hung, the Pod was deleted by force or its node failed, raise " +
     "spec.terminationGracePeriodSeconds",
 };

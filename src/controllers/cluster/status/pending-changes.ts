@@ -126,6 +126,7 @@ function describeManualRestart({ cluster, parsed }: ClusterSnapshot): string {
     return "The change takes effect when the Pod is recreated, but without " +
       "spec.volumeClaimTemplate, recreating the Pod deletes the data";
   }
+  if (parsed.ok && parsed.spec.stopped) return "The change takes effect when the Cluster starts";
   return "The change takes effect when each Pod is recreated. To start a rolling restart: " +
     `kubectl -n ${namespace} rollout restart statefulset ${name}`;
 }

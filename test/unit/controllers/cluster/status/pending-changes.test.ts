@@ -166,6 +166,13 @@ const rows: {
     message: /^Changed: the Pod template\. Not yet applied to main-0\./,
   },
   {
+    name: "a stopping Cluster needs no rolling restart",
+    spec: { ...DATA_VOLUME, stopped: true },
+    pods: [member(0, "old")],
+    reason: "RestartNeeded",
+    message: /takes effect when the Cluster starts$/,
+  },
+  {
     name: "the only member would lose its data by a restart",
     spec: { members: 1 },
     pods: [member(0, "old")],
