@@ -172,7 +172,7 @@ async function createTables(primary: Instance, instances: readonly Instance[]): 
     ...buildManyTables(Number(flags.tables)),
     "CREATE DATABASE zz",
     "CREATE TABLE zz.written (id SERIAL PRIMARY KEY)",
-    "SET sql_require_primary_key = OFF",
+    "SET sql_require_primary_key = OFF, sql_generate_invisible_primary_key = OFF",
     "CREATE TABLE zz.keyless (id INT)",
   ];
   console.error(`creating ${flags.tables} tables`);
