@@ -6,7 +6,11 @@ import { purgeBinaryLogs } from "../../fixtures/mysqld/mod.ts";
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { clusters } from "../../src/api/group.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import {
+  AGENT_REPORT_ANNOTATION,
+  FORCE_SWITCHOVER_ANNOTATION,
+  SET_PRIMARY_ANNOTATION,
+} from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { safety } from "../safety.ts";
 import {
@@ -46,9 +50,9 @@ t.test("a member copies its data outside the group", async (t) => {
   let lastId = 0;
   const write = (count: number, on = first): Promise<void> =>
     on.session(Array.from({ length: count }, () => `INSERT INTO app.t VALUES (${++lastId})`));
-  const untilReport = (what: string, isRight: (report: InstanceReport) => boolean) =>
+  const untilReport = (what: string, isRight: (report: InstanceReport) => boolean, of = joiner) =>
     waitFor(what, COPY_MS, async () => {
-      const pod = await world.client.of(pods).get({ namespace, name: joiner.pod }, LIMIT);
+      const pod = await world.client.of(pods).get({ namespace, name: of.pod }, LIMIT);
       const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
       return report !== undefined && isRight(report) || JSON.stringify(report);
     });
@@ -66,12 +70,10 @@ t.test("a member copies its data outside the group", async (t) => {
     });
     return found;
   };
-  const setPaused = (paused: boolean) =>
-    world.client.of(clusters).patch(
-      { namespace, name: "main" },
-      { body: { spec: { paused } } },
-      LIMIT,
-    );
+  const patch = (body: object) =>
+    world.client.of(clusters).patch({ namespace, name: "main" }, { body }, LIMIT);
+  const setPaused = (paused: boolean) => patch({ spec: { paused } });
+  const annotate = (annotations: object) => patch({ metadata: { annotations } });
   const killDonorsAndAwaitReboot = async (): Promise<void> => {
     const before = await groupStart(first);
     await Promise.all([first.killServer(), second.killServer()]);
@@ -193,6 +195,37 @@ t.test("a member copies its data outside the group", async (t) => {
       await hasEveryRow(primary),
       safety("every member has every row"),
     );
+  });
+
+  await t.test("a switchover away from a donor waits, unless it is forced", async (t) => {
+    await untilIdle(world, namespace);
+    const primary = await untilHealthy(world, namespace, HEAL_MS) === first.pod ? first : second;
+    await joiner.stopServer();
+    // This keeps the clone running for minutes.
+    await primary.sql("CREATE TABLE app.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
+    await untilApplied(primary, [first, second]);
+    for (const one of [first, second]) await purgeBinaryLogs((sql) => one.sql(sql));
+    joiner.startServer();
+    const { began, donor } = await untilCopying();
+    await annotate({ [SET_PRIMARY_ANNOTATION]: donor.pod });
+    await untilWritable(donor);
+    await annotate({ [SET_PRIMARY_ANNOTATION]: primary.pod });
+    await untilReport(
+      "SwitchoverBlocked",
+      ({ findings }) =>
+        /the switchover waits for connection .*CLONE/.test(JSON.stringify(findings)),
+      donor,
+    );
+    await write(1, donor);
+    t.equal((await untilCopying()).began, began, "writes and the clone continue");
+    const since = donor.lines.length;
+    await annotate({ [FORCE_SWITCHOVER_ANNOTATION]: primary.pod });
+    await untilWritable(primary);
+    t.match(JSON.stringify(donor.lines.slice(since)), /blocked the switchover.*CLONE/);
+    await annotate({ [SET_PRIMARY_ANNOTATION]: null, [FORCE_SWITCHOVER_ANNOTATION]: null });
+    await joiner.sql(`${THROTTLE} 0`);
+    await untilHealthy(world, namespace, COPY_MS);
+    t.ok(await hasEveryRow(primary), safety("every member has every row"));
   });
 
   await t.test("a blocked catch-up does not hold up the reboot of the group", async (t) => {

@@ -33,7 +33,7 @@ const THREADS_SQL = `
     FROM performance_schema.threads
    WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
                   'thread/thread_pool/tp_one_connection')
-     AND PROCESSLIST_USER NOT IN (?, 'unauthenticated user')
+     AND (PROCESSLIST_USER NOT IN (?, 'unauthenticated user') OR PROCESSLIST_COMMAND = 'clone')
      AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'
      AND PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
    ORDER BY PROCESSLIST_ID`;
@@ -53,11 +53,11 @@ const STATEMENTS_SQL = `
  * locks. This pattern is for servers whose performance_schema does not record those locks.
  */
 const WRITE_STATEMENT =
-  /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
+  /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE|CLONE)/;
 
 /**
  * Lists the client connections, sorted by ID. Leaves out those of the agents and of Group
- * Replication.
+ * Replication, except an agent's clone of this server: a switchover waits for a clone as for DDL.
  * @throws SqlError
  */
 export async function readClientConnections(
@@ -74,7 +74,8 @@ export async function readClientConnections(
   );
   return threads.map(({ command, id, seconds, thread, user }) => {
     const holds = (type: string): boolean => held.has(`${thread} ${type}`);
-    const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
+    const kind = command === "clone" ? "CLONE" : kinds.get(thread) ?? "statement";
+    const statement = command === "Sleep" ? undefined : kind;
     const writes = statement !== undefined &&
       (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
     // Detect LOCK TABLES by its metadata locks. ALTER TABLE briefly takes the same locks, so ignore

@@ -64,7 +64,19 @@ async function restart(pod: string): Promise<number> {
   return Math.round((Date.now() - start) / 1000);
 }
 
+/** The throttle is below the write rate, so the copy of the redo log would take several times as long. */
+async function unthrottleAfterLeastDuration(pod: string): Promise<void> {
+  const age =
+    "SELECT TIMESTAMPDIFF(SECOND, BEGIN_TIME, NOW()) FROM performance_schema.clone_status";
+  await waitFor(`a clone of ${CLONE_SECONDS} s`, JOIN_TIMEOUT_MS, async () => {
+    const seconds = Number(await sql(database, pod, age));
+    return seconds >= CLONE_SECONDS || `${seconds} s`;
+  }, 2_000);
+  await unthrottle(database, pod);
+}
+
 async function joinsAtFirstAttempt(t: Test, pod: string, clones: number): Promise<void> {
+  if (clones > 0) await unthrottleAfterLeastDuration(pod);
   await waitUntilRight(database, 3, JOIN_TIMEOUT_MS);
   const actions = await actionsOf(database, pod);
   t.equal(actions.filter((action) => action === "clone").length, clones, actions.join(", "));
@@ -94,20 +106,20 @@ await test("killing the joiner costs no write when one member grows to two", 1, 
 });
 
 await test("a new member joins, while another restarts and the primary changes", 2, async (t) => {
-  // The secondary will be the donor, so the primary is the member that restarts.
-  const usual = await restart(await primaryOf(database));
-  await waitUntilRight(database, 2, STEP_TIMEOUT_MS);
   const primary = await primaryOf(database);
+  const [donor = ""] = await secondariesOf(database);
+  const usual = await restart(donor);
+  await waitUntilRight(database, 2, STEP_TIMEOUT_MS);
   await patchSpec(database, { members: 3 });
   await untilDoing(database, "main-2", COPYING);
-  const seconds = await restart(primary);
-  t.ok(seconds <= 2 * usual, `the restart took ${seconds} s, and ${usual} s without a clone`);
-  await requestPrimary(database, primary);
+  await requestPrimary(database, donor);
   await waitFor(
     "the switchover",
     STEP_TIMEOUT_MS,
-    async () => await primaryOf(database) === primary || "pending",
+    async () => await primaryOf(database) === donor || "pending",
   );
+  const seconds = await restart(primary);
+  t.ok(seconds <= 2 * usual, `the restart took ${seconds} s, and ${usual} s without a clone`);
   t.match((await reportOf(database, "main-2"))?.progress, /^clone/, "the clone is still running");
   await joinsAtFirstAttempt(t, "main-2", 1);
 });

@@ -30,7 +30,7 @@ export async function endClientSessions(
   { clock, root, signal }: EndSessionsOptions,
 ): Promise<void> {
   const read = (): Promise<Client[]> => readClientConnections(session, AGENT_USER);
-  let left = (await read()).filter(({ user }) => user !== PEER_USER);
+  let left = (await read()).filter(({ user }) => user !== PEER_USER && user !== AGENT_USER);
   const ids = new Set(left.map(({ id }) => id));
   for (const id of ids) {
     await killConnection(session, id).catch(async (error: unknown) => {
