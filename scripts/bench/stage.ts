@@ -124,5 +124,5 @@ export async function clearCrashHistory({ namespace }: Database, pod: string): P
 
 export async function remove({ namespace }: Database): Promise<void> {
   await kubectl(["-n", namespace, "delete", "mysqlclusters", "--all"]);
-  await kubectl(["delete", "namespace", namespace], { limitMs: 120_000 }); // the next benchmark recreates it
+  await kubectl(["delete", "namespace", namespace], { limitMs: 600_000 }); // the next benchmark recreates it
 }
