@@ -40,6 +40,7 @@
 #   join [--seconds 240] [--before VERSION|COMMIT]
 #                          the write rate while a second member clones the primary, compared with
 #                          that operator
+#   dump [--runs 3]        import and export beside mysql and mysqldump, and their memory
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent                  CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
@@ -154,12 +155,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
+  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | failover | handover | join | outage | replica | rolling | sql | sql-overhead | users)
+  agent | cluster | dump | failover | handover | join | outage | replica | rolling | sql | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { DumpError } from "./mysql/dump/statement-reader.ts";
+import { DumpError } from "./mysql/dump/error.ts";
 import { PLUGIN_COMMANDS } from "./plugin/commands.ts";
 import { Kubectl, KubectlError } from "./plugin/kubectl.ts";
 
@@ -18,18 +18,23 @@ const KUBECTL_FLAGS = {
   server: { ...text, short: "s" },
 } as const;
 const PLUGIN_FLAGS = {
-  replica: { type: "boolean", default: false },
-  follow: { type: "boolean", short: "f", default: false },
-  help: { type: "boolean", short: "h", default: false },
+  replica: { type: "boolean" },
+  follow: { type: "boolean", short: "f" },
+  help: { type: "boolean", short: "h" },
   schedule: text,
-  database: text,
+  database: { ...text, multiple: true },
+  rename: { ...text, multiple: true },
+  strict: { type: "boolean" },
+  "allow-incomplete": { type: "boolean" },
+  "allow-inexact": { type: "boolean" },
   definer: text,
   load: text,
 } as const;
 
 const usage = (): string =>
-  Object.entries(PLUGIN_COMMANDS).map(([words, { summary, names }]) =>
-    `  ${`${words} ${names}`.padEnd(28)}${summary}`
+  Object.entries(PLUGIN_COMMANDS).map(([words, { flags, names, summary }]) =>
+    `  ${`${words} ${names}`.padEnd(28)}${summary}` +
+    (flags ? `\n${" ".repeat(30)}--${flags.join(", --")}` : "")
   ).join("\n");
 
 async function main(args: string[]): Promise<number> {
@@ -47,11 +52,16 @@ async function main(args: string[]): Promise<number> {
     out.write(`kubectl mysql [flags of kubectl] …\n${usage()}\n`);
     return values.help ? 0 : 2;
   }
+  const accepted = command.flags?.map((flag) => flag.split(" ")[0]);
+  const refused = accepted &&
+    Object.keys(values).find((name) => name in PLUGIN_FLAGS && !accepted.includes(name));
+  if (refused !== undefined) {
+    process.stderr.write(`${words} does not take --${refused}\n`);
+    return 2;
+  }
   const flags = (Object.keys(KUBECTL_FLAGS) as (keyof typeof KUBECTL_FLAGS)[])
     .flatMap((name) => values[name] === undefined ? [] : [`--${name}=${values[name]}`]);
-  const { database, definer, follow, load, replica, schedule } = values;
-  const options = { database, definer, follow, load, replica, schedule };
-  const outcome = await command.run(new Kubectl(flags), names, options);
+  const outcome = await command.run(new Kubectl(flags), names, values);
   (outcome.code && !outcome.isResult ? process.stderr : process.stdout).write(outcome.text);
   return outcome.code ?? 0;
 }

@@ -15,9 +15,9 @@ import {
   TEMP_SERVER_EXIT_CODE_FILE,
 } from "./api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
-import { PREVIOUS_DATA_DELETED_MESSAGE } from "./api/backup/restore.ts";
+import { PREVIOUS_DATA_DELETED_MESSAGE, renderLoadResult } from "./api/backup/restore.ts";
 import { checkBackupStorageAccess, createBackup } from "./backup/create/create.ts";
-import { dumpDatabases } from "./backup/dump.ts";
+import { storeDump } from "./backup/dump.ts";
 import { loadDump } from "./backup/load-dump.ts";
 import type { GroupConnectionOptions } from "./backup/group.ts";
 import type { RestoreTargetServer } from "./backup/preflight.ts";
@@ -35,7 +35,6 @@ import {
   OPERATOR_VERSION,
 } from "./cli/config.ts";
 import { failureCauseFromLog } from "./controllers/pod-problem.ts";
-import { renderOptionFile } from "./mysql/accounts/accounts.ts";
 import type { Login } from "./mysql/session.ts";
 
 export type BackupOptions = BackupCommandConfig & {
@@ -161,32 +160,19 @@ async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promi
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  return renderBackupResult(await dumpDatabases(await withClientOptionFile(options), signal));
+  return renderBackupResult(
+    await storeDump({ ...options, ...await readGroupAccess(options) }, signal),
+  );
 }
 
-async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
-  await loadDump(await withClientOptionFile(options), signal);
+async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  return renderLoadResult(
+    await loadDump({ ...options, ...await readGroupAccess(options) }, signal),
+  );
 }
 
 async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
   await removeBackup({ ...options, ...await readGroupAccess(options) }, signal);
-}
-
-/**
- * Writes root's credentials to a MySQL option file on a memory-backed volume, for the programs
- * mysqldump and mysql. Returns `options` plus the file's path.
- */
-async function withClientOptionFile(options: BackupOptions & Deps) {
-  const group = await readGroupAccess(options);
-  const { ca, password, user } = group.login;
-  const optionFile = `${options.runDirectory}/root.cnf`;
-  const text = renderOptionFile({
-    user,
-    password: password.reveal(),
-    ...(ca !== undefined && { caFile: caFile(options) }),
-  });
-  await writeFile(optionFile, text, { mode: 0o600 });
-  return { ...options, ...group, optionFile };
 }
 
 async function readGroupAccess(

@@ -69,8 +69,6 @@ spec:
               type: object
               description: What to back up, how, and where to store it.
               x-kubernetes-validations:
-                - rule: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)"
-                  message: dumps cannot be encrypted; remove encryptionKeySecret, or take a physical backup
                 - rule: self == oldSelf
                   message: a Backup's spec is immutable; revert the change, or create another Backup
               required:
@@ -267,7 +265,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Running, Complete, Failed, Reconciling, Stalled.
+                        description: One of Running, Complete, Warning, Failed, Reconciling, Stalled.
                         maxLength: 64
                       status:
                         type: string

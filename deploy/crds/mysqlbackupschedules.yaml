@@ -91,9 +91,6 @@ spec:
                 backupTemplate:
                   type: object
                   description: The spec of each scheduled Backup.
-                  x-kubernetes-validations:
-                    - rule: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)"
-                      message: dumps cannot be encrypted; remove encryptionKeySecret, or take a physical backup
                   required:
                     - cluster
                     - storageProvider

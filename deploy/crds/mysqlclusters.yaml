@@ -1166,6 +1166,9 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 65535
+                        allowInexact:
+                          type: boolean
+                          description: "Lets a dump change values. Default: false."
                       nullable: true
                   nullable: true
                 archive:

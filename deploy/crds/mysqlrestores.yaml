@@ -56,7 +56,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What to restore, and where. A dump replaces existing databases of the same name.
+              description: What to restore, and where. A dump replaces existing tables of the same name.
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: a Restore's spec is immutable; revert the change, or create another Restore
@@ -121,6 +121,24 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                   nullable: true
+                rename:
+                  type: array
+                  description: "New names for all databases of a dump. Default: their own."
+                  items:
+                    type: object
+                    description: One database.
+                    required:
+                      - from
+                      - to
+                    properties:
+                      from:
+                        type: string
+                        description: A database of the dump.
+                        maxLength: 64
+                      to:
+                        type: string
+                        description: The database to load it into.
+                        maxLength: 64
                 previousData:
                   type: string
                   description: 'Whether a physical restore keeps the old data. "Delete" removes it once a server has run on the restored data. If the first volume cannot hold both, it is removed before the download, after checks. Default: Keep.'
@@ -156,7 +174,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Running, Complete, Failed, Reconciling, Stalled.
+                        description: One of Running, Complete, Warning, Failed, Reconciling, Stalled.
                         maxLength: 64
                       status:
                         type: string

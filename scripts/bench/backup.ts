@@ -13,7 +13,6 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { MYSQLDUMP_FLAGS } from "../../src/mysql/dump/mysqldump-flags.ts";
 import { Stage } from "../../test/contract/mysqlsh-stage.ts";
 import { NODE } from "./clients.ts";
 import { measureReplay, TRANSACTIONS_PER_SECOND } from "./replay.ts";
@@ -135,9 +134,9 @@ try {
     `--defaults-file=${folder}/pw.cnf --protocol=TCP --host=${server.host} --port=${server.port}`;
   const dump = () =>
     costOf(member, async () => {
-      const command = `${program("mysqldump")} ${login(member)} ${
-        MYSQLDUMP_FLAGS.join(" ")
-      } --databases shop`;
+      const command = `${program("mysqldump")} ${
+        login(member)
+      } --single-transaction --hex-blob --set-gtid-purged=OFF --databases shop`;
       await run([
         "bash",
         "-c",

@@ -34,6 +34,7 @@ export type ConditionType = keyof typeof CLUSTER_CONDITION_TYPES;
 export const BACKUP_CONDITION_TYPES = {
   Running: "the backup is in progress",
   Complete: "the backup is stored and, if physical, verified",
+  Warning: "the dump is complete, but not exact; absent otherwise",
   Failed: "the backup failed and is not retried",
   Reconciling: "it has not finished (for GitOps tools)",
   Stalled: "the backup or restore has failed (for GitOps tools)",
@@ -57,6 +58,7 @@ export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
 export const RESTORE_CONDITION_TYPES = {
   Running: "the restore is in progress",
   Complete: "the backup is fully restored",
+  Warning: "the dump is loaded, but the result may differ from the original; absent otherwise",
   Failed: "the restore failed, possibly partway, and is not retried",
   Reconciling: BACKUP_CONDITION_TYPES.Reconciling,
   Stalled: BACKUP_CONDITION_TYPES.Stalled,

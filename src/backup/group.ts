@@ -4,6 +4,7 @@ import { NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
 import type { Clock } from "../base/clock.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
+import { type OpenSession, STATEMENT_TIMEOUT_MS } from "../mysql/dump/session.ts";
 import { type Login, openSession, type Session } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import type { GroupMemberRow } from "./create/donor.ts";
@@ -89,4 +90,12 @@ export async function withMemberSession<T>(
 ): Promise<T> {
   const session = await openMemberSession(group, server);
   return await work(session).finally(() => session.close());
+}
+
+export function dumpSessionsOn(
+  { clock, login }: GroupConnectionOptions,
+  server: Endpoint,
+): OpenSession {
+  const timeouts = { ...SESSION_TIMEOUTS, queryTimeoutMs: STATEMENT_TIMEOUT_MS };
+  return () => openSession({ server, login, ...timeouts, clock, isBinary: true });
 }

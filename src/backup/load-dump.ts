@@ -1,182 +1,126 @@
-// The command `backup load`. It checks a logical backup, and then streams it into mysql on the primary.
+// The command `backup load`. It checks a logical backup, loads it through the primary, and waits
+// until the other members have applied it.
 
 import { createHash } from "node:crypto";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
-import { createGunzip } from "node:zlib";
-import { NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
+import { type DatabaseRename, NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
+import { describeError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
-import { DumpError } from "../mysql/dump/statement-reader.ts";
-import type { StatementSizeCheck } from "../mysql/dump/statement-size.ts";
-import type { Endpoint } from "../mysql/shell/request.ts";
-import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
-import { choosePrimary } from "./create/donor.ts";
-import { DUMP_COMPLETED_LINE, DumpEndCheck, DumpLoadFilter } from "./dump-text.ts";
-import { type DumpOptions, startClient, STORAGE_RETRY_TIMEOUT_MS } from "./dump.ts";
-import { assertWritable, findMember, withMemberSession } from "./group.ts";
-import { openBackupStore } from "./storage.ts";
-
-const PROGRESS_SLICE_BYTES = 64 * 1024;
+import { checkDump, type CheckOptions } from "../mysql/dump/check/check.ts";
+import { DumpError } from "../mysql/dump/error.ts";
+import { confirmLoad, loadCheckedDump } from "../mysql/dump/load.ts";
+import { describeNames } from "../mysql/dump/rewrite/report.ts";
+import { withDumpSession } from "../mysql/dump/session.ts";
+import { readItems } from "../mysql/dump/source/decode.ts";
+import { type ObjectStore, StoreError } from "../objectstore/object-store.ts";
+import { choosePrimary, podOf } from "./create/donor.ts";
+import { downloadParts, unpackDump } from "./dump-object.ts";
+import { type DumpOptions, STORAGE_RETRY_TIMEOUT_MS } from "./dump.ts";
+import { assertWritable, dumpSessionsOn, findMember } from "./group.ts";
+import { openBackupStore, readEncryptionKeysFromSecret } from "./storage.ts";
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
-  /**
-   * The dump's SHA-256, as recorded in its Backup. It is empty if the dump was made by an earlier
-   * operator release, which recorded no hash.
-   */
+  /** The dump's SHA-256, as recorded in its Backup. Version 0.2.0 of the operator recorded none. */
   readonly sha256?: string | undefined;
+  readonly rename?: readonly DatabaseRename[];
 };
 
-/** `backup load`: runs the dump on the primary, replacing the tables that it contains. */
-export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
+/** A part can take minutes to load, so progress is counted in slices. */
+const SLICE_BYTES = 64 * 1024;
+const NO_CHECKSUMS =
+  "Warning: an earlier release made this dump with mysqldump, which records no " +
+  "checksums, rounds FLOAT values and loses the types inside JSON.";
+
+/** Replaces the tables that the dump contains. Returns what the user should know about the result. */
+export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<string[]> {
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  try {
-    const checked = await checkDump(options, store, signal);
-    const primary = await findPrimaryFor(checked, options);
-    const parts = readVerifiedParts(options, { store, checked }, signal);
-    await pipeDumpToPrimary(options, { parts, primary }, signal);
-  } finally {
-    await store.close();
-  }
+  return await loadFrom(store, options, signal).finally(() => store.close());
 }
 
-/** The size of a verified dump, and the SHA-256 of each of its downloaded parts. */
-type VerifiedDump = {
-  readonly bytes: number;
-  readonly hashes: readonly string[];
-  readonly sizes: StatementSizeCheck;
-};
-
-/**
- * Verifies the entire dump before any of its statements run. A dump drops each table before
- * refilling it, so loading a damaged dump would lose data.
- */
-async function checkDump(
-  { clock, log, path, sha256: expected }: LoadOptions,
+async function loadFrom(
   store: ObjectStore,
-  signal: AbortSignal,
-): Promise<VerifiedDump> {
-  log.info("checking", { path });
-  const report = createProgressLogger({ clock, log, activity: "checking the dump", unit: "bytes" });
-  const hashes: string[] = [];
-  const totalHash = createHash("sha256");
-  let bytes = 0;
-  async function* parts(): AsyncGenerator<Buffer> {
-    for await (const part of downloadParts(store, path, signal)) {
-      hashes.push(sha256(part));
-      totalHash.update(part);
-      bytes += part.length;
-      report(bytes);
-      yield part;
-    }
-  }
-  const refusal = (why: string): string =>
-    `the dump at ${path} ${why}, so ${NOTHING_WAS_LOADED}: restore another Backup`;
-  const ending = new DumpEndCheck();
-  try {
-    await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
-      for await (const chunk of text) ending.push(chunk);
-    });
-  } catch (cause) {
-    const isGzipError = cause instanceof Error && "code" in cause && /^Z_/.test(String(cause.code));
-    const isDamaged = isGzipError || cause instanceof DumpError;
-    throw isDamaged ? new Error(refusal(`is damaged (${cause.message})`)) : cause;
-  }
-  if (!ending.end()) {
-    throw new Error(
-      refusal(`is incomplete (it does not end with the line "${DUMP_COMPLETED_LINE}")`),
-    );
-  }
-  if (expected && totalHash.digest("hex") !== expected) {
-    throw new Error(refusal("is not the one that its Backup stored (the SHA-256 differs)"));
-  }
-  return { bytes, hashes, sizes: ending.sizes };
-}
-
-/**
- * Downloads the dump a second time, part by part.
- * @throws if a part has changed since `checkDump` verified it
- */
-async function* readVerifiedParts(
-  { clock, log, path }: LoadOptions,
-  { checked, store }: { readonly store: ObjectStore; readonly checked: VerifiedDump },
-  signal: AbortSignal,
-): AsyncGenerator<Buffer> {
-  const total = checked.bytes;
-  const report = createProgressLogger({
-    clock,
-    log,
-    activity: "loading the dump",
-    unit: "bytes",
-    total,
-  });
-  for (const [index, hash] of checked.hashes.entries()) {
-    const from = index * MULTIPART_PART_BYTES;
-    const part = await store.getPart(path, from, signal);
-    if (part === undefined || sha256(part) !== hash) {
-      throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
-    }
-    // Yield each part in small slices and report progress per slice, because mysql may take minutes
-    // to load one part.
-    for (let at = 0; at < part.length; at += PROGRESS_SLICE_BYTES) {
-      report(from + at);
-      yield part.subarray(at, at + PROGRESS_SLICE_BYTES);
-    }
-  }
-}
-
-/** @throws unless the primary can load the whole dump */
-async function findPrimaryFor({ sizes }: VerifiedDump, options: LoadOptions): Promise<Endpoint> {
-  const { member: primary } = await findMember(options, choosePrimary);
-  await assertWritable(options, primary);
-  const [row] = await withMemberSession(
-    options,
-    primary,
-    (session) => session.query("SELECT @@max_allowed_packet bytes"),
-  );
-  const problem = sizes.describeProblem(Number(row?.bytes));
-  if (problem !== undefined) throw new Error(`${NOTHING_WAS_LOADED}, because ${problem}`);
-  return primary;
-}
-
-async function pipeDumpToPrimary(
   options: LoadOptions,
-  { parts, primary }: { readonly parts: AsyncIterable<Buffer>; readonly primary: Endpoint },
   signal: AbortSignal,
-): Promise<void> {
-  options.log.info("loading", { path: options.path, into: primary.host });
-  const program = startClient("mysql", options, {
-    server: primary,
-    // With --binary-mode, no line of a dump is interpreted as a command of the mysql client.
-    args: ["--binary-mode", "--skip-reconnect", "--max-allowed-packet=1G"],
-  }, signal);
-  program.stdout.resume();
-  const sent = pipeline(Readable.from(parts), createGunzip(), filterForLoad, program.stdin);
-  const failure = await sent.then(() => undefined, (error: unknown) => error);
-  const { code, stderr } = await program.end;
-  // Prefer the storage error to mysql's error, which would only mention a truncated statement.
-  if (failure instanceof StoreError) throw failure;
-  // The mysql client exits at its first error, which also breaks the pipe. Report the client's
-  // message, because the broken pipe is only a consequence.
-  if (code !== 0) throw new Error(stderr.trim() || "mysql was killed");
-  if (failure !== undefined) throw failure;
-}
+): Promise<string[]> {
+  const { log, path, rename = [] } = options;
+  const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
+  const download = createDownloader(store, options, signal);
+  const read = (activity: string): ReturnType<typeof readItems> =>
+    readItems(unpackDump(download(activity), path, keys));
+  const rules: CheckOptions = {
+    closingLine: "required",
+    missingDefiner: "keep",
+    renames: new Map(rename.map(({ from, to }) => [from, to])),
+  };
+  const refuse = (error: unknown): never => {
+    throw new Error(`${NOTHING_WAS_LOADED} from ${path}: ${describeError(error)}`);
+  };
+  const { member: primary } = await findMember(options, choosePrimary).catch(refuse);
+  const open = dumpSessionsOn(options, primary);
+  log.info("checking", { path });
+  const checked = await withDumpSession(
+    open,
+    (session) => checkDump(session, read("checking the dump"), rules),
+    signal,
+  )
+    .catch(refuse);
+  if (checked.obstacles.length > 0) refuse(new DumpError(checked.obstacles.join(" ")));
+  await assertWritable(options, primary);
 
-async function* downloadParts(
-  store: ObjectStore,
-  path: string,
-  signal: AbortSignal,
-): AsyncGenerator<Buffer> {
-  for (let from = 0;; from += MULTIPART_PART_BYTES) {
-    const part = await store.getPart(path, from, signal);
-    if (part === undefined) throw new Error(`there is no dump at ${path}`);
-    if (part.length > 0) yield part;
-    if (part.length < MULTIPART_PART_BYTES) return;
+  log.info("loading", { path, into: primary.host });
+  const report = await loadCheckedDump(
+    open,
+    read("loading the dump"),
+    { ...rules, ...checked },
+    signal,
+  );
+  const notes = [...report.notes];
+  if (report.verified > 0) notes.push(`Tables that match their checksums: ${report.verified}.`);
+  else if (checked.checksummed.size === 0 && checked.hasRows) notes.push(NO_CHECKSUMS);
+  if (checked.kept.length > 0) {
+    notes.push(`Kept ${describeNames(checked.kept)}, which the dump lacks.`);
   }
+  for (const note of [...notes, ...report.failures]) log.info("the load has a note", { note });
+  if (report.failures.length > 0) {
+    throw new DumpError(`the load ran to its end, but: ${report.failures.join(" ")}`);
+  }
+  try {
+    const { online } = await findMember(options, choosePrimary);
+    const members = online.map((one) => ({ name: podOf(one), open: dumpSessionsOn(options, one) }));
+    await confirmLoad(members, report.gtids, signal);
+  } catch (error) {
+    notes.push(`Warning: not every member has confirmed the load: ${describeError(error)}.`);
+  }
+  return notes;
 }
 
-async function* filterForLoad(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const filter = new DumpLoadFilter();
-  for await (const chunk of source) yield filter.push(chunk);
-  yield filter.end();
+/** Returns a function that downloads the dump. The second download must equal the first. */
+function createDownloader(
+  store: ObjectStore,
+  { clock, log, path, sha256: expected }: LoadOptions,
+  signal: AbortSignal,
+): (activity: string) => AsyncGenerator<Buffer> {
+  const hashes: string[] = [];
+  let total: number | undefined;
+  return async function* (activity) {
+    const report = createProgressLogger({ clock, log, activity, unit: "bytes", total });
+    const whole = createHash("sha256");
+    let [index, bytes] = [0, 0];
+    for await (const part of downloadParts(store, path, signal)) {
+      const hash = sha256(part);
+      if (hash !== (hashes[index++] ??= hash)) {
+        throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
+      }
+      whole.update(part);
+      for (let at = 0; at < part.length; at += SLICE_BYTES) {
+        report(bytes + at);
+        yield part.subarray(at, at + SLICE_BYTES);
+      }
+      bytes += part.length;
+    }
+    total = bytes;
+    if (expected && whole.digest("hex") !== expected) {
+      throw new DumpError("the dump is not the one that its Backup stored (the SHA-256 differs)");
+    }
+  };
 }

@@ -2,6 +2,7 @@
 // also deletes the archived logs that no remaining backup needs. The manifests are deleted first,
 // so that a partly removed backup is never mistaken for a complete one.
 
+import { isDumpPath } from "../api/backup/backup.ts";
 import { storageRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
@@ -32,7 +33,7 @@ export async function removeBackup(
     await store.discardParts(path, signal);
     await store.delete(path, signal);
     const root = storageRootOfBackup(path);
-    const isDump = path.endsWith(".sql.gz") || root === path;
+    const isDump = isDumpPath(path) || root === path;
     const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };
     const logs = isDump ? 0 : await pruneArchivedLogs(location, signal);

@@ -6,6 +6,7 @@ import { agentFlagDefinitions } from "./agent-flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { UNFIT_MEMBERS_VARIABLE } from "../api/backup/backup.ts";
 import { copyRequestSchema } from "../api/backup/initial-copy.ts";
+import { databaseRenamesSchema } from "../api/backup/restore.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { verificationRequestSchema } from "../api/cluster/verification.ts";
 import { anyStringSchema, definePathFlag, enumFlagSchema, nonEmptyStringSchema } from "./flags.ts";
@@ -104,6 +105,20 @@ export const backupFlagDefinitions = {
     default: "[]",
     description: "For `dump`: names of the databases to dump.",
     schema: json(z.array(z.string()), "a JSON array of database names"),
+  },
+  encrypt: {
+    name: "encrypt",
+    type: "JSON",
+    default: "false",
+    description: "For `dump`: whether to encrypt it with the key in --encryption-directory.",
+    schema: json(z.boolean(), "true or false"),
+  },
+  rename: {
+    name: "rename",
+    type: "JSON",
+    default: "[]",
+    description: "For `load`: a Restore's spec.rename as JSON.",
+    schema: json(databaseRenamesSchema, "a Restore's spec.rename in JSON format"),
   },
   backupName: {
     name: "backup-name",

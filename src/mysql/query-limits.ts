@@ -6,6 +6,3 @@
  */
 export const NO_QUERY_LIMITS =
   "max_execution_time = 0, sql_big_selects = ON, sql_select_limit = 18446744073709551615";
-
-/** The same as an option of mysql and mysqldump. */
-export const NO_QUERY_LIMITS_FLAG: string = `--init-command=SET SESSION ${NO_QUERY_LIMITS}`;

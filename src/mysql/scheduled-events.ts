@@ -72,21 +72,6 @@ export async function enableScheduledEvents(
   }
 }
 
-/**
- * Returns an ALTER EVENT ... ENABLE statement for each enabled scheduled event in `databases`.
- * `session` must be connected to the primary. A dump taken from a replica has all events disabled,
- * and these statements enable the right ones again.
- * @throws SqlError
- */
-export async function buildStatementsToEnableEvents(
-  session: Session,
-  databases: readonly string[],
-): Promise<string[]> {
-  return (await readEvents(session))
-    .filter(({ schema, status }) => status === "ENABLED" && databases.includes(schema))
-    .map(enableEventStatement);
-}
-
 export type ScheduledEventStates = readonly (ScheduledEventName & { readonly enabled: boolean })[];
 
 /** @throws SqlError */
@@ -157,7 +142,7 @@ async function readEvents(session: Session): Promise<UserEvent[]> {
 }
 
 async function enable(session: Session, event: UserEvent): Promise<void> {
-  await session.query(enableEventStatement(event));
+  await session.query(alterEventStatement(event, "ENABLE"));
 }
 
 /**
@@ -166,8 +151,6 @@ async function enable(session: Session, event: UserEvent): Promise<void> {
  */
 const alterEventStatement = ({ definer, name }: UserEvent, status: "ENABLE" | "DISABLE"): string =>
   `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
-
-const enableEventStatement = (event: UserEvent): string => alterEventStatement(event, "ENABLE");
 
 /** Lists the events that are not enabled; undefined if the account cannot see all. @throws SqlError */
 export async function readDisabledEvents(session: Session): Promise<string[] | undefined> {

@@ -4,17 +4,18 @@
 // After a timeout or a lost connection a session is broken and can only be closed. The outcome of
 // its last statement is unknown, so the caller must check it on a new session.
 
+import type { Duplex } from "node:stream";
 import mysql from "mysql2";
 import type { Connection, ConnectionOptions, QueryError } from "mysql2";
 import type { Clock } from "../base/clock.ts";
 import type { Secret } from "../base/secret.ts";
 import type { Endpoint } from "./shell/request.ts";
+import { fromBinaryText, toBinaryText } from "./binary-text.ts";
 import { NO_QUERY_LIMITS } from "./query-limits.ts";
+import { ResultStream, type RowBatch } from "./result-stream.ts";
 
 export type SqlValue = string | number | bigint | null;
 export type Row = Readonly<Record<string, unknown>>;
-/** A row's values as the server sent them. */
-export type RawRow = readonly (Buffer | null)[];
 
 export type Login = {
   readonly user: string;
@@ -33,6 +34,10 @@ export type SessionOptions = {
   readonly connectTimeoutMs: number;
   readonly queryTimeoutMs: number;
   readonly clock: Clock;
+  /** Lets `stream` send any bytes, as binary text, and several statements at once. */
+  readonly isBinary?: boolean | undefined;
+  /** Opens the connection, instead of TCP. */
+  readonly tunnel?: () => Duplex;
 };
 
 /** A failed connect or statement. `errno` is the server's error number, if the server answered. */
@@ -70,12 +75,12 @@ export function sqlErrno(error: unknown): number | undefined {
   return error instanceof SqlError ? error.errno : undefined;
 }
 
-const SESSION_SETUP_STATEMENTS = [
-  "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, " +
+const SESSION_SETTINGS = [
+  "autocommit = 1, sql_mode = '', lock_wait_timeout = 3, " +
   `group_concat_max_len = 1048576, ${NO_QUERY_LIMITS}`,
   // With EVENTUAL consistency, this session's reads never wait for other members. The variable
   // exists only if the Group Replication plugin is loaded.
-  "SET SESSION group_replication_consistency = 'EVENTUAL'",
+  "group_replication_consistency = 'EVENTUAL'",
 ];
 const ER_UNKNOWN_SYSTEM_VARIABLE = 1193;
 export const ACCESS_DENIED = 1045;
@@ -107,14 +112,14 @@ export class Session {
    * connection is destroyed, mysql2 never runs the statement's callback, so the promise would
    * otherwise hang.
    */
-  readonly #abandon = new Set<() => void>();
+  readonly #abandon = new Set<(cause?: SqlError) => void>();
 
   constructor(connection: Connection, options: SessionOptions) {
     this.#connection = connection;
     this.#options = options;
     // Without an "error" listener, a connection error between two statements would crash the
     // process.
-    connection.on("error", () => this.#break());
+    connection.on("error", (error) => this.#break(toSqlError(error, options)));
     connection.on("end", () => this.#break());
   }
 
@@ -140,11 +145,11 @@ export class Session {
         finish(new SqlError(`no answer within ${effectiveTimeoutMs} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
-      // Pass null if there are no values. With an empty array, mysql2 would still parse
-      // placeholders.
-      const given = values.length === 0 ? null : [...values];
-      this.#connection.query(sql, given, (error: QueryError | null, rows: unknown) => {
-        if (error !== null) return finish(toSqlError(error));
+      const formatted = values.length === 0 ? sql : this.#connection.format(sql, [...values]);
+      const text = this.#options.isBinary ? toBinaryText(formatted) : formatted;
+      // With an empty array instead of null, mysql2 would still parse placeholders.
+      this.#connection.query(text, null, (error: QueryError | null, rows: unknown) => {
+        if (error !== null) return finish(toSqlError(error, this.#options));
         finish();
         resolve(Array.isArray(rows) ? rows : []);
       });
@@ -152,37 +157,40 @@ export class Session {
   }
 
   /**
-   * Passes each row of a large result to `take`. Reading pauses while a promise that `take` returns
-   * is pending. Any failure closes the session, and so does a query timeout without a row.
+   * Yields the results as they arrive. The query timeout limits each wait for more. Leaving the loop
+   * before the server has finished closes the session.
+   * @throws SqlError
    */
-  async stream(sql: string, take: (row: RawRow) => Promise<void> | undefined): Promise<void> {
+  async *stream(sql: string): AsyncGenerator<RowBatch> {
     if (this.#broken) throw new SqlError("the connection is closed", {});
-    const rows = this.#connection.query({ sql, rowsAsArray: true, typeCast: false }).stream({
-      highWaterMark: 2,
-    });
-    const abandon = (): void => void rows.destroy(new SqlError("the connection is closed", {}));
-    let hasAdvanced = true;
-    let cancel = (): void => {};
-    const watch = (): void => {
-      if (!hasAdvanced) {
-        return void rows.destroy(new SqlError("no row in time", { timedOut: true }));
-      }
-      hasAdvanced = false;
-      cancel = this.#options.clock.setTimer(this.#options.queryTimeoutMs, watch);
+    const { clock, queryTimeoutMs } = this.#options;
+    const results = new ResultStream();
+    const fail = (error: SqlError): void => {
+      results.end(error);
+      if (error.errno === undefined) this.#break();
     };
-    watch();
+    const abandon = (cause?: SqlError): void =>
+      results.end(cause ?? new SqlError("the connection is closed", {}));
+    const expire = (): void => fail(new SqlError("no row in time", { timedOut: true }));
     this.#abandon.add(abandon);
+    this.#connection.query({ sql, rowsAsArray: true, typeCast: false })
+      .on(
+        "fields",
+        (all?: { name: string }[]) => results.startResult(all?.map(({ name }) => name) ?? []),
+      )
+      .on("result", (row) => Array.isArray(row) && !results.addRow(row) && this.#connection.pause())
+      .on("error", (error) => fail(toSqlError(error, this.#options)))
+      .on("end", () => results.end());
     try {
-      for await (const row of rows) {
-        hasAdvanced = true;
-        await take(row);
+      for (;;) {
+        const batches = await results.take().finally(clock.setTimer(queryTimeoutMs, expire));
+        if (batches.length === 0) return;
+        yield* batches;
+        if (!this.#broken) this.#connection.resume();
       }
-    } catch (error) {
-      this.#break();
-      throw error instanceof Error && "sqlState" in error ? toSqlError(error as QueryError) : error;
     } finally {
-      cancel();
       this.#abandon.delete(abandon);
+      if (!results.hasEnded) this.#break();
     }
   }
 
@@ -190,11 +198,23 @@ export class Session {
     this.#break();
   }
 
-  #break(): void {
+  #break(cause?: SqlError): void {
     if (this.#broken) return;
     this.#broken = true;
     this.#connection.destroy();
-    for (const abandon of this.#abandon) abandon();
+    for (const abandon of this.#abandon) abandon(cause);
+  }
+}
+
+/** Sets session variables, except those that the server lacks. @throws SqlError */
+export async function setSessionVariables(
+  session: Session,
+  assignments: readonly string[],
+): Promise<void> {
+  for (const assignment of assignments) {
+    await session.query(`SET SESSION ${assignment}`).catch((error: unknown) => {
+      if (sqlErrno(error) !== ER_UNKNOWN_SYSTEM_VARIABLE) throw error;
+    });
   }
 }
 
@@ -224,15 +244,15 @@ async function logIn(options: SessionOptions): Promise<Session> {
       cancel();
       if (error === null) return resolve();
       session.close();
-      reject(toSqlError(error));
+      reject(toSqlError(error, options));
     });
   });
-  for (const statement of SESSION_SETUP_STATEMENTS) {
-    await session.query(statement).catch((error: unknown) => {
-      if (sqlErrno(error) === ER_UNKNOWN_SYSTEM_VARIABLE) return;
-      session.close();
-      throw error;
-    });
+  try {
+    if (options.isBinary) await session.query("SET NAMES utf8mb4");
+    await setSessionVariables(session, SESSION_SETTINGS);
+  } catch (error) {
+    session.close();
+    throw error;
   }
   return session;
 }
@@ -244,11 +264,11 @@ async function logIn(options: SessionOptions): Promise<Session> {
 const TLS_WITHOUT_VERIFICATION = { rejectUnauthorized: false, ca: [] };
 
 function connectionOptions(options: SessionOptions): ConnectionOptions {
-  const { server, login } = options;
+  const { isBinary = false, login, server, tunnel } = options;
   return {
     host: server.host,
     port: server.port,
-    user: login.user,
+    user: isBinary ? toBinaryText(login.user) : login.user,
     password: login.password.reveal(),
     connectTimeout: options.connectTimeoutMs,
     // By default the host name is not verified, because a user's certificate need not list the
@@ -259,20 +279,24 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     dateStrings: true,
     supportBigNumbers: true,
     enableKeepAlive: true,
-    multipleStatements: false,
+    stream: tunnel,
+    multipleStatements: isBinary,
+    // With session tracking, mysql2 would encode statements in the character set of SET NAMES.
+    ...(isBinary &&
+      { charset: "BINARY", flags: ["-SESSION_TRACK", "-FOUND_ROWS", "-LOCAL_FILES"] }),
     // Shrink mysql2's cache of prepared statements, which is never used. At its default size the
     // cache takes half a megabyte per session, which only a full garbage collection frees.
     maxPreparedStatements: 1,
   };
 }
 
-function toSqlError(error: QueryError): SqlError {
+function toSqlError(error: QueryError, { isBinary }: SessionOptions): SqlError {
   // Keep `errno` only if the error came from the server, rather than from the driver or the
   // network. Server errors are recognised by their sqlState. "Too many connections" is an
   // exception: the server sends it before the handshake, without an sqlState.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
-  return new SqlError(error.message || error.code, {
+  return new SqlError((isBinary ? fromBinaryText(error.message) : error.message) || error.code, {
     cause: error,
     refused: error.code === "ECONNREFUSED",
     timedOut: error.code === "ETIMEDOUT",

@@ -129,7 +129,8 @@ export class FolderStore implements ObjectStore {
       return await work();
     } catch (cause) {
       const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-      if (typeof code !== "string" || code === "ABORT_ERR") throw cause;
+      // An error of the data's source is not a problem of the volume.
+      if (typeof code !== "string" || !code.startsWith("E")) throw cause;
       const remedy = REMEDIES[code] ?? "check the volume";
       throw new StoreError(`cannot ${verb} ${key} on the backup volume: ${code}; ${remedy}`, {
         cause,

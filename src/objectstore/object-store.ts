@@ -21,7 +21,8 @@ export interface ObjectStore {
   /** Returns the object's content, or undefined if it does not exist. @throws StoreError */
   get(key: string, signal: AbortSignal): Promise<Buffer | undefined>;
   /**
-   * Stores the parts atomically as one object. Every part except the last is MULTIPART_PART_BYTES long.
+   * Stores the parts atomically as one object. Every part except the last has at least
+   * MULTIPART_PART_BYTES.
    * @throws StoreError
    */
   putParts(key: string, parts: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void>;

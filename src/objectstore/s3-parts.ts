@@ -4,7 +4,8 @@
 // them up, the upload ID is stored in a second object, "KEY.upload". The next upload or deletion of
 // the same key reads that ID and aborts the unfinished upload.
 
-import { MULTIPART_PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
+import { TerminalError } from "../base/errors.ts";
+import { MULTIPART_PART_BYTES, toUploadBody } from "./object-store.ts";
 import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
 import { findXmlElementText } from "./s3-xml.ts";
 
@@ -40,8 +41,8 @@ export async function putParts(
     for await (const part of parts) {
       const partNumber = String(etags.length + 1);
       if (etags.length === MAX_PARTS) {
-        throw new StoreError(
-          `object ${key} is too large for S3: an upload can have at most ${MAX_PARTS} parts of ${MULTIPART_PART_BYTES} bytes`,
+        throw new TerminalError(
+          `object ${key} is too large for S3: an upload can have at most ${MAX_PARTS} parts; run ANALYZE TABLE, or take a physical backup`,
         );
       }
       const query = { partNumber, uploadId };

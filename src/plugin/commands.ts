@@ -5,7 +5,6 @@ import process from "node:process";
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
-import { describeStandbyRefusal } from "../api/backup/standby.ts";
 import type { Event } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
@@ -15,18 +14,13 @@ import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus, renderRecoveryPlan } from "./status-text.ts";
 import { renderTop, TOP_SQL } from "./top.ts";
-import { exportDump } from "./transfer/export.ts";
-import { importDump } from "./transfer/import.ts";
-import { connectThroughKubectl } from "./transfer/members.ts";
-import { createProgress } from "./transfer/progress.ts";
+import type { TransferFlags } from "./transfer/commands.ts";
 import { verifyCluster } from "./verify.ts";
 
-export type PluginCommandOptions = {
-  readonly replica: boolean;
-  readonly follow: boolean;
-  readonly schedule: string | undefined;
-  readonly database: string | undefined;
-  readonly definer: string | undefined;
+export type PluginCommandOptions = TransferFlags & {
+  readonly replica?: boolean | undefined;
+  readonly follow?: boolean | undefined;
+  readonly schedule?: string | undefined;
   readonly load?: string | undefined;
 };
 export type PluginCommandResult = {
@@ -40,7 +34,13 @@ type Run = (
   names: readonly string[],
   options: PluginCommandOptions,
 ) => PluginCommandResult | Promise<PluginCommandResult>;
-type Command = { readonly names: string; readonly summary: string; readonly run: Run };
+type Command = {
+  readonly names: string;
+  readonly summary: string;
+  readonly run: Run;
+  /** If given, the command refuses the plugin's other flags. */
+  readonly flags?: readonly string[];
+};
 
 /** The subcommands, keyed by their name on the command line. */
 export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
@@ -61,13 +61,15 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
   },
   "import": {
     names: "CLUSTER FILE",
-    summary: "load a dump into all members; accepts --database NAME and --definer USER",
-    run: importUnlessStandby,
+    summary: "load a dump into all members; FILE may be - for the standard input",
+    flags: ["database NAME", "rename OLD=NEW", "definer USER", "strict", "allow-incomplete"],
+    run: transfer("runImport"),
   },
   "export": {
     names: "CLUSTER FILE",
-    summary: "dump all databases, or --database NAME, to a new .sql, .gz or .zst file",
-    run: transfer(exportDump),
+    summary: "dump databases to a new .sql, .gz or .zst file, or - for the standard output",
+    flags: ["database NAME", "allow-inexact"],
+    run: transfer("runExport"),
   },
   "verify": {
     names: "CLUSTER",
@@ -94,7 +96,7 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
   "logs": {
     names: "POD",
     summary: "print a member's server and agent logs; --follow streams them",
-    run: (kubectl, [pod = ""], { follow }) => ({
+    run: (kubectl, [pod = ""], { follow = false }) => ({
       text: "",
       code: kubectl.runInteractive([
         "logs",
@@ -149,7 +151,7 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommand
 function connect(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
-  { replica }: PluginCommandOptions,
+  { replica = false }: PluginCommandOptions,
 ): PluginCommandResult {
   const options = { replica, isTerminal: process.stdin.isTTY };
   const args = prepareMysqlClient(kubectl, getCluster(kubectl, name), options);
@@ -160,7 +162,7 @@ function connect(
 function top(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
-  { replica }: PluginCommandOptions,
+  { replica = false }: PluginCommandOptions,
 ): PluginCommandResult {
   const cluster = getCluster(kubectl, name);
   if (replica && cluster.spec?.members === 1) {
@@ -171,22 +173,14 @@ function top(
   return { text: renderTop(kubectl.run(args, TOP_SQL)) };
 }
 
-function transfer(run: typeof importDump | typeof exportDump): Run {
-  return async (kubectl, [name = "", file = ""], { database, definer }) => {
-    const members = connectThroughKubectl(kubectl, () => getCluster(kubectl, name));
-    const progress = createProgress(systemClock, (line) => process.stderr.write(line));
-    return { text: await run(members, { file, database, definer, progress }) };
+/** Only these commands load the MySQL driver. */
+function transfer(command: "runImport" | "runExport"): Run {
+  return async (kubectl, [name = "", file = ""], flags) => {
+    const run = (await import("./transfer/commands.ts"))[command];
+    return {
+      text: await run(kubectl, { ...flags, file, getCluster: () => getCluster(kubectl, name) }),
+    };
   };
-}
-
-function importUnlessStandby(
-  kubectl: Kubectl,
-  names: readonly string[],
-  options: PluginCommandOptions,
-): ReturnType<Run> {
-  const refusal = describeStandbyRefusal(getCluster(kubectl, names[0] ?? ""));
-  if (refusal === undefined) return transfer(importDump)(kubectl, names, options);
-  return { text: `${refusal}\nNothing was imported.\n`, code: 1 };
 }
 
 function noMemberOnline(name: string): PluginCommandResult {

@@ -2,8 +2,8 @@
 // so the user sees which permission is missing.
 
 import { spawn, spawnSync } from "node:child_process";
-import { createInterface } from "node:readline";
-import { type StreamingProcess, watchProcess } from "../mysql/pipe.ts";
+import { Duplex } from "node:stream";
+import { BoundedTextBuffer, STDERR_LIMIT_BYTES } from "../mysql/exec.ts";
 
 /** kubectl failed. The message is kubectl's error output. */
 export class KubectlError extends Error {
@@ -40,17 +40,27 @@ export class Kubectl {
     return JSON.parse(this.run(["get", ...args, "--output=json"]));
   }
 
-  /**
-   * Starts kubectl, for input or output that is too large for memory. It is stopped when a line of
-   * its error output matches `fatalLine`, because `kubectl exec` hangs for a minute if its program
-   * exits while much input is unread.
-   */
-  start(args: readonly string[], fatalLine?: RegExp): StreamingProcess {
+  /** Starts kubectl, and returns its input and output. The stream fails when kubectl exits. */
+  openStream(args: readonly string[]): Duplex {
     const child = spawn("kubectl", [...this.#flags, ...args], { stdio: "pipe" });
-    createInterface({ input: child.stderr }).on("line", (line) => {
-      if (fatalLine?.test(line)) child.kill();
+    const stderr = new BoundedTextBuffer(STDERR_LIMIT_BYTES);
+    const stream = new Duplex({
+      read: () => child.stdout.resume(),
+      write: (chunk, _encoding, done) => child.stdin.write(chunk, () => done()),
     });
-    return watchProcess(child);
+    const stop = (): void => {
+      child.kill();
+      child.stdout.destroy();
+    };
+    child.stdin.on("error", () => {}); // kubectl's own message gives the cause
+    child.stdout.on("data", (chunk) => stream.push(chunk) || child.stdout.pause());
+    child.stderr.on("data", (chunk) => stderr.add(chunk));
+    child.on("error", (error) => stream.destroy(error));
+    child.on(
+      "close",
+      () => stream.destroy(new KubectlError(String(stderr).trim() || "the connection is closed")),
+    );
+    return stream.on("finish", stop).on("close", stop);
   }
 
   /** Runs kubectl attached to the terminal and returns its exit code. */

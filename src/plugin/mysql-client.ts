@@ -17,11 +17,7 @@ const PROMPT_SCRIPT =
 
 type ClientOptions = {
   readonly replica?: boolean;
-  /** The Pod to connect to, instead of a Service. */
-  readonly member?: string | undefined;
   readonly isTerminal?: boolean;
-  /** More flags for the mysql client. */
-  readonly flags?: readonly string[];
 };
 
 /** The name of an ONLINE member's Pod, in which a client program can run. */
@@ -29,16 +25,15 @@ export function findOnlinePod({ status }: Cluster): string | undefined {
   return status?.instances?.find(({ state }) => state === "Online")?.name;
 }
 
-/** Returns an option file with root's password, which is a secret. @throws KubectlError */
-export function readRootLogin(kubectl: Kubectl, { metadata, spec }: Cluster): string {
+/** @throws KubectlError */
+export function readRootPassword(kubectl: Kubectl, { metadata, spec }: Cluster): string {
   const secret = kubectl.get<{ data: Record<string, string> }>(
     "secret",
     rootPasswordSecretName(metadata.name, spec),
   );
-  const password = passwordFromSecret(
+  return passwordFromSecret(
     Buffer.from(secret.data["password"] ?? "", "base64").toString(),
   );
-  return renderOptionFile({ user: "root", password });
 }
 
 /**
@@ -49,19 +44,18 @@ export function readRootLogin(kubectl: Kubectl, { metadata, spec }: Cluster): st
 export function prepareMysqlClient(
   kubectl: Kubectl,
   cluster: Cluster,
-  { flags = [], isTerminal = false, member, replica = false }: ClientOptions,
+  { isTerminal = false, replica = false }: ClientOptions,
 ): string[] | undefined {
   const pod = findOnlinePod(cluster);
   if (pod === undefined) return undefined;
   const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
-  const login = readRootLogin(kubectl, cluster);
+  const login = renderOptionFile({ user: "root", password: readRootPassword(kubectl, cluster) });
   const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
   const { name } = cluster.metadata;
   const service = `${name}-${replica ? "replicas" : "primary"}`;
-  const host = member === undefined ? service : `${member}.${name}`;
   const terminal = isTerminal ? ["--tty"] : [];
   // The Pod has no locale, so the client would take UTF-8 input for latin1 and encode it twice.
-  const connection = [`--host=${host}`, "--default-character-set=utf8mb4"];
-  const script = ["sh", "-c", PROMPT_SCRIPT, "sh", file, ...connection, ...flags];
+  const connection = [`--host=${service}`, "--default-character-set=utf8mb4"];
+  const script = ["sh", "-c", PROMPT_SCRIPT, "sh", file, ...connection];
   return [...execInServer, ...terminal, "--", ...script];
 }

@@ -233,11 +233,14 @@ t.test("a replica that filters is refused, also after its filter is removed", LI
   t.match(await check(), only(missing));
 });
 
-t.test("a dump fails if no time zone gives a table's generated values", LIMIT, async (t) => {
+t.test("a dump keeps generated values from several time zones", LIMIT, async (t) => {
   const mysqld = { ...TRUSTING, innodb_strict_mode: "OFF" };
   const pod = await CopyPod.start(t, { port: 14_877, env: WITH_SUMMER_TIME, mysqld });
   await runSql(source, "INSERT INTO shop.sales (id, ts) VALUES (9, '2026-02-28 23:30:00')");
-  await t.rejects(pod.copy(request), /changes the values of `shop`.`sales`.`day`.*method Clone/);
+  const dumped = await CopyPod.start(t, { port: 14_882, env: WITH_SUMMER_TIME, mysqld });
+  await dumped.copy(request);
+  const sql = "SELECT id, UNIX_TIMESTAMP(ts), day FROM shop.sales ORDER BY id";
+  t.strictSame(await (await dumped.takeOver(t)).query(sql), await runSql(source, sql));
 
   await t.test("a clone copies them, once the source's identity is verified", LIMIT, async (t) => {
     const authority = generateAuthority(clock.now());

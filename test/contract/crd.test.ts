@@ -167,7 +167,6 @@ t.test("a Backup in the original operator's format is accepted, and invalid Back
       ...original,
       executor: { physical: {}, mysqldump: original.executor.mysqldump },
     }, /exactly one backup method/],
-    ["encrypted dump", { ...original, encryptionKeySecret: { name: "k" } }, /cannot be encrypted/],
     [
       "a dump of the server's own tables",
       { ...original, executor: { mysqldump: { databases: [{ name: "mysql" }] } } },

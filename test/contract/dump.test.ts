@@ -1,30 +1,17 @@
-// Dumps databases with the real mysqldump and loads them into a group with the real mysql,
-// including routines, triggers and enabled events. Also loads a dump that sets another server's
-// GTIDs.
+// Stores and loads logical Backups on a group: the donor, events, and damaged or foreign dumps.
 
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
-import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { dumpDatabases } from "../../src/backup/dump.ts";
+import { storeDump } from "../../src/backup/dump.ts";
 import { loadDump } from "../../src/backup/load-dump.ts";
-import { systemClock as clock } from "../../src/base/clock.ts";
-import { silentLogger as log } from "../../src/base/log.ts";
 import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
-import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
-import { login, withSession } from "./mysql-session.ts";
-import { openStage } from "./mysqlsh-stage.ts";
+import { openDumpStage } from "./dump-stage.ts";
+import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(400_000);
 const signal = AbortSignal.timeout(350_000);
@@ -33,13 +20,8 @@ const EVENTS =
   "SELECT EVENT_NAME name, STATUS = 'ENABLED' runs FROM information_schema.EVENTS ORDER BY 1";
 
 t.test("a dump restores its databases", async (t) => {
-  const stage = await openStage(t, 13_780);
-  await stage.formCluster([4101, 4102]);
-  const primary = stage.server(4101);
+  const { folder, job, primary, stage } = await openDumpStage(t, 13_780, 2);
   for (const sql of EVERY_KIND) await primary.query(sql);
-  await primary.query("CREATE TABLE shop.moods (id SERIAL, mood ENUM('🙂'), size SET('ä', 'b'))");
-  await primary.query("CREATE DATABASE other");
-  await primary.query("CREATE TABLE other.moods LIKE shop.moods");
   // The dump is taken from the secondary, which lags from here until the dump waits for it.
   const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
   await primary.query("CREATE TABLE shop.gone (id INT PRIMARY KEY)");
@@ -47,35 +29,17 @@ t.test("a dump restores its databases", async (t) => {
   await primary.query("DROP TABLE shop.gone");
   await withSession(primary, reenableScheduledEventsOnPrimary);
 
-  const folder = t.testdir({
-    bin: {},
-    store: {},
-    "root.cnf": renderOptionFile({ user: "root", password: "rootpw" }),
-  });
-  for (const name of ["mysqldump", "mysql"]) {
-    const file = `${folder}/bin/${name}`;
-    const command = programCommand(findServerRoot(), `usr/bin/${name}`).join(" ");
-    writeFileSync(file, `#!/bin/sh\nexec ${command} "$@"\n`);
-    chmodSync(file, 0o755);
-  }
-  const options = {
-    ...{ clock, log, login, path: PATH, optionFile: `${folder}/root.cnf` },
-    env: { PATH: `${folder}/bin:/usr/bin:/bin` },
-    storage: { persistentVolumeClaim: { claimName: "backups" } },
-    ...{ keysDirectory: "", encryptionDirectory: "/nowhere", backupsDirectory: `${folder}/store` },
-    members: [{ host: primary.host, port: primary.port }],
-    databases: ["shop", "gröbe-Näme"],
-  };
+  const options = { ...job, path: PATH, databases: ["shop", "gröbe-Näme"] };
   const looks = [CHECKSUMS, WHAT_IS_THERE, EVENTS];
   const look = () => Promise.all(looks.map((sql) => primary.query(sql)));
   const before = await look();
   const waiting = "information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT WAIT_FOR_EXECUTED%'";
   const [result] = await Promise.all([
-    dumpDatabases(options, signal),
+    storeDump(options, signal),
     stage.eventuallySome(4102, waiting).finally(endLag),
   ]);
   t.match(result, { location: PATH, version: /^9\./, leftOut: ["shop.broken"] });
-  t.strictSame(result.lossyColumns, ["shop.moods.mood"]);
+  t.notOk(result.warnings);
   t.ok(result.bytes > 1_000_000 && result.storedBytes < result.bytes, "compressed");
 
   await primary.query("DROP DATABASE `gröbe-Näme`");
@@ -102,7 +66,7 @@ t.test("a dump restores its databases", async (t) => {
     const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
     t.teardown(endLag);
     await primary.query("CREATE TABLE shop.late (id INT PRIMARY KEY)");
-    await dumpDatabases(impatient, signal);
+    await storeDump(impatient, signal);
     const text = gunzipSync(readFileSync(`${folder}/store/${impatient.path}`));
     t.ok(text.includes("CREATE TABLE `late`"), "the dump has the last acknowledged write");
     await primary.query("DROP TABLE shop.late");
@@ -115,14 +79,14 @@ t.test("a dump restores its databases", async (t) => {
       const text = gunzipSync(stored);
       t.match(
         String(text.subarray(-300)),
-        /ENABLE;\n-- Dump completed.*\n$/,
+        /;\n-- Dump completed.*\n$/,
         "the closing line is last",
       );
-      const beforeRows = text.subarray(0, text.indexOf("-- Dumping data for table `orders`"));
+      const beforeRows = text.subarray(0, text.indexOf("INSERT INTO `orders`"));
       const rows: [Buffer, RegExp][] = [
-        [gzipSync(beforeRows), /is incomplete .* nothing was loaded/],
+        [gzipSync(beforeRows), /nothing was loaded.* is incomplete/],
         [gzipSync(""), /is incomplete/],
-        [stored.subarray(0, stored.length / 2), /is damaged .* nothing was loaded/],
+        [stored.subarray(0, stored.length / 2), /nothing was loaded.* damaged/],
       ];
       const executed = () => primary.query("SELECT @@gtid_executed");
       const gtids = await executed();
@@ -132,7 +96,7 @@ t.test("a dump restores its databases", async (t) => {
       }
       writeFileSync(`${folder}/store/cut.sql.gz`, gzipSync(text, { level: 9 }));
       await t.rejects(loadDump({ ...options, path: "cut.sql.gz", sha256: result.sha256 }, signal), {
-        message: /is not the one that its Backup stored .* nothing was loaded/,
+        message: /nothing was loaded.* is not the one that its Backup stored/,
       });
       t.strictSame(await executed(), gtids, "nothing was written");
     },
@@ -144,11 +108,11 @@ t.test("a dump restores its databases", async (t) => {
         [primary, stage.server(4102)].map((one) => one.query(`SET GLOBAL ${assignment}`)),
       );
     const limited = { ...options, path: "limited.sql.gz" };
-    const { bytes } = await dumpDatabases(limited, signal);
+    const { bytes } = await storeDump(limited, signal);
     const limits = { sql_select_limit: 100, max_execution_time: 1, max_join_size: 100 };
     for (const [name, value] of Object.entries(limits)) {
       await setEverywhere(`${name} = ${value}`);
-      t.equal((await dumpDatabases(limited, signal)).bytes, bytes, name);
+      t.equal((await storeDump(limited, signal)).bytes, bytes, name);
       await setEverywhere(`${name} = DEFAULT`);
     }
   });
@@ -164,7 +128,7 @@ t.test("a dump restores its databases", async (t) => {
         return loadDump({ ...options, path: "large.sql.gz" }, signal);
       };
       await t.rejects(load(2 ** 20 - 3), {
-        message: /^nothing was loaded, .* line 2 .* least 2M$/,
+        message: /^nothing was loaded.* least 2M \(line 2\)/,
       });
       await t.resolves(load(2 ** 20 - 4), "the database did not exist, and one byte less fits");
     },
@@ -188,25 +152,25 @@ t.test("a dump restores its databases", async (t) => {
     await t.resolves(stage.eventuallySome(4102, "old.t"), "its rows are replicated");
   });
 
-  await t.test("a failed dump or load quotes the client program's error", async (t) => {
-    const unknown = dumpDatabases({ ...options, path: "x.sql.gz", databases: ["nope"] }, signal);
+  await t.test("a failed dump or load quotes the server's error", async (t) => {
+    const unknown = storeDump({ ...options, path: "x.sql.gz", databases: ["nope"] }, signal);
     await t.rejects(unknown, { message: /Unknown database 'nope'/ });
     t.notOk(existsSync(`${folder}/store/x.sql.gz`), "nothing is stored");
     const s3 = await startS3Server({ port: 13_789, buckets: ["backups"] });
     t.teardown(() => s3.destroy());
     const keysDirectory = t.testdir({ accessKey: ACCESS_KEY, secretKey: SECRET_KEY });
     const toS3 = { ...options, keysDirectory, storage: storage(s3, "keys"), databases: ["nope"] };
-    await t.rejects(dumpDatabases(toS3, signal), { message: /Unknown database 'nope'/ });
+    await t.rejects(storeDump(toS3, signal), { message: /Unknown database 'nope'/ });
     t.strictSame(readdirSync(`${s3.folder}/backups`), [], "its upload is discarded");
     await t.rejects(loadDump({ ...options, path: "y.sql.gz" }, signal), {
-      message: "there is no dump at y.sql.gz",
+      message: /nothing was loaded.* there is no dump at y.sql.gz/,
     });
     writeFileSync(
       `${folder}/store/z.sql.gz`,
       gzipSync("INSERT INTO old.t VALUES (1);\n-- Dump completed\n"),
     );
     await t.rejects(loadDump({ ...options, path: "z.sql.gz" }, signal), {
-      message: /ERROR 1062 .*Duplicate entry/,
+      message: /line 1: error 1062: Duplicate entry/,
     });
     writeFileSync(`${folder}/store/z.sql.gz`, gzipSync("DO 0;\n").subarray(0, 20));
     await t.rejects(loadDump({ ...options, path: "z.sql.gz" }, signal), { message: /end of file/ });

@@ -1,7 +1,7 @@
 // `kubectl mysql import` and `export`: each form of a dump gives all three members the source's data.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import t, { type Test } from "tap";
@@ -13,6 +13,7 @@ import * as forms from "./dump-forms.ts";
 import { kubectlArgv } from "./kubectl.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { standingCluster } from "./shared-cluster.ts";
+import { waitFor } from "./wait.ts";
 
 const MEMBERS = ["main-0", "main-1", "main-2"];
 const SAMPLE_DATABASES = ["shop", "gröbe-Näme"];
@@ -26,7 +27,7 @@ t.test("kubectl mysql import and export", async (t) => {
   const database = await standingCluster(t);
   const primary = await primaryOf(database);
   const folder = t.testdir();
-  const plugin = (...args: string[]) => runPlugin(database.namespace, args);
+  const plugin = (...args: string[]) => runPlugin(database.namespace, args, { limitMs: 240_000 });
 
   async function query(statements: readonly string[], member = primary): Promise<string[]> {
     const rows: string[] = [];
@@ -88,7 +89,7 @@ t.test("kubectl mysql import and export", async (t) => {
 
   await t.test("imports dumps in the formats of MySQL 5.7, MariaDB, phpMyAdmin and Adminer", async (t) => {
     await query(forms.LEGACY_SOURCE);
-    const keyless = /invisible primary key my_row_id to legacy\.visits \(line \d+\)\./;
+    const keyless = /invisible primary key my_row_id to legacy\.visits\./;
     await importEach(t, { databases: ["legacy"], queries: forms.LEGACY_CONTENT }, [
       ["MySQL 5.7, BOM and CRLF", `\ufeff${withCrlf(forms.MYSQL_5_7)}`, [], /MyISAM tables to/],
       ["MariaDB", forms.MARIADB, ["--database=legacy", "--definer=root"], /gone@10\.% with root/],
@@ -104,7 +105,7 @@ t.test("kubectl mysql import and export", async (t) => {
     t.match(await importDump(cut), { status: 1, stderr: /truncated.*\nNothing was imported/ });
     t.match(await importDump(forms.MARIADB, "--database=other"), {
       status: 1,
-      stderr: /line \d+: the DEFINER gone@10\.% does not exist/,
+      stderr: /The DEFINER gone@10\.% does not exist.*line \d+/,
     });
     t.strictSame(await executed(), before);
   });
@@ -125,9 +126,9 @@ t.test("kubectl mysql import and export", async (t) => {
       [
         "text in the wrong encoding",
         "SET sql_mode = '';\nINSERT INTO notes VALUES (3, 'Zo\xeb!');\n",
-        /could not store some values, first: Incorrect string value/,
+        /file's encoding .* Incorrect string value/,
       ],
-      ["a lost connection", "KILL CONNECTION_ID();\n", /line 1: error \d+/],
+      ["a lost connection", "KILL CONNECTION_ID();\n", /line 1: /],
       ["no binary log", "PREPARE s FROM 'SET sql_log_bin = 0'; EXECUTE s;", /on the primary only/],
     ];
     for (const [name, script, stderr] of rows) {
@@ -136,27 +137,50 @@ t.test("kubectl mysql import and export", async (t) => {
     }
   });
 
-  await t.test("export and import warn of an ENUM value that mysqldump loses", async (t) => {
-    await query([
-      "CREATE DATABASE moods",
-      "CREATE TABLE moods.t (id INT PRIMARY KEY, mood ENUM('a', '😀'))",
-      "INSERT INTO moods.t VALUES (1, '😀')",
-    ]);
-    const file = join(folder, "moods.sql");
-    t.match(await plugin("export", "main", file, "--database=moods"), {
-      stdout: /^Warning: the definition of moods\.t\.mood /,
-    });
-    t.match(await plugin("import", "main", file), { stdout: /^Warning: .* column 'mood'/ });
+  await t.test("a slow statement before much more input does not break an import", async (t) => {
+    const rows = Array.from(
+      { length: 600 },
+      (_, id) => `INSERT note VALUES (${id}, '${"0".repeat(50_000)}');\n`,
+    );
+    const script = `CREATE TABLE note (id INT PRIMARY KEY, body TEXT); DO SLEEP(90);\n${
+      rows.join("")
+    }`;
+    t.teardown(() => query(["DROP DATABASE slow"]));
+    t.match(await importDump(script, "--database=slow"), { status: 0 });
+    t.strictSame(await query(["SELECT COUNT(*) FROM slow.note"]), ["600"]);
   });
 
-  await t.test("export keeps an existing file, and leaves none after a failure", async (t) => {
-    t.match(await plugin("export", "main", join(folder, "dump")), { status: 1, stderr: /exists/ });
-    await query(["DROP TABLE legacy.people"]);
-    const file = join(folder, "broken.sql");
-    t.match(await plugin("export", "main", file, "--database=legacy"), {
-      status: 1,
-      stderr: /the export failed: .*legacy\.names/,
+  await t.test(safety("after Ctrl-C, nothing runs on the server"), async (t) => {
+    const running = () =>
+      query(["SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO BENCH%'"]);
+    const started = waitFor(
+      "the statement",
+      60_000,
+      async () => (await running()).length > 0 || "not started",
+    );
+    const result = await runPlugin(database.namespace, ["import", "main", "-"], {
+      input: "DO BENCHMARK(1e12, SHA2('a', 256));",
+      interruptAfter: started,
     });
-    t.strictSame([file, `${file}.partial`].filter(existsSync), []);
+    t.match(result, { status: 1, stderr: /the load was interrupted\n/ });
+    t.strictSame(await running(), []);
+  });
+
+  await t.test("an export goes through a pipe into a copy", async (t) => {
+    const { stderr, stdout: input } = await plugin("export", "main", "-", "--database=legacy");
+    t.match(stderr, /Exported legacy to the standard output/);
+    t.teardown(() => query(["DROP DATABASE copy"]));
+    t.match(
+      await runPlugin(database.namespace, ["import", "main", "-", "--rename=legacy=copy"], {
+        input,
+      }),
+      { status: 0, stdout: /checksums: 4/ },
+    );
+    t.strictSame(await query(["SELECT id FROM copy.tickets"]), ["1", "5"]);
+  });
+
+  await t.test("export keeps an existing file, and refuses a flag of import", async (t) => {
+    t.match(await plugin("export", "main", join(folder, "dump")), { status: 1, stderr: /exists/ });
+    t.match(await plugin("export", "main", "-", "--strict"), { status: 2, stderr: /--strict/ });
   });
 });

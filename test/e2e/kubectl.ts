@@ -9,7 +9,12 @@ import { externalKubectl, isExternal, requireLocalCluster } from "./testbed.ts";
 export const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 
 export type Result = { readonly status: number; readonly stdout: string; readonly stderr: string };
-export type RunOptions = { readonly input?: string; readonly limitMs?: number };
+export type RunOptions = {
+  readonly input?: string;
+  readonly limitMs?: number;
+  /** The program gets SIGINT when this settles. */
+  readonly interruptAfter?: Promise<unknown>;
+};
 
 /** Runs a program of this checkout to its end, or kills it at the limit (default 60 s). */
 export function run(argv: readonly string[], options: RunOptions = {}): Promise<Result> {
@@ -17,6 +22,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
   return new Promise((done, fail) => {
     const child = spawn(file, args, { cwd: ROOT, env: currentEnvironment(), stdio: "pipe" });
     const limit = setTimeout(() => child.kill("SIGKILL"), options.limitMs ?? 60_000);
+    options.interruptAfter?.catch(fail).then(() => child.kill("SIGINT"));
     let [stdout, stderr] = ["", ""];
     child.stdout.on("data", (chunk) => stdout += chunk);
     child.stderr.on("data", (chunk) => stderr += chunk);

@@ -53,7 +53,7 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
   {
     name: "child_process",
     what: /from "node:child_process"/,
-    files: /^src\/(mysql\/(exec|pipe)|plugin\/kubectl)\.ts$/,
+    files: /^src\/(mysql\/exec|plugin\/kubectl)\.ts$/,
   },
   {
     name: "the HTTP server",

@@ -58,16 +58,6 @@ const executorSchema = withValidationRules(
   [exactlyOneMethod],
 ).describe("The backup method. Default: physical.");
 
-const dumpIsNotEncrypted: ValidationRule<
-  { executor?: Executor | undefined; encryptionKeySecret?: unknown }
-> = {
-  cel: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)",
-  check: (value) =>
-    value.encryptionKeySecret === undefined || value.executor?.mysqldump === undefined,
-  message: "dumps cannot be encrypted",
-  remedy: "remove encryptionKeySecret, or take a physical backup",
-};
-
 const template = z.object({
   cluster: localObjectReferenceSchema("The Cluster to back up."),
   executor: executorSchema.optional(),
@@ -85,12 +75,11 @@ const template = z.object({
  * The schema of a BackupSchedule's `backupTemplate`. It has the same fields as a Backup's spec, but
  * is not immutable.
  */
-export const backupTemplateSchema = withValidationRules(template, [dumpIsNotEncrypted])
-  .describe("The spec of each scheduled Backup.");
+export const backupTemplateSchema = template.describe("The spec of each scheduled Backup.");
 
 export const backupSpecSchema = withValidationRules(
   template,
-  [dumpIsNotEncrypted],
+  [],
   [immutabilityRule("a Backup's spec is immutable", "revert the change, or create another Backup")],
 ).describe("What to back up, how, and where to store it.");
 
@@ -144,7 +133,9 @@ const resultSchema = z.object({
   completedAt: z.string(),
   /** SQL views that the dump omits because they cannot be read. */
   leftOut: z.array(z.string()).optional(),
-  /** ENUM and SET columns whose values may not survive a Restore of the dump. */
+  /** What a Restore of the dump would change or refuse. */
+  warnings: z.array(z.string()).optional(),
+  /** From an older image: ENUM and SET columns whose values may not survive a Restore. */
   lossyColumns: z.array(z.string()).optional(),
 });
 
@@ -156,16 +147,24 @@ export type BackupResult = z.infer<typeof resultSchema>;
  */
 const MAX_GTID_SET_LENGTH = 3_000;
 const MAX_LISTED_VIEWS = 20;
-const MAX_LISTED_COLUMNS = 3;
+const MAX_MESSAGES_BYTES = 1_500;
+
+/** Keeps as many messages as fit into a termination message. */
+export function fitMessages(messages: readonly string[]): string[] {
+  let bytes = 0;
+  const kept = messages.filter((one) => (bytes += Buffer.byteLength(one)) <= MAX_MESSAGES_BYTES);
+  const more = messages.length - kept.length;
+  return more === 0 ? kept : [...kept, `The Job's log lists ${more} more.`];
+}
 
 export function renderBackupResult(
-  { gtidExecuted, leftOut, lossyColumns, ...result }: BackupResult,
+  { gtidExecuted, leftOut, warnings, ...result }: BackupResult,
 ): string {
   return JSON.stringify({
     ...result,
     ...(gtidExecuted && gtidExecuted.length <= MAX_GTID_SET_LENGTH && { gtidExecuted }),
-    ...(leftOut && { leftOut: leftOut.slice(0, MAX_LISTED_VIEWS) }),
-    ...(lossyColumns && { lossyColumns: lossyColumns.slice(0, MAX_LISTED_COLUMNS) }),
+    ...(leftOut && { leftOut: fitMessages(leftOut.slice(0, MAX_LISTED_VIEWS)) }),
+    ...(warnings && { warnings: fitMessages(warnings) }),
   });
 }
 
@@ -194,7 +193,13 @@ export function parseBackupSpec(spec: unknown): SpecParseResult<BackupSpec> {
   return parseSpec(backupSpecSchema, spec, "mysqlbackup");
 }
 
-/** True for a mysqldump backup. */
+export const DUMP_SUFFIX = ".sql.gz";
+export const ENCRYPTED_DUMP_SUFFIX = ".sql.enc";
+
+export const isDumpPath = (path: string): boolean =>
+  path.endsWith(DUMP_SUFFIX) || path.endsWith(ENCRYPTED_DUMP_SUFFIX);
+
+/** True for a logical backup. */
 export const isLogicalDump = (
   { executor }: { readonly executor?: Executor | undefined },
 ): boolean => executor?.mysqldump !== undefined;

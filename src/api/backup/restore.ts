@@ -11,6 +11,8 @@ import {
 } from "../conditions.ts";
 import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
+import { SYSTEM_SCHEMAS } from "../cluster/source-scope.ts";
+import { fitMessages } from "./backup.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
 import { immutabilityRule, withValidationRules } from "../rule.ts";
 import { recoveryTargetSchema } from "./recovery-target.ts";
@@ -25,6 +27,28 @@ export type PreviousDataPolicy = typeof PREVIOUS_DATA_POLICIES[number];
  */
 export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 
+const databaseName = z.string().max(64);
+
+export const databaseRenamesSchema = z.array(
+  z.object({
+    from: databaseName.describe("A database of the dump."),
+    to: databaseName.describe("The database to load it into."),
+  }).describe("One database."),
+);
+
+export type DatabaseRename = z.infer<typeof databaseRenamesSchema>[number];
+
+/** Returns undefined if each database has one valid new name of its own. */
+export function describeRenameProblem(renames: readonly DatabaseRename[]): string | undefined {
+  const invalid = renames.find(({ to }) =>
+    !/^.{0,63}\S$/.test(to) || SYSTEM_SCHEMAS.includes(to.toLowerCase()) ||
+    /^mysql_innodb_cluster_metadata/i.test(to)
+  );
+  if (invalid !== undefined) return `must name an application's database, not "${invalid.to}"`;
+  const targets = new Map(renames.map(({ from, to }) => [from, to.toLowerCase()])).values();
+  return new Set(targets).size < renames.length ? "must name each database only once" : undefined;
+}
+
 export const restoreSpecSchema = withValidationRules(
   z.object({
     cluster: localObjectReferenceSchema("The Cluster to restore into."),
@@ -33,6 +57,10 @@ export const restoreSpecSchema = withValidationRules(
         "stops all members and replaces their data.",
     ),
     until: recoveryTargetSchema.optional(),
+    rename: databaseRenamesSchema.meta({
+      description: "New names for all databases of a dump. Default: their own.",
+      "x-kubernetes-list-type": "atomic",
+    }).optional(),
     previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(
       'Whether a physical restore keeps the old data. "Delete" removes it once a server has ' +
         "run on the restored data. If the first volume cannot hold both, it is removed before " +
@@ -47,7 +75,7 @@ export const restoreSpecSchema = withValidationRules(
     "a Restore's spec is immutable",
     "revert the change, or create another Restore",
   )],
-).describe("What to restore, and where. A dump replaces existing databases of the same name.");
+).describe("What to restore, and where. A dump replaces existing tables of the same name.");
 
 export const restoreStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
@@ -71,3 +99,18 @@ export function parseRestoreSpec(spec: unknown): SpecParseResult<RestoreSpec> {
 
 /** In the error of a Restore's Job, this text tells the operator that the data is unchanged. */
 export const NOTHING_WAS_LOADED = "nothing was loaded";
+
+const isWarning = (note: string): boolean => note.startsWith("Warning: ");
+
+/** The termination message of a Job that has loaded a dump: one note a line, warnings first. */
+export function renderLoadResult(notes: readonly string[]): string {
+  return fitMessages(notes.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)))).join(
+    "\n",
+  );
+}
+
+/** An older image writes no notes. */
+export function parseLoadResult(text: string): { notes: string[]; warnings: string[] } {
+  const notes = text.split("\n").filter(Boolean);
+  return { notes, warnings: notes.filter(isWarning) };
+}

@@ -60,6 +60,9 @@ export const initFromSourceSchema = z.object({
   host: hostSchema.describe("A replica of the source to copy instead. Default: the source.")
     .optional(),
   port: portSchema.describe("That replica's port. Default: the source's port.").optional(),
+  allowInexact: z.boolean().describe(
+    "Lets a dump change values. Default: false.",
+  ).optional(),
 }).describe("Checks and copies spec.replica.source.");
 
 export type ReplicaSpec = z.output<typeof replicaSchema>;

@@ -1,72 +1,67 @@
-// Copies a source into the temporary mysqld with SQL only. The result holds exactly the transactions
-// of one snapshot (snapshot.ts), and has that snapshot's GTID set.
-//
-// A snapshot does not cover definitions. They are read before and after it opens, and again after
-// each table's rows. If they differ, the attempt fails and the Job starts over. Locking them for
-// the whole copy would instead block the source's applications behind any waiting ALTER TABLE.
+// Copies a source into the temporary mysqld with SQL only, by loading a dump as it is written. The
+// result holds exactly the transactions of one snapshot (snapshot.ts), and has its GTID set.
 
+import { isApplicationSchemaSql } from "../../api/cluster/source-scope.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
+import { DumpError } from "../../mysql/dump/error.ts";
+import { runItems } from "../../mysql/dump/load.ts";
+import { readItems } from "../../mysql/dump/source/decode.ts";
+import { readTarget } from "../../mysql/dump/target.ts";
+import { type Definition, readDefinition } from "../../mysql/dump/write/definitions.ts";
+import {
+  type OpenDump,
+  openDump,
+  SchemaChangedError,
+  writeDump,
+} from "../../mysql/dump/write/dumper.ts";
+import { writeRows } from "../../mysql/dump/write/rows.ts";
+import { UTC } from "../../mysql/dump/write/zones.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
-import { type Session, sqlErrno } from "../../mysql/session.ts";
+import { type Session, setSessionVariables } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { createAccounts, readAccounts } from "./accounts.ts";
 import { assertNoObstacles } from "./check.ts";
 import {
   accessToSource,
   type CopyContext,
+  LONG_QUERY_TIMEOUT_MS,
   type ServerAccess,
-  setSessionVariables,
   withCopySession,
 } from "./context.ts";
-import {
-  comparableTextOf,
-  countTableAlterations,
-  type Definition,
-  readDefinition,
-  readDefinitions,
-} from "./definitions.ts";
-import { qualifiedNameOf } from "./facts.ts";
-import { copyRows, type RowCopy } from "./rows.ts";
+import { firstColumnOf, qualifiedNameOf } from "./facts.ts";
 import { classifyCompressedColumns } from "./schema-obstacles.ts";
-import { isApplicationSchemaSql } from "../../api/cluster/source-scope.ts";
 import { openSnapshot } from "./snapshot.ts";
 
-type DumpContext = CopyContext & Pick<RowCopy, "timeZone"> & {
+type DumpContext = CopyContext & {
+  /** The source's default time zone, unless that is UTC. */
+  readonly timeZone: string | undefined;
   /** The donor's time zone tables are filled. They then replace those of the temporary mysqld. */
   readonly hasZoneTables: boolean;
+  readonly allowInexact: boolean;
 };
 
-type Dump = DumpContext & {
+type Copy = DumpContext & Pick<OpenDump, "reader" | "inspector"> & {
   readonly source: ServerAccess;
-  /** The source's session that holds the snapshot. */
-  readonly reader: Session;
-  /** The source's session that sees the current definitions. */
-  readonly inspector: Session;
   readonly writer: Session;
 };
 
 /** With these settings, the temporary mysqld accepts whatever the source has stored. */
 const LOAD_SETTINGS = [
-  "foreign_key_checks = OFF",
+  "group_concat_max_len = DEFAULT",
   "innodb_strict_mode = OFF",
-  "explicit_defaults_for_timestamp = ON",
   "restrict_fk_on_non_standard_key = OFF",
   "sql_generate_invisible_primary_key = OFF",
   "sql_require_primary_key = OFF",
 ];
-/** The settings that a definition may override. */
-const DEFAULT_SETTINGS = [
-  "sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION,NO_DIR_IN_CREATE'",
-  "time_zone = '+00:00'",
-  "collation_connection = 'utf8mb4_0900_ai_ci'",
-];
+const DATABASES_SQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA
+  WHERE ${isApplicationSchemaSql("SCHEMA_NAME")} ORDER BY 1`;
 const SIZES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, TABLE_ROWS count, DATA_LENGTH bytes
   FROM information_schema.TABLES WHERE ${isApplicationSchemaSql("TABLE_SCHEMA")}`;
+const ALTERATIONS_SQL =
+  "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_table', 'Com_rename_table')";
 const ZONE_TABLES = ["", "_name", "_transition", "_transition_type", "_leap_second"]
   .map((suffix) => `time_zone${suffix}`);
-/** Unknown database, column or table, and "table definition has changed". */
-const SCHEMA_CHANGE_ERRORS = [1049, 1054, 1146, 1412];
 const SCHEMA_CHANGED = "the source's schema changed during the dump. Pause schema changes, " +
   "or name a stopped replica in spec.initFrom.source.host";
 
@@ -78,160 +73,143 @@ export async function copyByDump(
 ): Promise<string> {
   const source = accessToSource(context, donor);
   const using = <T>(access: ServerAccess, work: (session: Session) => Promise<T>): Promise<T> =>
-    withCopySession(access, work, signal);
+    withCopySession({ ...access, isBinary: true }, work, signal);
   // The packet size applies to later sessions only.
   const globals = `SET GLOBAL max_allowed_packet = ${2 ** 30}, automatic_sp_privileges = OFF`;
   await using(context, (session) => session.query(globals));
-  try {
-    return await using(
-      context,
-      (writer) =>
-        using(
-          source,
-          (reader) =>
-            using(source, (inspector) =>
-              runDump({ ...context, source, reader, inspector, writer }, signal)),
-        ),
+  const copyTo = (writer: Session): Promise<string> =>
+    using(
+      source,
+      (reader) =>
+        using(source, (inspector) =>
+          runCopy({ ...context, source, reader, inspector, writer }, signal)),
     );
+  try {
+    return await using({ ...context, queryTimeoutMs: LONG_QUERY_TIMEOUT_MS }, copyTo);
   } catch (cause) {
-    if (!SCHEMA_CHANGE_ERRORS.includes(sqlErrno(cause) ?? 0)) throw cause;
-    throw new Error(SCHEMA_CHANGED, { cause });
+    if (cause instanceof SchemaChangedError) throw new Error(SCHEMA_CHANGED);
+    if (!(cause instanceof DumpError) || cause.errno === undefined) throw cause;
+    throw new TerminalError(
+      "cannot load the dump; use the method Clone, or make the source valid for this MySQL version",
+      { cause },
+    );
   }
 }
 
-function assertUnchanged(before: readonly Definition[], after: readonly Definition[]): void {
-  const textOf = (all: readonly Definition[]): string => all.map(comparableTextOf).join("\0");
-  if (textOf(before) !== textOf(after)) throw new Error(SCHEMA_CHANGED);
-}
-
-async function runDump(dump: Dump, signal: AbortSignal): Promise<string> {
-  const { inspector, log, reader, source, writer } = dump;
-  const alterations = await countTableAlterations(inspector);
-  const before = await readDefinitions(inspector);
-  assertNoObstacles(classifyCompressedColumns(before));
-  const tables = before.filter(({ kind }) => kind === "TABLE").map(({ id }) => id);
-  const snapshot = await openSnapshot(reader, { source, tables }, signal);
-  log.info("snapshot opened", snapshot);
-  const definitions = await readDefinitions(inspector);
-  assertUnchanged(before, definitions);
+async function runCopy(copy: Copy, signal: AbortSignal): Promise<string> {
+  const { inspector, warn, writer } = copy;
+  const progress = await createProgress(copy);
+  const { dump, gtids } = await openSourceDump(copy, signal);
   const accounts = await readAccounts(inspector);
-  const ofKind = (...kinds: Definition["kind"][]): Definition[] =>
-    definitions.filter(({ kind }) => kinds.includes(kind));
+  await createAccounts(writer, accounts, warn);
+  // A view may need its definer's grants, and a grant may need a view.
+  const refusedGrants = new Map<string, unknown>(
+    accounts.flatMap(({ grants }) => grants).map((grant) => [grant, undefined]),
+  );
+  const applyGrants = (): Promise<void> =>
+    withCopySession(copy, async (session) => {
+      for (const grant of [...refusedGrants.keys()]) {
+        await session.query(grant).then(() => refusedGrants.delete(grant), (error) => {
+          if (session.broken) throw error;
+          refusedGrants.set(grant, error);
+        });
+      }
+    }, signal);
 
-  await setSessionVariables(writer, [...LOAD_SETTINGS, ...DEFAULT_SETTINGS]);
-  await reader.query("SET SESSION character_set_results = NULL");
-  await reader.query("SAVEPOINT no_table");
-  if (dump.hasZoneTables) await copyZoneTables(dump);
-  await createAccounts(writer, accounts, dump.warn);
-  await createTablespaces(writer, ofKind("TABLE"));
-  for (const one of ofKind("DATABASE", "TABLE", "FUNCTION", "PROCEDURE", "EVENT")) {
-    await createObject(writer, one);
+  await setSessionVariables(writer, LOAD_SETTINGS);
+  const script = writeScript({ ...dump, onRows: progress.count }, copy.hasZoneTables);
+  const { failures } = await runItems(writer, readItems(script), {
+    target: await readTarget(writer),
+    isVerbatim: true,
+    missingDefiner: "keep",
+    replaced: new Set(),
+    checksummed: new Set(),
+    onViewRefused: applyGrants,
+  });
+  if (failures.length > 0) {
+    throw new TerminalError(
+      `the dump is not exact: ${failures.join(" ")} For an ENUM or SET column, grant CREATE ` +
+        "TEMPORARY TABLES to the source's account. Otherwise use the method Clone",
+    );
   }
-  await createViewsAndGrants(dump, ofKind("VIEW"), accounts.flatMap(({ grants }) => grants));
-  await copyTables(dump, ofKind("TABLE"), alterations);
-  // Triggers come last, so that the copied rows do not fire them.
-  for (const trigger of ofKind("TRIGGER")) await createObject(writer, trigger);
-  await writer.query("SET GLOBAL gtid_purged = ?", [snapshot.gtids]);
-  return snapshot.gtids;
+  await applyGrants();
+  for (const [grant, error] of refusedGrants) {
+    // Without its partial revoke, an account would have more privileges than at the source.
+    if (grant.startsWith("REVOKE")) throw error;
+    warn(`Not copied: ${grant} (${describeError(error)})`);
+  }
+  progress.finish();
+  await writer.query("SET GLOBAL gtid_purged = ?", [gtids]);
+  return gtids;
+}
+
+async function openSourceDump(
+  copy: Copy,
+  signal: AbortSignal,
+): Promise<{ dump: OpenDump; gtids: string }> {
+  const { inspector, log, reader, source } = copy;
+  const listDatabases = async (): Promise<string[]> =>
+    (await inspector.query(DATABASES_SQL)).map(firstColumnOf);
+  // The source's account cannot read InnoDB's table IDs, so any such statement counts.
+  const countAlterations = async (): Promise<string> =>
+    JSON.stringify(await inspector.query(ALTERATIONS_SQL));
+  const [alterations, databases] = [await countAlterations(), await listDatabases()];
+  let gtids = "";
+  const dump = await openDump({
+    reader,
+    inspector,
+    databases,
+    timeZone: copy.timeZone ?? UTC,
+    hasSwappedTables: async () => await countAlterations() !== alterations,
+    async openSnapshot(definitions) {
+      assertNoObstacles(classifyCompressedColumns(definitions));
+      const tables = definitions.filter(({ kind }) => kind === "TABLE").map(({ id }) => id);
+      const snapshot = await openSnapshot(reader, { source, tables }, signal);
+      log.info("snapshot opened", snapshot);
+      gtids = snapshot.gtids;
+      if (String(await listDatabases()) !== String(databases)) throw new SchemaChangedError();
+    },
+    onInexact(names, reason) {
+      const column = quoteIdentifier(...names);
+      const change = `dump changes the values of ${column}, because ${reason}`;
+      if (copy.allowInexact) return copy.warn(`The ${change}.`, column);
+      throw new TerminalError(
+        `a ${change}: use the method Clone, or set initFrom.source.allowInexact`,
+      );
+    },
+  });
+  return { dump, gtids };
 }
 
 /** With the source's tables, a named zone exists here too and has the same rules, as in a clone. */
-async function copyZoneTables(dump: Dump): Promise<void> {
-  for (const name of ZONE_TABLES) {
-    const id = quoteIdentifier("mysql", name);
-    await dump.writer.query(`TRUNCATE TABLE ${id}`);
-    await copyRows({ ...dump, count: () => {} }, { id, schema: "mysql", name, statement: "" });
+async function* writeScript(dump: OpenDump, hasZoneTables: boolean): AsyncGenerator<Buffer> {
+  for (const name of hasZoneTables ? ZONE_TABLES : []) {
+    yield Buffer.from(`${dump.header}USE mysql;\nTRUNCATE TABLE ${name};\n`);
+    const table = await readDefinition(dump.inspector, { kind: "TABLE", schema: "mysql", name });
+    for await (const text of writeRows(dump, table)) yield Buffer.from(text, "latin1");
   }
-  await dump.reader.query("ROLLBACK TO SAVEPOINT no_table");
+  for await (const text of writeDump(dump)) yield Buffer.from(text, "latin1");
 }
 
-async function copyTables(
-  dump: Dump,
-  tables: readonly Definition[],
-  alterations: number,
-): Promise<void> {
-  const { inspector, progress, reader } = dump;
+/** Estimates the progress from the source's statistics. */
+async function createProgress(
+  { inspector, progress }: Copy,
+): Promise<{ count: (table: Definition, rows: number) => void; finish: () => void }> {
   const sizes = new Map(
     (await inspector.query(SIZES_SQL)).map((row) => [qualifiedNameOf(row), row]),
   );
-  const totalBytes = [...sizes.values()].reduce((sum, { bytes }) => sum + Number(bytes), 0);
-  let finishedBytes = 0;
-  const report = (bytes: number): void =>
-    progress({ method: "Dump", copiedBytes: finishedBytes + Math.floor(bytes), totalBytes });
+  const bytesOf = (id: string): number => Number(sizes.get(id)?.bytes ?? 0);
+  const totalBytes = [...sizes.keys()].reduce((sum, id) => sum + bytesOf(id), 0);
+  const report = (copiedBytes: number): void =>
+    progress({ method: "Dump", copiedBytes, totalBytes });
+  let [current, finishedBytes] = ["", 0];
   report(0);
-  for (const table of tables) {
-    const { bytes = 0, count: estimate = 0 } = sizes.get(table.id) ?? {};
-    let copied = 0;
-    const count = (rows: number): void => {
-      copied += rows;
-      report(Number(bytes) * Math.min(1, copied / Number(estimate)));
-    };
-    await copyRows({ ...dump, count }, table);
-    assertUnchanged([table], [await readDefinition(inspector, table)]);
-    if (await countTableAlterations(inspector) !== alterations) throw new Error(SCHEMA_CHANGED);
-    await reader.query("ROLLBACK TO SAVEPOINT no_table"); // releases the table's metadata lock
-    finishedBytes += Number(bytes);
-  }
-  report(0);
-}
-
-async function createTablespaces(writer: Session, tables: readonly Definition[]): Promise<void> {
-  const names = tables.flatMap(({ statement }) =>
-    /^\) \/\*!50100 TABLESPACE (`(?!innodb_)(?:[^`]|``)+`)/m.exec(statement)?.[1] ?? []
-  );
-  for (const name of new Set(names)) await writer.query(`CREATE TABLESPACE ${name}`);
-}
-
-/** @throws TerminalError if the server refuses the definition */
-async function createObject(writer: Session, definition: Definition): Promise<void> {
-  const { id, kind, schema, schemaCollation, settings, statement } = definition;
-  if (kind !== "DATABASE") await writer.query(`USE ${quoteIdentifier(schema)}`);
-  const [{ current } = {}] = await writer.query("SELECT @@collation_database current");
-  const differs = schemaCollation !== undefined && schemaCollation !== current;
-  try {
-    if (differs) await writer.query("ALTER DATABASE COLLATE ?", [schemaCollation]);
-    await setSessionVariables(writer, settings);
-    await writer.query(statement);
-  } catch (cause) {
-    if (sqlErrno(cause) === undefined) throw cause;
-    const what = `${kind.toLowerCase()} ${id}`;
-    throw new TerminalError(
-      `cannot create the ${what}; use the method Clone, or make it valid for this MySQL version at the source`,
-      { cause },
-    );
-  } finally {
-    await writer.query(`SET SESSION ${DEFAULT_SETTINGS.join()}`);
-    if (differs) await writer.query("ALTER DATABASE COLLATE ?", [String(current)]);
-  }
-}
-
-/**
- * A view may need other views and its definer's grants, and a grant may need a view. So the refused
- * statements are repeated for as long as one of them succeeds.
- */
-async function createViewsAndGrants(
-  { warn, writer }: Dump,
-  views: readonly Definition[],
-  grants: readonly string[],
-): Promise<void> {
-  const pending = new Map<Definition | string, unknown>(
-    [...grants, ...views].map((step) => [step, undefined]),
-  );
-  for (let before = Infinity; pending.size < before;) {
-    before = pending.size;
-    for (const step of [...pending.keys()]) {
-      try {
-        await (typeof step === "string" ? writer.query(step) : createObject(writer, step));
-        pending.delete(step);
-      } catch (error) {
-        if (writer.broken) throw error;
-        pending.set(step, error);
-      }
-    }
-  }
-  for (const [step, error] of pending) {
-    // Without its partial revoke, an account would have more privileges than at the source.
-    if (typeof step !== "string" || step.startsWith("REVOKE")) throw error;
-    warn(`Not copied: ${step} (${describeError(error)})`);
-  }
+  return {
+    count({ id }, rows) {
+      if (id !== current) [current, finishedBytes] = [id, finishedBytes + bytesOf(current)];
+      const share = Math.min(1, rows / (Number(sizes.get(id)?.count) || 1));
+      report(finishedBytes + Math.floor(bytesOf(id) * share));
+    },
+    finish: () => report(totalBytes),
+  };
 }

@@ -114,7 +114,8 @@ async function copySource(
       timeZone: defaultZoneOf(facts.source),
       hasZoneTables: facts.donor.zoneNames.length > 0,
     };
-    return await copyByDump({ ...context, ...zones }, donor, signal);
+    const { allowInexact = false } = request.from;
+    return await copyByDump({ ...context, ...zones, allowInexact }, donor, signal);
   }
   try {
     await copyByClone(context, donor, signal);

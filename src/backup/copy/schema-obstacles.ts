@@ -2,7 +2,7 @@
 
 import { isApplicationAccount, isBuiltInAccount } from "../../api/cluster/source-scope.ts";
 import { quoteAccount } from "../../mysql/accounts/accounts.ts";
-import type { Definition } from "./definitions.ts";
+import type { Definition } from "../../mysql/dump/write/definitions.ts";
 import type { ServerFacts, TableFacts } from "./facts.ts";
 
 /** Converting a table of another engine, such as BLACKHOLE or FEDERATED, changes what it does. */

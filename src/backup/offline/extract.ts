@@ -8,16 +8,17 @@
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { pipeline } from "node:stream/promises";
-import { createGunzip } from "node:zlib";
+import { isDumpPath } from "../../api/backup/backup.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
-import { MULTIPART_PART_BYTES } from "../../objectstore/object-store.ts";
+import { CompletenessCheck } from "../../mysql/dump/check/completeness.ts";
+import { DumpError } from "../../mysql/dump/error.ts";
+import { readItems } from "../../mysql/dump/source/decode.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
-import { DumpEndCheck } from "../dump-text.ts";
+import { downloadParts, unpackDump } from "../dump-object.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
 import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
@@ -33,7 +34,6 @@ import {
   renderServerOptionAndInitFiles,
   renderServerStartCommands,
 } from "./instructions.ts";
-import { DUMP_SUFFIX } from "./inventory.ts";
 import { decryptAndParseManifest } from "./open-manifest.ts";
 import { renderLogReplaySqlFiles } from "./replay-sql.ts";
 
@@ -83,7 +83,7 @@ export async function extractBackup(
   }
   await mkdir(staging, { mode: 0o700 }); // fails if a concurrent run has just created it
   try {
-    const extract = location.endsWith(DUMP_SUFFIX) ? extractDump : extractPhysical;
+    const extract = isDumpPath(location) ? extractDump : extractPhysical;
     const extraction = await extract({ ...options, location, output, staging }, signal);
     await moveToOutput(staging, output);
     return extraction;
@@ -202,34 +202,28 @@ async function extractDump(
     activity: "downloading the dump",
     unit: "bytes",
   });
-  async function* parts(): AsyncGenerator<Buffer> {
-    for (let from = 0;; from += MULTIPART_PART_BYTES) {
-      signal.throwIfAborted();
-      const part = await store.getPart(location, from, signal);
-      if (part === undefined) throw new Error(`there is no dump at ${location}`);
-      report(from + part.length);
-      if (part.length > 0) yield part;
-      if (part.length < MULTIPART_PART_BYTES) return;
+  const file = await open(join(staging, DUMP_FILE), "wx", 0o600);
+  async function* save(): AsyncGenerator<Buffer> {
+    let bytes = 0;
+    for await (
+      const chunk of unpackDump(downloadParts(store, location, signal), location, job.keys)
+    ) {
+      await file.writeFile(chunk);
+      report(bytes += chunk.length);
+      yield chunk;
     }
   }
-  const ending = new DumpEndCheck();
-  const file = await open(join(staging, DUMP_FILE), "wx", 0o600);
   try {
-    await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
-      for await (const chunk of text) {
-        ending.push(chunk);
-        await file.writeFile(chunk);
-      }
-    });
+    const completeness = new CompletenessCheck("required");
+    for await (const items of readItems(save())) for (const item of items) completeness.push(item);
+    completeness.end();
     await file.datasync();
   } catch (cause) {
-    const isGzipError = cause instanceof Error && "code" in cause && /^Z_/.test(String(cause.code));
-    throw isGzipError ? new Error(`the dump at ${location} is damaged`, { cause }) : cause;
+    throw cause instanceof DumpError
+      ? new Error(`cannot use ${location}: ${cause.message}`)
+      : cause;
   } finally {
     await file.close();
-  }
-  if (!ending.end()) {
-    throw new Error(`the dump at ${location} is incomplete: mysqldump's closing line is missing`);
   }
   return { type: "dump", location, output, commands: renderDumpLoadCommands(output) };
 }

@@ -1,6 +1,7 @@
 // `backup list`: lists the backups in a storage. It reads object listings, manifests and the
 // metadata of the binary log archive. It downloads no backup data, logs or dumps.
 
+import { ENCRYPTED_DUMP_SUFFIX, isDumpPath } from "../../api/backup/backup.ts";
 import {
   backupCatalogKey,
   parseBackupCatalogEntry,
@@ -67,7 +68,7 @@ export type ListedDump = {
   readonly location: string;
   readonly time: string | undefined;
   readonly storedBytes: number;
-  readonly encrypted: false;
+  readonly encrypted: boolean;
 };
 
 export type BackupInventory = {
@@ -87,7 +88,6 @@ type ObjectSizes = Map<string, number>;
 type BaseBackup = RecoveryBaseBackup & { readonly epoch?: string | undefined };
 type FindRecoveryWindow = (location: string, source: BaseBackup) => Promise<Partial<ListedBackup>>;
 
-export const DUMP_SUFFIX = ".sql.gz";
 const PATH_SEGMENT_PATTERN = "[\\w-][\\w.-]*";
 const CLUSTER_ROOT_PATTERN = `(?:${PATH_SEGMENT_PATTERN}/)*([a-z\\d-]+)\\.([a-z\\d-]+)\\.([\\w-]+)`;
 const CLUSTER_OBJECT_KEY = new RegExp(
@@ -114,9 +114,14 @@ export async function readBackupInventory(
   let listed = 0;
   for await (const { bytes, key } of store.list(prefix && `${prefix}/`, signal)) {
     report(listed += bytes);
-    if (key.endsWith(DUMP_SUFFIX)) {
-      const time = parseTimeFromName(/\.(\d{14})\.sql\.gz$/.exec(key)?.[1]);
-      dumps.push({ location: key, time, storedBytes: bytes, encrypted: false });
+    if (isDumpPath(key)) {
+      const time = parseTimeFromName(/\.(\d{14})\.sql\.\w+$/.exec(key)?.[1]);
+      dumps.push({
+        location: key,
+        time,
+        storedBytes: bytes,
+        encrypted: key.endsWith(ENCRYPTED_DUMP_SUFFIX),
+      });
     }
     const [, root, namespace = "", name = "", uid = "", folder, object = ""] =
       CLUSTER_OBJECT_KEY.exec(key) ?? [];

@@ -99,8 +99,10 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
             "Restore loses those values: take a physical Backup instead",
         );
       }
+      warnings.push(...(result.warnings ?? []).map((one) => one.replace(/\.$/, "")));
       const message = [`The backup is stored at ${location}${views}`, ...warnings].join(". ");
-      return { reason: "Stored", message, result };
+      const isInexact = [result.leftOut, result.lossyColumns, result.warnings].some(Boolean);
+      return { reason: "Stored", message, result, ...(isInexact && { hasWarning: true }) };
     }
   }
 }

@@ -2,7 +2,12 @@
 // of the members' version on a scratch volume. The backup program (src/backup) clones a member into
 // that server, stops it and uploads its files.
 
-import { type BackupSpec, isLogicalDump } from "../../api/backup/backup.ts";
+import {
+  type BackupSpec,
+  DUMP_SUFFIX,
+  ENCRYPTED_DUMP_SUFFIX,
+  isLogicalDump,
+} from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { clusterStorageRoot, transactionHistoryId } from "../../api/backup/log-archive.ts";
@@ -15,6 +20,7 @@ import {
   temporaryServerContainer,
 } from "../jobs/job-pod.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
+import { withoutRetryOfPermanentFailure } from "../jobs/restore-job.ts";
 import {
   containerWithBackupStorage,
   JOB_RESOURCES,
@@ -49,12 +55,14 @@ export function renderBackupJob(
   const unfitMembers = [...findUnfitMembers(cluster, reports).keys()];
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
-    return renderSingleContainerJob(metadata, template, {
+    // An older image rejects this flag. Without it, that image would store the dump unencrypted.
+    const encrypt = spec.encryptionKeySecret ? ["--encrypt", "true"] : [];
+    return withoutRetryOfPermanentFailure(renderSingleContainerJob(metadata, template, {
       name: BACKUP_CONTAINER,
-      args: ["backup", "dump", "--databases", JSON.stringify(databases), ...path],
+      args: ["backup", "dump", "--databases", JSON.stringify(databases), ...path, ...encrypt],
       storage: spec,
       unfitMembers,
-    });
+    }));
   }
   const program = (name: string, args: readonly string[]) =>
     containerWithBackupStorage(template, {
@@ -101,7 +109,8 @@ export function backupStoragePath(
   const prefix = storagePrefixOf(spec.storageProvider);
   if (isLogicalDump(spec)) {
     const unique = `${namespace}-${uid.slice(0, 8)}.${time.replace(/[TZ]/g, "")}`;
-    return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}.sql.gz`;
+    const suffix = spec.encryptionKeySecret ? ENCRYPTED_DUMP_SUFFIX : DUMP_SUFFIX;
+    return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}${suffix}`;
   }
   const root = clusterStorageRoot(prefix, cluster);
   return `${root}/backups/${time}-${uid.slice(0, 8)}`;

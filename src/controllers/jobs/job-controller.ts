@@ -42,6 +42,8 @@ export type ConditionAndEventForReason = readonly [
 export type JobPlan<R extends string> = {
   readonly reason: R | "ReconcileFailed";
   readonly message: string;
+  /** The work is complete, but the message says how its result differs from the original. */
+  readonly hasWarning?: boolean;
   readonly create?: Job;
   /** A patch to apply to the Cluster object in this reconcile. */
   readonly patch?: KubeWrite;
@@ -171,10 +173,10 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   const plan: P | JobPlan<R> = failure === undefined
     ? planned
     : { reason: "ReconcileFailed", message: describeError(failure.error) };
-  const { message, reason } = plan;
+  const { hasWarning = false, message, reason } = plan;
   const [active, eventType] = verdicts[reason];
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const conditions = conditionStatuses(active).map((one) => ({
+  const conditions = conditionStatuses(active, hasWarning).map((one) => ({
     ...one,
     reason,
     message,
@@ -192,7 +194,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
     await writeStatus(reconciler, { type, object, status: status as T["status"] }, signal);
     const previous = findCondition(before, "Complete");
     if (previous?.reason !== reason || previous.message !== message) {
-      recorder.emit(object, { type: eventType, reason, message });
+      recorder.emit(object, { type: hasWarning ? "Warning" : eventType, reason, message });
     }
   }
   if (failure !== undefined) throw failure.error;
@@ -206,6 +208,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
  */
 function conditionStatuses(
   active: ConditionAndEventForReason[0],
+  hasWarning: boolean,
 ): { type: BackupConditionType; status: Condition["status"] }[] {
   const all: [BackupConditionType, boolean][] = [
     ["Running", active === "Running"],
@@ -214,6 +217,7 @@ function conditionStatuses(
     ["Reconciling", active === "Running" || active === "waits"],
     ["Stalled", active === "Failed"],
   ];
+  if (hasWarning) all.push(["Warning", true]);
   return all.map(([type, isActive]) => ({ type, status: isActive ? "True" : "False" }));
 }
 

@@ -22,7 +22,9 @@ import type { Job } from "../../api/kinds.ts";
 import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import {
+  describeRenameProblem,
   NOTHING_WAS_LOADED,
+  parseLoadResult,
   type RestoreSpec,
   type RestoreStatus,
 } from "../../api/backup/restore.ts";
@@ -90,6 +92,10 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
   }
   const problem = describeRecoveryTargetProblem(spec.until, "spec.until");
   if (problem !== undefined) return refuse(`${problem}. Then ${RETRY_RESTORE_ADVICE}`);
+  const renaming = describeRenameProblem(spec.rename ?? []);
+  if (renaming !== undefined) {
+    return refuse(`spec.rename ${renaming}. Then ${RETRY_RESTORE_ADVICE}`);
+  }
   const next = beginOrWait(snapshot, spec);
   if (now - (parseTime(metadata.creationTimestamp) ?? 0) <= START_DEADLINE_MS) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
@@ -106,8 +112,12 @@ function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestoreP
       const message = `${what} is loading the dump${describeJobProblems(outcome)}`;
       return { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
-    case "succeeded":
-      return { reason: "Loaded", message: "The dump is fully loaded" };
+    case "succeeded": {
+      const { notes, warnings } = parseLoadResult(outcome.message ?? "");
+      const message = ["The dump is fully loaded", ...notes.map((one) => one.replace(/\.$/, ""))]
+        .join(". ");
+      return { reason: "Loaded", message, ...(warnings.length > 0 && { hasWarning: true }) };
+    }
     case "failed": {
       const { failure } = outcome;
       const risk = failure.includes(NOTHING_WAS_LOADED)
@@ -146,6 +156,11 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
     return { reason: "Refused", message: `${source}: ${describeIssues(backupSpec.issues)}` };
   }
   if (!isLogicalDump(backupSpec.spec)) {
+    if (spec.rename !== undefined) {
+      const message = `${source} is physical, so it replaces all data and cannot rename a ` +
+        "database: restore it into a new Cluster with spec.initFrom";
+      return { reason: "Refused", message };
+    }
     const moved = spec.until?.latest &&
       describeArchiveStorageChange(backup, snapshot.sourceCluster);
     if (moved) return { reason: "Refused", message: `${moved}. Then ${RETRY_RESTORE_ADVICE}` };
@@ -177,7 +192,14 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   );
   const job = renderSingleContainerJob(metadata, statefulSet.spec.template, {
     name: LOAD_CONTAINER,
-    args: ["backup", "load", "--path", outcome.location, ...sha256 ? ["--sha256", sha256] : []],
+    args: [
+      "backup",
+      "load",
+      "--path",
+      outcome.location,
+      ...sha256 ? ["--sha256", sha256] : [],
+      ...spec.rename ? ["--rename", JSON.stringify(spec.rename)] : [],
+    ],
     storage: backupSpec.spec,
   });
   // The Job is never deleted automatically. As long as it exists, the operator does not load the

@@ -9,6 +9,7 @@
 //     because a backup does not contain that schema. A replication filter skips the changes to the
 //     schema's tables, but does not cover views and routines.
 
+import { type Token, tokenize } from "../dump/lexer.ts";
 import type { QueryEvent } from "./events.ts";
 
 export type ScheduledEventName = { readonly schema: string; readonly name: string };
@@ -28,20 +29,6 @@ export type StatementWithSpecialReplayHandling = ScheduledEventChange | {
   readonly type: "ofOldGroup";
 };
 
-export type Token = {
-  /** The token in upper case, or "" if the token is quoted. */
-  readonly word: string;
-  readonly text: string;
-};
-
-/**
- * Matches one SQL token. The content of a versioned comment (one that starts with `/*!`) is treated
- * as SQL, whatever its version number. That is correct for a binary log, because the server
- * rewrites the versioned comments that it skipped into ordinary comments.
- */
-const SQL_TOKEN =
-  /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
-
 const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
 
 /**
@@ -50,25 +37,12 @@ const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
  */
 const MAX_TOKENS = 400;
 
-export function tokenize(sql: string, limit = MAX_TOKENS): Token[] {
-  const tokens: Token[] = [];
-  for (const [, quoted, bare] of sql.matchAll(SQL_TOKEN)) {
-    if (bare !== undefined) tokens.push({ word: bare.toUpperCase(), text: bare });
-    if (quoted !== undefined) {
-      const quote = quoted.charAt(0);
-      tokens.push({ word: "", text: quoted.slice(1, -1).replaceAll(quote + quote, quote) });
-    }
-    if (tokens.length === limit) break;
-  }
-  return tokens;
-}
-
 /** Returns undefined for a statement that needs no special handling. */
 export function classifyStatementForReplay(
   { schema, text }: QueryEvent,
 ): StatementWithSpecialReplayHandling | undefined {
   if (text === "BEGIN") return undefined;
-  const tokens = tokenize(text);
+  const tokens = tokenize(text, MAX_TOKENS);
   const verb = tokens.shift()?.word ?? "";
   if (verb === "GRANT" || verb === "REVOKE" || consumeWords(tokens, "USER")) {
     if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");

@@ -3,6 +3,7 @@
 // schema, and the applier needs its own tables in the schema `mysql`.
 // test/contract/replay-obstacles.test.ts compares these rules with a real applier.
 
+import { type Token, tokenize } from "../dump/lexer.ts";
 import type { Session } from "../session.ts";
 import type { QueryEvent } from "./events.ts";
 import type { BinlogTransaction } from "./file.ts";
@@ -12,8 +13,6 @@ import {
   consumeStatementHead,
   consumeWords,
   isRecoveryAccount,
-  type Token,
-  tokenize,
 } from "./logged-statements.ts";
 
 /** Why a transaction cannot be replayed. The texts are published, so they quote no statement. */
@@ -54,7 +53,7 @@ export function findReplayObstacle(
   const views = mayOpenViews(statement) ? metadataViews : [];
   if (views.length === 0 && !RELEVANT_WORDS.test(`${schema} ${text}`)) return undefined;
   if (classifyStatementForReplay(statement)?.type === "ofOldGroup") return undefined;
-  const tokens = tokenize(text, Infinity);
+  const tokens = tokenize(text);
   const namesView = tokens.some((token) => views.includes(token.text.toLowerCase()));
   const verb = tokens.shift()?.word ?? "";
   consumeStatementHead(tokens);

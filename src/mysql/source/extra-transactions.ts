@@ -4,6 +4,7 @@
 
 import { readExecutedGtids } from "../binlog/binary-logs.ts";
 import { readBinaryLogEvents } from "../binlog/listing.ts";
+import { maskSql } from "../dump/lexer.ts";
 import { gtidOfEvent, normaliseGtidSet } from "../replication/gtid.ts";
 import { GtidSet } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
@@ -16,7 +17,7 @@ export type ScanStart = {
 };
 
 const INTERNAL_TABLE = /^table_id: \d+ \((mysql|mysql_innodb_cluster_metadata\w*)\.[^.]+\)$/;
-const STATEMENT_PREFIX = /^(use `([^`]|``)*`; )?(\s|\/\*[^!][\s\S]*?\*\/)*/;
+const STATEMENT_PREFIX = /^(use `_*`;)?\s*/;
 const INTERNAL_STATEMENT =
   /^(BEGIN|COMMIT|FLUSH|ANALYZE|OPTIMIZE|GRANT|REVOKE|(CREATE|ALTER|DROP|RENAME)\s+(USER|ROLE)|SET\s+(PASSWORD|DEFAULT\s+ROLE))\b/i;
 /** Amazon RDS logs its heartbeat as a statement. */
@@ -26,7 +27,7 @@ const HEARTBEAT_STATEMENT = /^(INSERT|REPLACE) INTO mysql\.rds_\w+\s*\([\w, ]*\)
 export function changesApplicationData({ info, type }: { type: string; info: string }): boolean {
   if (type === "Table_map") return !INTERNAL_TABLE.test(info);
   if (type !== "Query") return false;
-  const statement = info.replace(STATEMENT_PREFIX, "");
+  const statement = maskSql(info).replace(STATEMENT_PREFIX, "");
   return !INTERNAL_STATEMENT.test(statement) && !HEARTBEAT_STATEMENT.test(statement);
 }
 

@@ -1,83 +1,125 @@
-// `kubectl mysql export`: dumps the application's databases from the primary into a file. The file
-// gets its name only after it has been read back.
+// `kubectl mysql export`: dumps the application's databases from the primary. A file gets its name
+// only after it has been read back.
 
-import { existsSync } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
-import { PassThrough, type Transform } from "node:stream";
+import { randomBytes } from "node:crypto";
+import { createReadStream, existsSync } from "node:fs";
+import { open, rename, rm } from "node:fs/promises";
+import process from "node:process";
 import { pipeline } from "node:stream/promises";
 import zlib from "node:zlib";
-import { CompletenessCheck } from "../../mysql/dump/completeness.ts";
-import { LOSSY_COLUMNS_SQL } from "../../mysql/dump/lossy-columns.ts";
-import { MYSQLDUMP_FLAGS } from "../../mysql/dump/mysqldump-flags.ts";
-import { DumpError } from "../../mysql/dump/statement-reader.ts";
-import { isSystemDatabase } from "./decide-statement.ts";
-import { readDumpFile } from "./dump-file.ts";
-import { type Members, queryLines, type TransferOptions } from "./members.ts";
+import { dumpDatabases } from "../../mysql/dump/dump.ts";
+import { DumpError } from "../../mysql/dump/error.ts";
+import { withDumpSession } from "../../mysql/dump/session.ts";
+import { decompress, through } from "../../mysql/dump/source/decode.ts";
+import { isSystemDatabase, listDatabases } from "../../mysql/dump/target.ts";
+import { SqlError } from "../../mysql/session.ts";
+import type { Members } from "./members.ts";
+import type { Progress } from "./progress.ts";
 
-/** Returns the report for the user. @throws DumpError, KubectlError */
-export async function exportDump(members: Members, options: TransferOptions): Promise<string> {
-  const { database, file } = options;
+export type ExportOptions = {
+  /** "-" stands for the standard output. */
+  readonly file: string;
+  readonly database?: readonly string[] | undefined;
+  readonly "allow-inexact"?: boolean | undefined;
+  readonly progress: Progress;
+};
+
+const OTHER_FORMAT = /\.(xz|lzma|lz4?|bz2?|br|zip|7z|rar|t[gbx]z|tar(\.\w+)?|csv|json|xml)$/i;
+
+/** Returns the report for the user. @throws DumpError */
+export async function exportDump(
+  { openPrimary }: Members,
+  options: ExportOptions,
+  signal: AbortSignal,
+): Promise<string> {
+  const { file, progress } = options;
+  const format = OTHER_FORMAT.exec(file)?.[0];
+  if (format !== undefined) {
+    throw new DumpError(
+      `export writes .sql, .gz or .zst, but not ${format}; for another compression, use a pipe: ` +
+        "kubectl mysql export CLUSTER - | xz > FILE",
+    );
+  }
+  if (file !== "-") assertUnused(file);
+  try {
+    const all = (await withDumpSession(openPrimary, listDatabases, signal)).filter((name) =>
+      !isSystemDatabase(name)
+    );
+    const databases = [...new Set(options.database ?? all)];
+    const unknown = databases.find((name) => !all.includes(name));
+    if (databases.length === 0 || unknown !== undefined) {
+      throw new DumpError(`the Cluster has no application database ${unknown ?? "to export"}`);
+    }
+    const { leftOut, warnings } = await dumpDatabases(openPrimary, {
+      databases,
+      allowsInexact: options["allow-inexact"] ?? false,
+      store: (chunks) =>
+        file === "-"
+          ? pipeline(chunks, process.stdout, { end: false, signal })
+          : writeFile(file, chunks, (...state) => {
+            signal.throwIfAborted();
+            progress(...state);
+          }),
+    }, signal);
+    return [
+      ...warnings.map((warning) => `Warning: ${warning}`),
+      ...leftOut.map((view) =>
+        `Warning: left out the view ${view}, whose tables or columns are gone.`
+      ),
+      `Exported ${databases.join(", ")} to ${
+        file === "-" ? "the standard output" : file
+      }. Accounts are not included.\n`,
+    ].join("\n");
+  } catch (error) {
+    if (signal.aborted) throw new DumpError("the export was interrupted");
+    const isExpected = error instanceof SqlError || error instanceof Error && "syscall" in error;
+    throw isExpected ? new DumpError(`the export failed: ${error.message}`) : error;
+  }
+}
+
+function assertUnused(file: string): void {
   if (existsSync(file)) {
     throw new DumpError(`${file} already exists; remove it or use another name`);
   }
-  const databases = (await queryLines(members, "SHOW DATABASES"))
-    .filter((name) => !isSystemDatabase(name) && name === (database ?? name));
-  if (databases.length === 0) {
-    throw new DumpError(`the Cluster has no application database ${database ?? "to export"}`);
+}
+
+function compress(file: string, chunks: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
+  const options = { chunkSize: 2 ** 18 };
+  if (/\.gz(ip)?$/i.test(file)) return through(chunks, zlib.createGzip(options));
+  return /\.zstd?$/i.test(file) ? through(chunks, zlib.createZstdCompress(options)) : chunks;
+}
+
+async function writeFile(
+  file: string,
+  chunks: AsyncIterable<Buffer>,
+  progress: Progress,
+): Promise<void> {
+  const checksums: number[] = [];
+  async function* measure(activity: string, source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let [bytes, checksum] = [0, 0];
+    for await (const chunk of source) {
+      progress(activity, bytes += chunk.length);
+      checksum = zlib.crc32(chunk, checksum);
+      yield chunk;
+    }
+    checksums.push(checksum);
   }
-  const warnings = (await queryLines(members, LOSSY_COLUMNS_SQL))
-    .filter((column) => databases.some((name) => column.startsWith(`${name}.`)))
-    .map((column) =>
-      `Warning: the definition of ${column} contains "?". If that stands for an emoji or another ` +
-      "four-byte character, correct it in the file, or an import loses those values.\n"
-    );
-  const partial = `${file}.partial`;
-  const handle = await open(partial, "wx", 0o600).catch((error: Error) => {
-    throw new DumpError(`cannot write the file: ${error.message}`);
-  });
+  // With a name of its own, the leftover of a killed export does not block the next one.
+  const partial = `${file}.${randomBytes(4).toString("hex")}.partial`;
+  const handle = await open(partial, "wx", 0o600);
   try {
-    await writeDump(members, { databases, handle }, options);
-    await readBack(partial, options);
+    await pipeline(
+      compress(file, measure("Exporting", chunks)),
+      handle.createWriteStream({ flush: true }),
+    );
+    const stored = createReadStream(partial, { highWaterMark: 2 ** 18 })
+      .iterator() as AsyncGenerator<Buffer>;
+    for await (const _ of measure("Checking", decompress(stored))) continue;
+    if (checksums[0] !== checksums[1]) throw new DumpError("the disk has changed the file");
+    assertUnused(file);
     await rename(partial, file);
   } finally {
     await handle.close();
     await rm(partial, { force: true });
   }
-  return warnings.join("") +
-    `Exported ${databases.join(", ")} to ${file}. Accounts are not included.\n`;
-}
-
-function createCompressor(file: string): Transform {
-  if (file.endsWith(".gz")) return zlib.createGzip();
-  return file.endsWith(".zst") ? zlib.createZstdCompress() : new PassThrough();
-}
-
-async function writeDump(
-  members: Members,
-  { databases, handle }: { readonly databases: readonly string[]; readonly handle: FileHandle },
-  { file, progress }: TransferOptions,
-): Promise<void> {
-  const program = members.startDump([...MYSQLDUMP_FLAGS, "--databases", "--", ...databases]);
-  async function* count(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    let bytes = 0;
-    for await (const chunk of chunks) {
-      progress("Exporting", bytes += chunk.length);
-      yield chunk;
-    }
-  }
-  const output = handle.createWriteStream({ flush: true });
-  await pipeline(program.stdout, count, createCompressor(file), output).catch((error: Error) => {
-    throw new DumpError(`cannot write the file: ${error.message}`);
-  });
-  const { code, stderr } = await program.end;
-  if (code !== 0) throw new DumpError(`the export failed: ${stderr.trim() || "it was killed"}`);
-}
-
-async function readBack(file: string, { progress }: TransferOptions): Promise<void> {
-  const check = new CompletenessCheck();
-  const onProgress = (bytes: number, total: number): void => progress("Checking", bytes, total);
-  for await (const items of readDumpFile(file, { onProgress })) {
-    for (const item of items) check.push(item);
-  }
-  if (!check.end()) throw new DumpError("the export failed: its output is not a dump");
 }

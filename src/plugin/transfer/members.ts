@@ -1,101 +1,77 @@
-// Starts mysql and mysqldump against a Cluster's members, through `kubectl exec`.
+// Opens SQL sessions to a Cluster's members. Each goes through `kubectl exec`, so it needs no more
+// permissions than `kubectl mysql connect`, and TLS reaches from the plugin to mysqld.
 
-import { text } from "node:stream/consumers";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { podName, primaryServiceName } from "../../api/names.ts";
-import { DumpError } from "../../mysql/dump/statement-reader.ts";
-import type { StreamingProcess } from "../../mysql/pipe.ts";
-import { NO_QUERY_LIMITS_FLAG } from "../../mysql/query-limits.ts";
+import { systemClock } from "../../base/clock.ts";
+import { Secret } from "../../base/secret.ts";
+import { DumpError } from "../../mysql/dump/error.ts";
+import { type OpenSession, STATEMENT_TIMEOUT_MS } from "../../mysql/dump/session.ts";
+import { openSession, type Session } from "../../mysql/session.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { findOnlinePod, prepareMysqlClient, readRootLogin } from "../mysql-client.ts";
-import type { Progress } from "./progress.ts";
+import { findOnlinePod, readRootPassword } from "../mysql-client.ts";
+
+export type Members = {
+  /** Every member that the Cluster should have. */
+  readonly all: readonly {
+    readonly name: string;
+    readonly isOnline: boolean;
+    readonly open: OpenSession;
+  }[];
+  /** Connects to the member that was the primary at the first call. */
+  readonly openPrimary: OpenSession;
+};
 
 /** The API server applies this default to a Cluster that has a spec. */
 const DEFAULT_MEMBERS = 3;
+const PORT = 3306;
+/** Copies bytes in both directions, and ends as soon as either side closes. */
+const TUNNEL_SCRIPT = `exec 3<>"/dev/tcp/$1/${PORT}" 4<&0 || exit; ` +
+  "cat <&3 & cat <&4 >&3 & wait -n; kill $(jobs -p) 2>/dev/null; wait";
 
-export interface Members {
-  /** Every member that the Cluster should have. */
-  list(): readonly { readonly name: string; readonly isOnline: boolean }[];
-  /** Starts mysql as root, connected to the named member or else to the primary. */
-  startClient(flags: readonly string[], member?: string): StreamingProcess;
-  /** Starts mysqldump as root, connected to the primary. */
-  startDump(flags: readonly string[]): StreamingProcess;
-}
-
-export type TransferOptions = {
-  readonly file: string;
-  readonly database: string | undefined;
-  readonly definer: string | undefined;
-  readonly progress: Progress;
-};
-
-export const CLIENT_FLAGS: readonly string[] = [
-  // Passes every byte unchanged, and disables the client's commands that run programs or read files.
-  "--binary-mode",
-  "--local-infile=0",
-  "--comments",
-  "--skip-force",
-  "--skip-reconnect",
-  "--connect-timeout=30",
-  "--max-allowed-packet=1G",
-  "--batch",
-  "--raw",
-  "--skip-column-names",
-  NO_QUERY_LIMITS_FLAG,
-];
-
-export function connectThroughKubectl(kubectl: Kubectl, getCluster: () => Cluster): Members {
-  const noMemberOnline = ({ metadata: { name } }: Cluster): DumpError =>
-    new DumpError(`no member of ${name} is ONLINE; run kubectl mysql status ${name}`);
+/** @throws DumpError, KubectlError */
+export function connectThroughKubectl(kubectl: Kubectl, cluster: Cluster): Members {
+  const { metadata: { name }, spec, status } = cluster;
+  const onlinePod = findOnlinePod(cluster);
+  if (onlinePod === undefined) {
+    throw new DumpError(`no member of ${name} is ONLINE; run kubectl mysql status ${name}`);
+  }
+  const login = { user: "root", password: new Secret(readRootPassword(kubectl, cluster)) };
+  const open = (pod: string, host = `${pod}.${name}`): Promise<Session> =>
+    openSession({
+      server: { host, port: PORT },
+      login,
+      clock: systemClock,
+      connectTimeoutMs: 60_000,
+      queryTimeoutMs: STATEMENT_TIMEOUT_MS,
+      isBinary: true,
+      tunnel: () =>
+        kubectl.openStream([
+          "exec",
+          "--stdin",
+          pod,
+          "--container=mysql",
+          "--",
+          "bash",
+          "-c",
+          TUNNEL_SCRIPT,
+          "bash",
+          host,
+        ]),
+    });
+  let primary: string | undefined;
   return {
-    list() {
-      const { metadata, spec, status } = getCluster();
-      return Array.from({ length: spec?.members ?? DEFAULT_MEMBERS }, (_, ordinal) => {
-        const name = podName(metadata.name, ordinal);
-        const instance = status?.instances?.find((candidate) => candidate.name === name);
-        return { name, isOnline: instance?.state === "Online" };
-      });
-    },
-    startClient(flags, member) {
-      const cluster = getCluster();
-      const args = prepareMysqlClient(kubectl, cluster, { flags, member });
-      if (args === undefined) throw noMemberOnline(cluster);
-      return kubectl.start(args, /^ERROR \d+/);
-    },
-    startDump(flags) {
-      const cluster = getCluster();
-      const pod = findOnlinePod(cluster);
-      if (pod === undefined) throw noMemberOnline(cluster);
-      const login = readRootLogin(kubectl, cluster);
-      // The operator's image always has mysqldump, but a server image may lack it.
-      const program = kubectl.start([
-        ...["exec", "--stdin", pod, "--container=agent", "--", "mysqldump"],
-        ...[
-          "--defaults-file=/dev/stdin",
-          `--host=${primaryServiceName(cluster.metadata.name)}`,
-          ...flags,
-        ],
-      ]);
-      sendInput(program, login);
-      return program;
+    all: Array.from({ length: spec?.members ?? DEFAULT_MEMBERS }, (_, ordinal) => {
+      const pod = podName(name, ordinal);
+      const instance = status?.instances?.find((candidate) => candidate.name === pod);
+      return { name: pod, isOnline: instance?.state === "Online", open: () => open(pod) };
+    }),
+    async openPrimary() {
+      if (primary !== undefined) return await open(primary);
+      const session = await open(onlinePod, primaryServiceName(name));
+      const [row] = await session.query("SELECT SUBSTRING_INDEX(@@report_host, '.', 1) pod");
+      primary = String(row?.pod);
+      return session;
     },
   };
-}
-
-/** Runs a query with a small result, and returns one line for each row. @throws DumpError */
-export async function queryLines(
-  members: Members,
-  sql: string,
-  member?: string,
-): Promise<string[]> {
-  const client = members.startClient(CLIENT_FLAGS, member);
-  sendInput(client, `${sql};\n`);
-  const [output, { code, stderr }] = await Promise.all([text(client.stdout), client.end]);
-  if (code !== 0) throw new DumpError(stderr.trim() || "the mysql client was killed");
-  return output.split("\n").filter((line) => line !== "");
-}
-
-function sendInput({ stdin }: StreamingProcess, input: string): void {
-  stdin.on("error", () => {}); // The exit code reports a program that ended without reading.
-  stdin.end(input);
 }

@@ -84,22 +84,27 @@ t.test("a disturbed dump fails, and the next attempt starts over", LIMIT, async 
     root,
     "INSERT INTO shop.big (body) SELECT REPEAT(RANDOM_BYTES(1000), 700) FROM shop.people",
     "INSERT INTO shop.exact (j) VALUES (JSON_ARRAY(1.50))",
+    "SET lc_time_names = de_DE",
+    "CREATE TABLE shop.aged (d DATE PRIMARY KEY, m TEXT AS (MONTHNAME(d)) STORED)",
+    "INSERT INTO shop.aged (d) VALUES ('2024-05-01')",
     "GRANT INSERT ON shop.tocks TO buyer",
     "DROP TABLE shop.tocks",
     "INSTALL PLUGIN clone SONAME 'mysql_clone.so'",
     "GRANT BACKUP_ADMIN ON *.* TO mover",
     "SET GLOBAL character_set_server = latin1",
   );
+  await t.rejects(pod.copy(request), /`aged`\.`m`.*allowInexact/);
+  await pod.retry();
   const before = process.resourceUsage().maxRSS;
-  await pod.copy(request);
+  await pod.copy(requestFor(server, { allowInexact: true }));
   const growthMb = (process.resourceUsage().maxRSS - before) / 1024;
   t.ok(growthMb < 200, `700 MB were copied with ${growthMb} MB more memory`);
-  t.strictSame(pod.report?.changedColumns, ["`shop`.`exact`.`j`"]);
+  t.strictSame(pod.report?.changedColumns, ["`shop`.`aged`.`m`"]);
   t.match(pod.report?.warnings.slice(-3), [
     /method is Dump.*latin1/,
+    /changes the values/,
     /Not copied: GRANT INSERT/,
-    /JSON column/,
   ]);
-  const sql = "CHECKSUM TABLE shop.big";
+  const sql = "CHECKSUM TABLE shop.big, shop.exact";
   t.strictSame(await (await pod.takeOver(t)).query(sql), await server.query(sql));
 });

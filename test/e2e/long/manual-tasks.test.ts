@@ -107,6 +107,7 @@ t.test("connect an application, and import data", async (t) => {
   t.match(output, /confirmed on main-0, main-1, main-2/);
   const file = { "shop.sql.gz": join(home, "shop.sql.gz") };
   t.match(await follow("deploy/docs/import.md#export", file), /Exported shop to/);
+  t.match(await follow("deploy/docs/import.md#load-under-another-name", file), /their checksums/);
 });
 
 t.test("change a running Cluster", async (t) => {

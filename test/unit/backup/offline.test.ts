@@ -208,7 +208,7 @@ t.test("a failed extraction names its cause and leaves nothing", async (t) => {
     [[DUMP, "--until=latest"], /leave out --until/],
     [["none.sql.gz"], /no dump at/],
     [["half.sql.gz"], /is incomplete/],
-    [["cut.sql.gz"], /is damaged/],
+    [["cut.sql.gz"], /truncated or damaged/],
   ];
   for (const [args, cause] of rows) {
     await t.rejects(extract(...args), cause);

@@ -45,8 +45,8 @@ t.test("status shows the cost of a Promote plan", async (t) => {
 });
 
 t.test("import refuses a standby before it connects", async (t) => {
-  t.match(
-    await run("import", { status: { replica } }),
+  await t.rejects(
+    run("import", { status: { replica } }),
     /read-only standby.*\nNothing was imported/,
   );
 });

@@ -7,7 +7,9 @@ import type { WantedUser } from "../../../api/agent/applications.ts";
 import { describeError } from "../../../base/errors.ts";
 import { shortHash } from "../../../base/hash.ts";
 import type { AccountRecord } from "../../../mysql/applications/read-accounts.ts";
-import { DumpError, type DumpItem, StatementReader } from "../../../mysql/dump/statement-reader.ts";
+import { fromBinaryText } from "../../../mysql/binary-text.ts";
+import { DumpError } from "../../../mysql/dump/error.ts";
+import { StatementReader } from "../../../mysql/dump/source/statement-reader.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
@@ -19,6 +21,8 @@ export type InitSqlOptions = ContextFields<"clock" | "log"> & SiteRoleOption & {
   readonly references: Pick<ApplicationReferences, "readPassword" | "readScript">;
   readonly openAs: (login: Login) => Promise<Session>;
 };
+
+type Statement = { readonly sql: string; readonly place: string };
 
 const DONE = "done";
 /** Other Databases and Users wait while a script runs. */
@@ -70,17 +74,16 @@ export class InitSqlRunner {
     log.info("ran a User's init SQL", { user: user.object });
   }
 
-  async #run(session: Session, user: WantedUser, statements: readonly DumpItem[]): Promise<void> {
+  async #run(session: Session, user: WantedUser, statements: readonly Statement[]): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + TIME_LIMIT_MS;
     // Without the COMMIT, a transaction that the script leaves open would be lost silently.
-    const commit = { text: "COMMIT", line: statements.at(-1)?.line ?? 1 };
-    for (const { line, text } of [...statements, commit]) {
-      const sql = Buffer.from(text, "latin1").toString();
+    const commit = { sql: "COMMIT", place: statements.at(-1)?.place ?? "line 1" };
+    for (const { place, sql } of [...statements, commit]) {
       await session.query(sql, [], Math.max(deadline - clock.monotonic(), 1)).catch((error) => {
         // The message of a syntax error quotes the script.
         const cause = sqlErrno(error) === ER_PARSE_ERROR ? "syntax error" : describeError(error);
-        this.#causes.set(user.uid, `failed in line ${line}: ${cause}`);
+        this.#causes.set(user.uid, `failed in ${place}: ${cause}`);
         throw this.#failure(user);
       });
     }
@@ -93,21 +96,17 @@ export class InitSqlRunner {
   }
 }
 
-/** As in the mysql client, the last statement needs no semicolon. @throws EntryError */
-function splitScript(script: string): DumpItem[] {
-  const statements = readStatements(script);
-  const retried = statements instanceof DumpError ? readStatements(`${script}\n;`) : statements;
-  if (!(retried instanceof DumpError)) return retried;
-  throw new EntryError("InitSqlFailed", `The init SQL was not run: ${retried.message}`);
-}
-
-function readStatements(script: string): DumpItem[] | DumpError {
+/** @throws EntryError */
+function splitScript(script: string): Statement[] {
   const reader = new StatementReader();
   try {
-    const items = [...reader.push(Buffer.from(script)), ...reader.end()];
-    return items.filter(({ kind }) => kind === "statement");
+    return [...reader.push(Buffer.from(script)), ...reader.end()].flatMap((item) => {
+      const { kind, place } = item;
+      if (kind === "source") throw new DumpError('"source" is not SQL', place);
+      return kind === "statement" ? [{ sql: fromBinaryText(item.sql.text), place }] : [];
+    });
   } catch (error) {
-    if (error instanceof DumpError) return error;
-    throw error;
+    if (!(error instanceof DumpError)) throw error;
+    throw new EntryError("InitSqlFailed", `The init SQL was not run: ${error.message}`);
   }
 }

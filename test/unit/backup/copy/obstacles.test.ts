@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { formatAddress } from "../../../../src/backup/copy/check.ts";
-import type { Definition } from "../../../../src/backup/copy/definitions.ts";
+import type { Definition } from "../../../../src/mysql/dump/write/definitions.ts";
 import type { ServerFacts, SourceFacts } from "../../../../src/backup/copy/facts.ts";
 import {
   classifyClusterClone,

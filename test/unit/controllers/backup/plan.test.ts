@@ -96,11 +96,6 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
       },
     ],
     [
-      "an encrypted dump",
-      snapshot({ backup: aDump("a", { encryptionKeySecret: { name: "k" } }) }),
-      { reason: "InvalidSpec", message: /dumps cannot be encrypted/ },
-    ],
-    [
       "a dump that leaves out an unreadable view",
       ran("complete", [
         aTry("backup", 2, [0, renderBackupResult({ ...result, leftOut: ["a.v"] })]),
@@ -113,6 +108,16 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
         aTry("backup", 2, [0, renderBackupResult({ ...result, lossyColumns: ["a.t.c"] })]),
       ]),
       { reason: "Stored", message: /such as a\.t\.c .* take a physical Backup/ },
+    ],
+    [
+      "a dump is not exact",
+      ran("complete", [
+        aTry("backup", 2, [
+          0,
+          renderBackupResult({ ...result, warnings: Array(900).fill("Column a.") }),
+        ]),
+      ]),
+      { reason: "Stored", message: /Column a\. The Job's log lists 734 more$/ },
     ],
     ["its Job runs", ran("running", [aTry("backup", 1)]), {
       reason: "Running",
@@ -193,6 +198,11 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
     const seen = { reason: plan.reason, create: plan.create?.metadata.name };
     t.strictSame(seen, { reason: expected.reason, create: expected.create }, name);
     t.match(plan.message, expected.message, name);
+    t.equal(
+      plan.hasWarning ?? false,
+      /without the views|such as|Column a/.test(plan.message),
+      name,
+    );
   }
 });
 
@@ -351,4 +361,11 @@ t.test("a Backup reports doubts about the data that its Job has copied", async (
     reason: "Stored",
     message: /An older image took it without checking the GTIDs of main-1/,
   });
+});
+
+t.test("an encrypted dump has its own suffix, and a flag that older images reject", async (t) => {
+  const { create } = planBackup(
+    snapshot({ backup: aDump("a", { encryptionKeySecret: { name: "k" } }) }),
+  );
+  t.match(create?.spec.template.spec.containers?.[0]?.args?.join(" "), /\.sql\.enc --encrypt true/);
 });

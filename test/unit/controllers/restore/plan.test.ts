@@ -140,7 +140,7 @@ t.test("isFinishedOrDeleting() is true for a complete, failed or deleted Restore
 t.test("the Job gets the hash that the Backup recorded", async (t) => {
   const backup = aBackup({ ...holds("Complete"), sha256: "ab" });
   const { create } = planRestore(snapshot({ backup }), Date.parse(MADE));
-  t.match(create?.spec.template?.spec?.containers[0]?.args?.join(" "), " --sha256 ab ");
+  t.match(create?.spec.template?.spec?.containers?.[0]?.args?.join(" "), " --sha256 ab ");
 });
 
 t.test("a dump is loaded only into an active Cluster that is not being demoted", async (t) => {
@@ -162,4 +162,30 @@ t.test("a dump is loaded only into an active Cluster that is not being demoted",
     const plan = planRestore(snapshot({ cluster }), Date.parse(MADE));
     t.strictSame([plan.reason, plan.create !== undefined], [reason, reason === "Running"]);
   }
+});
+
+t.test("a rename reaches the Job, or is refused", async (t) => {
+  const plan = (to: string, more = {}) =>
+    planRestore(
+      snapshot({ restore: aRestore({ rename: [{ from: "a", to }] }), ...more }),
+      Date.parse(MADE),
+    );
+  t.match(
+    plan("b").create?.spec.template.spec.containers[0]?.args?.join(" "),
+    '--rename [{"from":"a","to":"b"}]',
+  );
+  t.match(plan("mysql"), { reason: "Refused", message: /spec\.rename must name/ });
+  const { backup } = snapshot();
+  const physical = { ...backup, spec: { ...backup?.spec, executor: { physical: {} } } };
+  t.match(plan("b", { backup: physical }), { reason: "Refused", message: /cannot rename/ });
+});
+
+t.test("the notes of a load are in the message, and a warning sets its condition", async (t) => {
+  const plan = (notes: string) =>
+    planRestore(
+      snapshot({ jobs: [aJob("back-load", "complete")], pods: [aTry("load", 1, [0, notes])] }),
+      0,
+    );
+  t.strictSame(plan("Kept a."), { reason: "Loaded", message: "The dump is fully loaded. Kept a" });
+  t.match(plan("Warning: b.\nKept a."), { hasWarning: true, message: /Warning: b\. Kept a$/ });
 });

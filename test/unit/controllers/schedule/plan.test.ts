@@ -100,12 +100,12 @@ t.test("planSchedule() creates due backups, restore tests and removals, and repo
     ],
     ["an invalid cron expression", { spec: { schedule: "soon" } }, [], "InvalidSpec"],
     [
-      "mysqldump",
+      "a dump of a system database",
       {
         spec: {
           backupTemplate: {
             ...backupTemplate,
-            executor: { mysqldump: { databases: [{ name: "a" }] } },
+            executor: { mysqldump: { databases: [{ name: "mysql" }] } },
           },
         },
       },

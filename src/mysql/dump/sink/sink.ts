@@ -1,0 +1,224 @@
+// Runs the steps of a load in one session, and verifies the result.
+
+import { type Session, sqlErrno } from "../../session.ts";
+import type { CheckedDump } from "../check/check.ts";
+import { buildChecksumQuery, STAGING_TABLE } from "../checksum.ts";
+import { DumpError } from "../error.ts";
+import {
+  ADDED_KEY_NAMES,
+  conflictsWithAddedKey,
+  decideKeyRemoval,
+  describeCounterKey,
+} from "../rewrite/keys.ts";
+import { describeNames, Tally } from "../rewrite/report.ts";
+import type { Statement, Step, Verification } from "../rewrite/rewriter.ts";
+import { queryText } from "../session.ts";
+import { NAME, pattern, quoteName } from "../sql-text.ts";
+import { parseSubject } from "../syntax.ts";
+import { keyOf } from "../target.ts";
+import { Sender } from "./sender.ts";
+import { describeChange, isInvalidText } from "./warnings.ts";
+
+export type SinkOptions = Pick<CheckedDump, "target" | "replaced" | "checksummed"> & {
+  /** Fails at the first value that the server changes or skips. */
+  readonly isStrict?: boolean;
+  /** Runs before the second attempt to create a view, which may need its definer's grants. */
+  readonly onViewRefused?: () => Promise<void>;
+};
+
+export type LoadReport = {
+  readonly statements: number;
+  /** The number of tables that match their checksums. */
+  readonly verified: number;
+  readonly notes: readonly string[];
+  /** What is wrong, although the load has reached the end of the dump. */
+  readonly failures: readonly string[];
+  /** What the server has executed after the load. */
+  readonly gtids: string;
+};
+
+/** A name is taken, or a foreign key does not fit a table that has yet to be replaced. */
+const CONFLICT_ERRORS = [1050, 1359, 1822, 1826, 3734, 3780, 3822, 6125];
+/** A view's database, column, table, function or definer is missing. */
+const VIEW_ERRORS = [1049, 1054, 1142, 1143, 1146, 1305, 1356, 1370, 1449];
+const ER_TABLESPACE_EXISTS = 1813;
+const ADDED_KEYS_SQL = `SELECT TABLE_SCHEMA db, TABLE_NAME name FROM information_schema.COLUMNS
+  WHERE COLUMN_NAME IN (?, ?) AND COLUMN_KEY = 'PRI' AND EXTRA LIKE '%INVISIBLE%' ORDER BY 1, 2`;
+
+export class Sink {
+  readonly #session: Session;
+  readonly #options: SinkOptions;
+  readonly #sender: Sender;
+  readonly #notes = new Tally();
+  readonly #failures = new Tally();
+  /** The live tables and views that the dump has yet to replace. */
+  readonly #outdated: Set<string>;
+  /** The tables that the dump has created, except those that bring a generated key. */
+  readonly #created = new Set<string>();
+  #statements = 0;
+  #verified = 0;
+
+  constructor(session: Session, options: SinkOptions) {
+    this.#session = session;
+    this.#options = options;
+    this.#outdated = new Set(options.replaced);
+    this.#sender = new Sender(
+      session,
+      options.target.maxAllowedPacket,
+      (code, text, { key, place }) => {
+        // The exact value can need a warning, as the invalid value of an ENUM does.
+        const change = options.checksummed.has(key) || key.endsWith(`.${STAGING_TABLE}`)
+          ? undefined
+          : describeChange(code, text, key);
+        if (change !== undefined) this.#reportChange(change, place);
+      },
+    );
+  }
+
+  /** @throws DumpError, SqlError */
+  async run(step: Step): Promise<void> {
+    if ("checksum" in step) return await this.#verify(step);
+    this.#statements++;
+    if (step.action === "ALTER TABLE") await this.#alterTable(step);
+    else if (/^CREATE (TABLE|VIEW|TRIGGER)$/.test(step.action)) await this.#create(step);
+    else await this.#sender.send(step);
+  }
+
+  /** @throws DumpError, SqlError */
+  async end(): Promise<LoadReport> {
+    const session = this.#session;
+    await this.#sender.finish();
+    const [state] = await queryText(
+      session,
+      `COMMIT; UNLOCK TABLES; SET NAMES utf8mb4, sql_select_limit = 18446744073709551615;
+       SELECT @@sql_log_bin isLogged, @@GLOBAL.gtid_executed gtids`,
+    );
+    const failures = this.#failures.describe();
+    if (state?.isLogged !== "1") {
+      failures.push(
+        "The dump turned off sql_log_bin indirectly, so some data is on the primary only; " +
+          "remove that statement and load it again.",
+      );
+    }
+    const notes = this.#notes.describe();
+    const keyed =
+      (this.#created.size === 0 ? [] : await session.query(ADDED_KEYS_SQL, ADDED_KEY_NAMES))
+        .map(({ db, name }) => keyOf(this.#options.target, db, name))
+        .filter((key) => this.#created.has(key));
+    if (keyed.length > 0) {
+      notes.push(`Added the invisible primary key my_row_id to ${describeNames(keyed)}.`);
+    }
+    const gtids = state?.gtids ?? "";
+    return { statements: this.#statements, verified: this.#verified, notes, failures, gtids };
+  }
+
+  #reportChange(change: string, place: string): void {
+    if (this.#options.isStrict) throw new DumpError(`${change}, which --strict forbids`, place);
+    if (!isInvalidText(change)) return this.#notes.add(`Warning: ${change}`, place);
+    this.#failures.add(`Check that the file's encoding matches its SET NAMES: ${change}`, place);
+  }
+
+  async #runAlone(statement: Statement): Promise<void> {
+    await this.#sender.send(statement);
+    await this.#sender.finish();
+  }
+
+  /** Returns the error if it is one of `expected`. */
+  async #attempt(statement: Statement, expected: number[]): Promise<DumpError | undefined> {
+    try {
+      return void await this.#runAlone(statement);
+    } catch (error) {
+      if (error instanceof DumpError && expected.includes(error.errno ?? 0)) return error;
+      throw error;
+    }
+  }
+
+  async #create(statement: Statement): Promise<void> {
+    const { action, key, place, sql } = statement;
+    await this.#sender.finish();
+    if (action === "CREATE TABLE") {
+      if (!sql.text.includes(`\`${ADDED_KEY_NAMES[0]}\``)) this.#created.add(key);
+      await this.#createTablespaces(statement);
+    }
+    if (this.#options.replaced === undefined) return await this.#runAlone(statement);
+    if (action !== "CREATE VIEW") {
+      if (await this.#attempt(statement, CONFLICT_ERRORS)) {
+        await this.#dropOutdated();
+        await this.#runAlone(statement);
+      }
+    } else if (await this.#attempt(statement, VIEW_ERRORS)) {
+      await this.#options.onViewRefused?.();
+      // A view on something outside the dump must not keep the rest from being loaded.
+      const cause = (await this.#attempt(statement, VIEW_ERRORS))?.message.slice(place.length);
+      if (cause !== undefined) this.#failures.add(`The view ${key} is missing${cause}`, place);
+    }
+    if (action !== "CREATE TRIGGER") this.#outdated.delete(key);
+  }
+
+  async #createTablespaces({ sql }: Statement): Promise<void> {
+    for (const { parts: [, name] } of sql.findAll(pattern`\)\s*TABLESPACE[\s=]+(${NAME})`)) {
+      if (name?.name.startsWith("innodb_")) continue;
+      await queryText(this.#session, `CREATE TABLESPACE ${name?.text}`).catch((error) => {
+        if (sqlErrno(error) !== ER_TABLESPACE_EXISTS) throw error;
+      });
+    }
+  }
+
+  /** This waits for a conflict, so that any other failure leaves the later tables as they were. */
+  async #dropOutdated(): Promise<void> {
+    for (const key of this.#outdated) {
+      const live = this.#options.target.tables.get(key);
+      if (live === undefined) continue;
+      await queryText(
+        this.#session,
+        `DROP ${live.kind} IF EXISTS ${quoteName(live.database, live.name)}`,
+      );
+    }
+    this.#outdated.clear();
+  }
+
+  /** phpMyAdmin and others add a table's own key after its rows. */
+  async #alterTable(statement: Statement): Promise<void> {
+    const { sql } = statement;
+    const { end, start } = parseSubject(sql);
+    if (!conflictsWithAddedKey(sql.slice(end))) return await this.#sender.send(statement);
+    await this.#sender.finish();
+    // If the table is missing, the statement itself reports that.
+    const keys = await queryText(this.#session, `SHOW KEYS FROM ${sql.text.slice(start, end)}`)
+      .catch(() => []);
+    const removal = decideKeyRemoval(sql.slice(end), keys);
+    if (removal === undefined) return await this.#sender.send(statement);
+    if (removal.includes("ADD PRIMARY")) {
+      this.#notes.add(describeCounterKey(statement.key), statement.place);
+    }
+    await this.#session.query("SET sql_generate_invisible_primary_key = OFF");
+    await this.#runAlone({ ...statement, sql: sql.splice(end, end, ` ${removal}, `) });
+    await this.#session.query("SET sql_generate_invisible_primary_key = ON");
+  }
+
+  async #verify({ checksum, key, place }: Verification): Promise<void> {
+    await this.#sender.finish();
+    let [rows, ...sums]: number[] = [];
+    try {
+      for await (const { rows: [row] } of this.#session.stream(buildChecksumQuery(checksum))) {
+        if (row !== undefined) [rows, ...sums] = row.map(Number);
+      }
+    } catch (error) {
+      if (sqlErrno(error) === undefined) throw error;
+      return this.#failures.add(`${key} cannot be verified: ${(error as Error).message}`, place);
+    }
+    const changed: string[] = [];
+    for (const [at, [name, , sum]] of checksum.columns.entries()) {
+      if (sum === null) this.#reportChange(`the dump lacks exact values for ${key}.${name}`, place);
+      else if (sum !== sums[at]) changed.push(name);
+    }
+    if (rows !== checksum.rows) {
+      this.#failures.add(
+        `${key} has ${rows} rows, but its checksum counts ${checksum.rows}`,
+        place,
+      );
+    } else if (changed.length > 0) {
+      this.#failures.add(`${key} differs from its checksum in ${describeNames(changed)}`, place);
+    } else this.#verified++;
+  }
+}

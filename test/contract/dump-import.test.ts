@@ -1,0 +1,315 @@
+// What an import makes of ordinary files, on a real group. e2e/import.test.ts covers kubectl.
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
+import t from "tap";
+import type { ImportFlags } from "../../src/plugin/transfer/import.ts";
+import * as forms from "../e2e/dump-forms.ts";
+import { safety } from "../safety.ts";
+import { openDumpStage } from "./dump-stage.ts";
+
+t.setTimeout(600_000);
+const { folder, importFile, importText, members, mysql, progressLines, stage } =
+  await openDumpStage(t, 13_950, 2);
+const SHOP = { database: ["shop"] };
+const ITEM = "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(4));";
+const KEY =
+  "SELECT GROUP_CONCAT(COLUMN_NAME ORDER BY ORDINAL_POSITION) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'shop' AND COLUMN_KEY = 'PRI';";
+const NO_ADDED_KEY = /^(?![^]*my_row_id)/;
+const reset = () => mysql("DROP DATABASE IF EXISTS shop");
+const executed = () => mysql("SELECT @@gtid_executed");
+/** Reads from the secondary without waiting, because an import has waited for it. */
+const read = async (sql: string) =>
+  (await mysql(`USE shop; ${sql}`, `-P${stage.server(4102).port}`)).replaceAll("\t", " ")
+    .replaceAll("\n", "|");
+
+type Case = { sql: string; rows: string; query?: string; report?: RegExp; flags?: ImportFlags };
+
+const CASES: Record<string, Case> = {
+  "--database keeps the file's collation": {
+    sql: `SELECT 'start'; CREATE DATABASE IF NOT EXISTS shop COLLATE utf8mb4_bin; USE shop;
+      CREATE TABLE t (name VARCHAR(9) PRIMARY KEY); REPLACE INTO t VALUES ('ab'), ('AB');`,
+    rows: "AB|ab",
+  },
+  "--database with a plain CREATE DATABASE": {
+    sql: `DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; ${ITEM} INSERT t VALUES (1, 'a');`,
+    rows: "1 a",
+  },
+  "a transaction in a DELIMITER block": {
+    sql:
+      `${ITEM}\nDELIMITER //\nSTART TRANSACTION; INSERT t VALUES (1, 'a'); INSERT t VALUES (2, 'b'); COMMIT//`,
+    rows: "1 a|2 b",
+  },
+  "skipped statements around a program in a DELIMITER block": {
+    sql: `${ITEM}\nDELIMITER //\nSET GLOBAL max_connections = 7;
+      CREATE PROCEDURE p () BEGIN IF 1 THEN INSERT t VALUES (1, 'a'); END IF; SELECT 1; END;
+      SET sql_log_bin = 0; CALL p()//`,
+    rows: "1 a",
+    report: /server-wide.*line 3[^]*SQL_LOG_BIN.*line 5/,
+  },
+  "AUTO_INCREMENT in a unique key": {
+    sql:
+      "CREATE TABLE t (id INT NOT NULL AUTO_INCREMENT, v INT NOT NULL, UNIQUE (id, v)); REPLACE t VALUES (1, 1), (1, 2); INSERT t VALUES (1, 3);",
+    rows: "1 1|1 2|1 3",
+    report: NO_ADDED_KEY,
+  },
+  "AUTO_INCREMENT without a unique key": {
+    sql: "CREATE TABLE t (id INT AUTO_INCREMENT, KEY (id)); INSERT t VALUES (1), (NULL);",
+    rows: "1|2",
+    report: /AUTO_INCREMENT column of shop\.t its primary key/,
+  },
+  "AUTO_INCREMENT added later": {
+    sql:
+      "CREATE TABLE t (id INT NOT NULL, KEY (id)); INSERT t VALUES (1); ALTER TABLE t MODIFY id INT NOT NULL AUTO_INCREMENT;",
+    query: KEY,
+    rows: "id",
+    report: /AUTO_INCREMENT column of shop\.t its primary key/,
+  },
+  "a partitioned table without a key": {
+    sql:
+      "CREATE TABLE t (id INT NOT NULL) PARTITION BY HASH (id) PARTITIONS 2; REPLACE t VALUES (1), (1);",
+    rows: "1|1",
+    report: /my_row_id to shop\.t\./,
+  },
+  "an emoji in an ENUM of a table without a key": {
+    sql: Buffer.from("CREATE TABLE t (e ENUM('👍') DEFAULT '👍'); INSERT t VALUES ();").toString(
+      "latin1",
+    ),
+    rows: "👍",
+  },
+  "no final semicolon": {
+    sql: `${ITEM} INSERT t VALUES (1, 'a')`,
+    rows: "1 a",
+    report: /Warning: .* may be cut/,
+  },
+  "mysqldump 10.9": { sql: `-- MySQL dump 10.9\n${ITEM} INSERT t VALUES (1, 'a');`, rows: "1 a" },
+  "phpMyAdmin 3.3": {
+    sql:
+      `/*!40101 SET @OLD_COLLATION_CONNECTION=@@COLLATION_CONNECTION */; ${ITEM} INSERT t VALUES (1, 'a');`,
+    flags: { "allow-incomplete": true },
+    rows: "1 a",
+  },
+  "GBK": {
+    sql: `SET NAMES gbk; ${ITEM} INSERT t VALUES (1, '\x95\x5c'); INSERT t VALUES (2, '\\'');`,
+    rows: "1 昞|2 '",
+  },
+  "MariaDB's defaults, types and collations": {
+    sql:
+      `CREATE TABLE t (id uuid PRIMARY KEY DEFAULT uuid(), a date NOT NULL DEFAULT current_timestamp(),
+        b date DEFAULT curdate(), c text DEFAULT 'it''s', d inet6) COLLATE='utf8mb4_uca1400_ai_ci';
+      SET timestamp = 1000000000; INSERT t (d) VALUES ('::1');`,
+    query: "SELECT LENGTH(id), a, b, c, d, COLLATION(c) FROM t",
+    rows: "36 2001-09-09 2001-09-09 it's ::1 utf8mb4_0900_ai_ci",
+  },
+  "MariaDB's repeated constraint names": {
+    sql: ["t", "u"].map((name) =>
+      `CREATE TABLE ${name} (id INT PRIMARY KEY, CONSTRAINT \`CONSTRAINT_1\` CHECK (id > 0));`
+    ).join(""),
+    query:
+      "SELECT CONSTRAINT_NAME FROM information_schema.CHECK_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = 'shop' ORDER BY 1",
+    rows: "CONSTRAINT_1|u_chk_1",
+  },
+  "MariaDB's values for generated columns": {
+    sql:
+      "CREATE TABLE t (id INT PRIMARY KEY, g INT AS (id * 2) STORED, s TEXT); INSERT t VALUES (1,2,'),('),\n(2,4,NULL); INSERT t (`g`, id) VALUES (6, 3);",
+    rows: "1 2 ),(|2 4 NULL|3 6 NULL",
+  },
+  "a foreign key on a key that is not unique": {
+    sql:
+      "CREATE TABLE p (id INT PRIMARY KEY, a INT, KEY (a)); CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (a)); INSERT p VALUES (1, 2); INSERT t VALUES (2);",
+    rows: "2",
+  },
+  ...Object.fromEntries(
+    Object.entries({
+      "beside a unique key":
+        "(id INT NOT NULL, c INT NOT NULL UNIQUE); INSERT t VALUES (1, 1); ALTER TABLE t ADD PRIMARY KEY (id)",
+      "as a new column":
+        "(c INT); INSERT t VALUES (5); ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY FIRST",
+      "after CREATE TABLE with SELECT": "SELECT 1 id; ALTER TABLE t ADD PRIMARY KEY (id)",
+      "in a partitioned table":
+        "(id INT NOT NULL) PARTITION BY HASH (id) PARTITIONS 2; INSERT t VALUES (1); ALTER TABLE t ADD PRIMARY KEY (id)",
+      "as SERIAL": "(id SERIAL, c INT); INSERT t (c) VALUES (5)",
+    }).map((
+      [name, rest],
+    ) => [`a key ${name}`, {
+      sql: `CREATE TABLE t ${rest};`,
+      query: `${KEY} SELECT id FROM t`,
+      rows: "id|1",
+      report: NO_ADDED_KEY,
+    }]),
+  ),
+  "MyISAM's counter in each group": {
+    sql:
+      "CREATE TABLE t (a INT, b INT AUTO_INCREMENT, PRIMARY KEY (a, b)) ENGINE=MyISAM; INSERT t VALUES (1, 1), (1, 2), (2, 1);",
+    query: "SELECT * FROM t ORDER BY a, b",
+    rows: "1 1|1 2|2 1",
+    report: /Warning: added an index/,
+  },
+  "other ways to choose MyISAM": {
+    sql:
+      `SET default_storage_engine = MyISAM; ${ITEM} CREATE TABLE u (engine INT PRIMARY KEY) ENGINE MyISAM; ALTER TABLE u ENGINE 'MyISAM';`,
+    query: "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'shop'",
+    rows: "InnoDB|InnoDB",
+  },
+  "a foreign key that MyISAM ignores": {
+    sql: `CREATE TABLE p (id INT PRIMARY KEY) ENGINE=MyISAM;
+      CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (id)) ENGINE=MyISAM; INSERT IGNORE t VALUES (1);`,
+    rows: "1",
+  },
+  "commands of the client": {
+    sql: `USE shop\n${ITEM}\nsource rows.sql\nsource rows.sql ;\nSELECT 1\\G\nexit\nDROP TABLE t;`,
+    rows: "1 a|2 a",
+  },
+  "an empty string for a number": {
+    sql: `SET sql_mode = ''; ${ITEM} INSERT t VALUES ('', 'a');`,
+    rows: "0 a",
+    report:
+      /Warning: the server changed values in shop\.t: Incorrect integer value for column 'id'/,
+  },
+  "ROLLBACK, and functions about the previous statement": {
+    sql:
+      `${ITEM} BEGIN; INSERT t VALUES (7, 'a'); ROLLBACK; INSERT t VALUES (5, 'b'); INSERT t VALUES (ROW_COUNT(), 'c');`,
+    rows: "1 c|5 b",
+  },
+};
+
+t.test(safety("an import gives the plain client's rows"), { timeout: 300_000 }, async (t) => {
+  writeFileSync(`${folder}/rows.sql`, "INSERT t SELECT COUNT(*) + 1, 'a' FROM t;");
+  for (
+    const [name, { flags, query = "SELECT * FROM t", report = /^/, rows, sql }] of Object.entries(
+      CASES,
+    )
+  ) {
+    await reset();
+    const output = await importText(Buffer.from(sql, "latin1"), { ...SHOP, ...flags }).catch(
+      String,
+    );
+    if (!t.match([output, output], [/confirmed on main-0, main-1/, report], name)) continue;
+    t.equal(await read(query), rows, `${name}: rows`);
+  }
+});
+
+t.test("the formats of other tools give the same rows", { timeout: 120_000 }, async (t) => {
+  for (const sql of forms.LEGACY_SOURCE) await stage.server(4101).query(sql);
+  const expected = await mysql(forms.LEGACY_CONTENT.join(";"));
+  for (const name of ["MYSQL_5_7", "MARIADB", "PHPMYADMIN", "ADMINER"] as const) {
+    await mysql("DROP DATABASE legacy");
+    await importText(forms[name], { database: ["legacy"], definer: "root" });
+    t.equal(await mysql(forms.LEGACY_CONTENT.join(";")), expected, name);
+  }
+  await reset();
+  mkdirSync(`${folder}/mydumper`);
+  const files = {
+    "metadata": "Finished dump",
+    "shop-schema-create.sql": "CREATE DATABASE shop;",
+    "shop.t-schema-triggers.sql":
+      "CREATE TRIGGER r BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.name = 'no'; \nEND;\n",
+    "shop.t-schema.sql": ITEM,
+    "shop.t.00000.sql.gz": gzipSync(
+      '/*!40101 SET NAMES binary*/;\nINSERT INTO t VALUES (1,"é");\n',
+    ),
+  };
+  for (const [name, content] of Object.entries(files)) {
+    writeFileSync(`${folder}/mydumper/${name}`, content);
+  }
+  await importFile(`${folder}/mydumper`);
+  t.equal(await read("SELECT * FROM t"), "1 é", "mydumper");
+});
+
+t.test(safety("the check lists every obstacle, and writes nothing"), async (t) => {
+  const obstacles: [string, RegExp][] = [
+    [
+      "CREATE TABLE a (id INT PRIMARY KEY, name TEXT, UNIQUE (name) USING HASH)",
+      /shop\.a .* 1170.* VARCHAR/,
+    ],
+    [
+      "CREATE TABLE k (id INT AUTO_INCREMENT, KEY (id)); REPLACE k VALUES (1), (1)",
+      /shop\.k has no key/,
+    ],
+    ["CREATE TABLE k (id INT PRIMARY KEY)", /shop\.k exists/],
+    ["INSERT t VALUES (1)", /does not create the table shop\.t/],
+    ["CREATE SEQUENCE s", /1064/],
+    ["CREATE TABLE b (id INT PRIMARY KEY) WITH SYSTEM VERSIONING", /shop\.b .* 1064/],
+    ["CREATE TABLE c (id INT PRIMARY KEY) COLLATE utf8mb4_nopad_bin", /1273/],
+    ["CREATE TABLE d (id INT PRIMARY KEY, e ENUM('?') DEFAULT 0xF09F918D)", /1067/],
+    ["CREATE FUNCTION f () RETURNS INT RETURN 1", /log_bin_trust_function_creators/],
+    ["CREATE DEFINER = gone VIEW v AS SELECT 1", /gone@% does not exist/],
+    ["SET time_zone = 'No/Where'", /1298/],
+  ];
+  const before = await executed();
+  const script = ["DROP TABLE t", ...obstacles.map(([sql]) => sql), ""].join(";\n");
+  const lines = (await importText(script, SHOP).catch(String)).split("\n");
+  t.match(lines, [
+    ...obstacles.map(([, message], at) => new RegExp(`${message.source}.*line ${at + 2}\\)`)),
+    "Nothing was imported.",
+  ]);
+  await t.rejects(
+    importText("-- HeidiSQL Version: 12.6\nDROP TABLE t;", SHOP),
+    /truncated.*--allow-incomplete/,
+  );
+  await t.rejects(importText("DROP TABLE shop.t; USE missing;"), /add --database missing/);
+  await t.rejects(importText("DROP TABLE shop.t;", { definer: "nobody" }), /nobody@%/);
+  t.equal(await executed(), before);
+});
+
+t.test(safety("a small transaction stays whole, and a large one is split"), async (t) => {
+  await reset();
+  const failing =
+    `${ITEM} INSERT t VALUES (1, 'a');\nBEGIN;\nDELETE FROM t;\nINSERT t VALUES (2, 'b'), (2, 'b');\nCOMMIT;`;
+  await t.rejects(importText(failing, SHOP), /line 4: error 1062/);
+  t.equal(await mysql("SELECT id FROM shop.t"), "1");
+  await mysql("SET GLOBAL group_replication_transaction_size_limit = 100000");
+  t.teardown(() => mysql("SET GLOBAL group_replication_transaction_size_limit = DEFAULT"));
+  const rows = Array.from({ length: 3000 }, (_, id) => `INSERT t VALUES (${id}, 'a');`).join("\n");
+  for (const start of ["BEGIN", "SET autocommit = 0; LOCK TABLES t WRITE"]) {
+    t.match(
+      await importText(`TRUNCATE t; ${start}; ${rows} COMMIT;`, SHOP),
+      /Committed a transaction early/,
+    );
+    t.equal(await read("SELECT COUNT(*) FROM t"), "3000");
+  }
+  await t.rejects(importText(`BEGIN; ${rows} ROLLBACK;`, SHOP), /ROLLBACK cannot work.*\nNothing/);
+});
+
+t.test("--strict fails when MySQL changes or skips a value", async (t) => {
+  for (const values of ["(1, 'too long', 1)", "(1, 'a', 1.25)", "(1, 'a', 1), (1, 'b', 1)"]) {
+    await reset();
+    const sql =
+      `SET sql_notes = 0; CREATE TABLE t (id INT PRIMARY KEY, a CHAR(1), b DECIMAL(2, 1));\nINSERT IGNORE t VALUES ${values};`;
+    await t.rejects(
+      importText(sql, { ...SHOP, strict: true }),
+      /line 2: the server (changed|skipped) .* --strict/,
+      values,
+    );
+  }
+});
+
+t.test(safety("an interrupted import stops on the server, and none runs beside it"), async (t) => {
+  await reset();
+  const script =
+    `DROP TABLE IF EXISTS t; ${ITEM} INSERT t VALUES (BENCHMARK(1e12, SHA2('a', 256)), 'a'); INSERT t VALUES (2, 'b');`;
+  const running = "information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT t%'";
+  const controller = new AbortController();
+  const first = importText(script, SHOP, controller.signal).catch(String);
+  await stage.eventuallySome(4101, running);
+  await t.rejects(importText(script, SHOP), /being loaded already/);
+  controller.abort();
+  t.match(await first, /the load was interrupted\n/);
+  t.equal(await mysql(`SELECT COUNT(*) FROM ${running}; SELECT COUNT(*) FROM shop.t`), "0\n0");
+});
+
+t.test("a large import warns if the group's memory use has no bound", async (t) => {
+  t.notMatch(progressLines.join(), /preemptive/);
+  await importText(`DO 1;\n${`-- ${"x".repeat(1020)}\n`.repeat(9000)}`);
+  t.match(progressLines.join(), /preemptiveGarbageCollection/);
+});
+
+t.test("an import succeeds only if every member confirms it", async (t) => {
+  members.all[1]!.open = () => Promise.reject(new Error("gone"));
+  await t.rejects(
+    importText("DO 1;"),
+    /main-1 has not applied the dump[^]*not every member has confirmed/,
+  );
+  members.all[1]!.isOnline = false;
+  await t.rejects(importText("DO 1;"), /main-1 is not ONLINE, so nothing was imported/);
+});
