@@ -48,6 +48,12 @@ function disableCompilers(): void {
   for (const flag of ["--no-opt", "--no-maglev", "--no-sparkplug"]) setFlagsFromString(flag);
 }
 
+/** The image's flags save memory, but double the CPU time of a dump. Call this after the imports. */
+function preferSpeed(): void {
+  if (!process.execArgv.includes("--memory-saver-mode")) return;
+  for (const flag of ["--opt", "--no-memory-saver-mode"]) setFlagsFromString(flag);
+}
+
 async function main(): Promise<number> {
   let command: ParsedCommand;
   try {
@@ -110,6 +116,7 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
   }
   if (command.type === "backup") {
     const { runBackupSubcommand } = await import("./run-backup.ts");
+    if (command.verb === "dump" || command.verb === "load") preferSpeed();
     return await runBackupSubcommand(
       command.verb,
       { ...command.config, env },
@@ -119,6 +126,7 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
   }
   if (command.type === "copy") {
     const { runCopy } = await import("./run-copy.ts");
+    preferSpeed();
     return await runCopy({ ...command.config, env, log, clock }, signal);
   }
   if (command.type === "verify") {

@@ -65,6 +65,11 @@ t.test(safety("values that mysqldump changes arrive exactly"), LIMIT, async (t) 
       "👍 🐬|👎 🐬",
     ],
     [
+      "CREATE TABLE t (d DOUBLE(20, 15), e DOUBLE); INSERT t (d) WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 200) SELECT RAND(1) * 32 - 16 FROM n, n m; UPDATE t SET e = d",
+      "SELECT SUM(CAST(d AS JSON) = CAST(e AS JSON)) FROM t",
+      "40000",
+    ],
+    [
       "SET NAMES gbk; CREATE VIEW v AS SELECT 'a' a",
       "SELECT COLLATION(a) FROM v",
       "gbk_chinese_ci",

@@ -12,7 +12,7 @@ export type Dialect = {
 const GBK = "[\\x81-\\xfe][\\x40-\\x7e\\x80-\\xfe]";
 const SJIS = "[\\x81-\\x9f\\xe0-\\xfc][\\x40-\\x7e\\x80-\\xfc]";
 /** In these character sets, a character's second byte can look like a backslash or a backtick. */
-const WIDE_CHARACTER = new Map([
+export const WIDE_CHARACTER: ReadonlyMap<string, string> = new Map([
   ["big5", "[\\xa1-\\xf9][\\x40-\\x7e\\xa1-\\xfe]"],
   ["gbk", GBK],
   ["gb18030", GBK],

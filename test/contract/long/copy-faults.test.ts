@@ -95,6 +95,10 @@ t.test("a disturbed dump fails, and the next attempt starts over", LIMIT, async 
   );
   await t.rejects(pod.copy(request), /`aged`\.`m`.*allowInexact/);
   await pod.retry();
+  await runSql(root, "CREATE TABLE shop.a (e ENUM('🐬') PRIMARY KEY)");
+  await t.rejects(pod.copy(request), /`a`\.`e`.*CREATE TEMPORARY TABLES/);
+  await runSql(root, "GRANT CREATE TEMPORARY TABLES ON *.* TO mover");
+  await pod.retry();
   const before = process.resourceUsage().maxRSS;
   await pod.copy(requestFor(server, { allowInexact: true }));
   const growthMb = (process.resourceUsage().maxRSS - before) / 1024;

@@ -25,7 +25,7 @@ const TOOL_WARNING = /^(mysqldump: \[Warning\]|Warning:) /;
 const TOOL_ERROR = /^(mysqldump|mariadb-dump): /;
 /** The mysql client's commands that are neither SQL nor supported here. */
 const CLIENT_COMMAND = new RegExp(
-  "^(system|connect|tee|notee|pager|nopager|edit|go|ego|print|prompt|charset|clear|rehash|" +
+  "^(system|connect|tee|notee|pager|nopager|edit|go|ego|print|prompt|clear|rehash|" +
     "status|warnings|nowarning|resetconnection|query_attributes|ssl_session_data_print)(?![\\w$])",
   "i",
 );
@@ -130,6 +130,11 @@ export class StatementReader {
     const file = /^(?:source[ \t]|\\\.)(.*)/i.exec(command)?.[1];
     if (file !== undefined) {
       this.#add("source", file);
+      return command.length;
+    }
+    const encoding = /^(?:charset|(?:\/\*!)?\\C)[ \t]+(\w+)/.exec(command)?.[1];
+    if (encoding !== undefined) {
+      this.#addStatements(`SET NAMES ${encoding}`);
       return command.length;
     }
     if (TOOL_WARNING.test(line)) this.#add("note", "Skipped a warning of mysqldump");

@@ -7,6 +7,7 @@
 import { quoteSql } from "../../accounts/accounts.ts";
 import { sqlErrno } from "../../session.ts";
 import { DumpError } from "../error.ts";
+import { WIDE_CHARACTER } from "../lexer.ts";
 import { isReplicatedEvent, withEventStatus } from "../rewrite/programs.ts";
 import { quoteName } from "../sql-text.ts";
 import {
@@ -136,7 +137,7 @@ const setCollation = (schema: string, collation: string): string =>
 
 async function* writeTable(dump: OpenDump, table: Definition): AsyncGenerator<string> {
   try {
-    yield `${(await repairTable(dump.inspector, table)).text};\n`;
+    yield `${(await repairTable(dump.inspector, table, dump.onInexact)).text};\n`;
     yield* writeRows(dump, table);
     assertUnchanged([table], [await readDefinition(dump.inspector, table)]);
   } catch (error) {
@@ -164,9 +165,15 @@ async function renderProgram(
   let delimiter = ";;";
   while (sql.mask.includes(delimiter)) delimiter += "$";
   const assignments = Object.entries(settings).map(([one, value]) => `${one} = ${quoteSql(value)}`);
+  // The mysql client does not follow SET. This command lets it find the end of a string.
+  const { character_set_client: encoding = "" } = settings;
+  const tellClient = (name: string): string =>
+    WIDE_CHARACTER.has(encoding) ? `/*!\\C ${name} */;\n` : "";
   // The delimiter has a line of its own, because the text may end in a comment or a semicolon.
-  const text = `SET ${assignments.join(", ")};\n` +
-    `DELIMITER ${delimiter}\n${sql.text}\n${delimiter}\nDELIMITER ;\n${RESET_SETTINGS}`;
+  const text = `${tellClient(encoding)}SET ${assignments.join(", ")};\n` +
+    `DELIMITER ${delimiter}\n${sql.text}\n${delimiter}\nDELIMITER ;\n${
+      tellClient("utf8mb4")
+    }${RESET_SETTINGS}`;
   if (schemaCollation === collation) return text;
   return setCollation(schema, schemaCollation) + text + setCollation(schema, collation);
 }

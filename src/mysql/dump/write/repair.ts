@@ -1,5 +1,6 @@
 // Repairs the definitions that SHOW CREATE does not show exactly.
 
+import { quoteSql } from "../../accounts/accounts.ts";
 import { exactValueSql } from "../../exact-value.ts";
 import { type Session, sqlErrno } from "../../session.ts";
 import { buildDialect } from "../lexer.ts";
@@ -7,7 +8,7 @@ import { queryText } from "../session.ts";
 import { joinList, quoteName, SqlText } from "../sql-text.ts";
 import { columnOf, parseSubject, parseTable } from "../syntax.ts";
 import type { Definition } from "./definitions.ts";
-import { toHex, toQuoted } from "./literals.ts";
+import { toHex } from "./literals.ts";
 
 /** Reports a column or a function whose values a load may change. It may throw to end the dump. */
 export type OnInexact = (names: readonly string[], reason: string) => void;
@@ -17,13 +18,22 @@ const NOT_ASCII = /[\x80-\xff]/;
 const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 
 /** @throws SqlError */
-export async function repairTable(session: Session, table: Definition): Promise<SqlText> {
+export async function repairTable(
+  session: Session,
+  table: Definition,
+  onInexact: OnInexact,
+): Promise<SqlText> {
   const sql = new SqlText(table.statement);
   const parts = parseTable(sql);
   if (parts === undefined) return sql;
   const elements: SqlText[] = [];
   for (const element of parts.elements) {
-    elements.push(await repairDefault(session, table, await repairLabels(session, table, element)));
+    const repaired = await repairLabels(session, table, element);
+    if (repaired === undefined) {
+      const reason = 'the account needs CREATE TEMPORARY TABLES to tell "?" from an emoji';
+      onInexact([table.schema, table.name, columnOf(element)?.name ?? ""], reason);
+    }
+    elements.push(await repairDefault(session, table, repaired ?? element));
   }
   return sql.with(parts.head.text + joinList(elements) + parts.tail.text);
 }
@@ -33,7 +43,7 @@ async function repairLabels(
   session: Session,
   table: Definition,
   column: SqlText,
-): Promise<SqlText> {
+): Promise<SqlText | undefined> {
   const start = column.find(/^\s*`_*` (enum|set)\(/)?.end;
   if (start === undefined) return column;
   const { end, items } = column.list(start);
@@ -54,13 +64,12 @@ async function repairLabels(
        DROP TEMPORARY TABLE ${copy}`,
     );
     const labels = rows.map(({ encoding, label = "" }) =>
-      (encoding?.startsWith("utf8") ? toQuoted : toHex)(bytesOf(label))
+      encoding?.startsWith("utf8") ? quoteSql(label) : toHex(bytesOf(label))
     );
     return column.splice(start, end, labels.join());
   } catch (error) {
     if (sqlErrno(error) !== ER_DBACCESS_DENIED) throw error;
-    // Only a migration's account can lack the privilege. Its load verifies the labels at once.
-    return column;
+    return joinList(items).includes("?") ? undefined : column;
   }
 }
 

@@ -16,7 +16,7 @@ import { quoteName, SqlText } from "../sql-text.ts";
 import { columnOf, generationOf, parseTable } from "../syntax.ts";
 import type { Definition } from "./definitions.ts";
 import { decideJsonForm } from "./json.ts";
-import { chooseLiteral, toHex, type ToLiteral } from "./literals.ts";
+import { type AddLiteral, chooseLiteral, LiteralBuffer, toHex } from "./literals.ts";
 import type { OnInexact } from "./repair.ts";
 import { planZones, UTC } from "./zones.ts";
 
@@ -36,7 +36,7 @@ type Column = {
   readonly name: string;
   readonly type: string;
   readonly isGenerated: boolean;
-  readonly toLiteral: ToLiteral;
+  readonly addLiteral: AddLiteral;
   /** The range of the column's expressions in a row. */
   readonly at: number;
   readonly end: number;
@@ -51,7 +51,7 @@ const MAX_EXPRESSION_BYTES = 2 ** 23;
 const MAX_INLINE_BYTES = 1024;
 const STAGE = quoteName(STAGING_TABLE);
 const COLUMNS_SQL = `SELECT COLUMN_NAME name, DATA_TYPE type, CHARACTER_SET_NAME encoding,
-    GENERATION_EXPRESSION <> '' isGenerated
+    NUMERIC_SCALE scale, GENERATION_EXPRESSION <> '' isGenerated
   FROM information_schema.COLUMNS
   WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND EXTRA NOT LIKE '%VIRTUAL GENERATED%'
   ORDER BY ORDINAL_POSITION`;
@@ -63,8 +63,8 @@ export async function* writeRows(source: RowSource, table: Definition): AsyncGen
   const columns = (await source.inspector.query(COLUMNS_SQL, [schema, name])).map((row): Column => {
     const [name, type, at] = [String(row.name), String(row.type), expressions.length];
     const end = expressions.push(...buildValueExpressions(table.name, name, type));
-    const toLiteral = chooseLiteral(type, String(row.encoding));
-    return { name, type, at, end, toLiteral, isGenerated: Number(row.isGenerated) === 1 };
+    const addLiteral = chooseLiteral(type, String(row.encoding), Number(row.scale));
+    return { name, type, at, end, addLiteral, isGenerated: Number(row.isGenerated) === 1 };
   });
   const elements = parseTable(new SqlText(table.statement))?.elements ?? [];
   const inexact = new Set<string>();
@@ -144,7 +144,7 @@ class InsertWriter {
   readonly #expressionBytes: number;
   readonly #markInexact: MarkInexact;
   /** The waiting rows, by their time zone. */
-  readonly #batches = new Map<string, string>();
+  readonly #batches = new Map<string, LiteralBuffer>();
   #bytes = 0;
   #parts = 0;
 
@@ -160,39 +160,46 @@ class InsertWriter {
 
   add(row: RawRow, bytes: number, zone: string): void {
     const isLarge = bytes > this.#batchBytes;
-    let values = "";
+    const batch = this.#batches.get(zone) ?? new LiteralBuffer();
+    const start = batch.length;
+    if (start === 0) this.#batches.set(zone, batch);
+    batch.addText(start === 0 ? "(" : ",(");
     for (const column of this.#columns) {
-      values += (values && ",") + this.#render(row, column, isLarge);
+      if (column !== this.#columns[0]) batch.addText(",");
+      const expression = this.#renderExpression(row, column, isLarge);
+      if (expression === undefined) column.addLiteral(batch, row[column.at]!);
+      else batch.addText(expression);
     }
-    const earlier = this.#batches.get(zone);
-    this.#batches.set(zone, earlier === undefined ? values : `${earlier}),(${values}`);
-    this.#bytes += values.length + 3;
+    batch.addText(")");
+    this.#bytes += batch.length - start;
     if (isLarge || this.#bytes >= this.#batchBytes) this.flush();
   }
 
   flush(): void {
     const names = this.#columns.map(({ name }) => quoteName(name)).join();
     const insert = `INSERT INTO ${this.#table} (${names})`;
-    for (const [zone, rows] of this.#batches) {
-      if (zone === UTC) this.statements.push(`${insert} VALUES (${rows});\n`);
+    for (const [zone, batch] of this.#batches) {
+      const rows = batch.take();
+      if (rows === "") continue;
+      if (zone === UTC) this.statements.push(`${insert} VALUES ${rows};\n`);
       // A local time can be ambiguous, so the rows pass a table in UTC. With ALLOW_INVALID_DATES,
       // MySQL would convert each TIMESTAMP to a local time and back.
       else {
         this.statements.push(
           `CREATE TEMPORARY TABLE ${STAGE} (\`dump row\` INT AUTO_INCREMENT PRIMARY KEY) ` +
             `SELECT ${names}${this.#placeholders} FROM ${this.#table} LIMIT 0;\n`,
-          `INSERT INTO ${STAGE} (${names}) VALUES (${rows});\n`,
+          `INSERT INTO ${STAGE} (${names}) VALUES ${rows};\n`,
           `SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = ${quoteSql(zone)};\n`,
           `${insert} SELECT ${names} FROM ${STAGE};\n`,
           `SET sql_mode = '${LOAD_MODE}', time_zone = '${UTC}';\nDROP TEMPORARY TABLE ${STAGE};\n`,
         );
       }
     }
-    this.#batches.clear();
     this.#bytes = this.#parts = 0;
   }
 
-  #render(row: RawRow, { at, name, toLiteral, type }: Column, isLarge: boolean): string {
+  /** Returns undefined if a literal is enough. */
+  #renderExpression(row: RawRow, { at, name, type }: Column, isLarge: boolean): string | undefined {
     const value = row[at];
     if (!value) return "NULL";
     const form = type === "json"
@@ -203,7 +210,7 @@ class InsertWriter {
       if (form.expression.length <= this.#expressionBytes) return form.expression;
       this.#markInexact(name, "a JSON value is too large to keep the types inside it");
     }
-    if (!isLarge || value.length <= MAX_INLINE_BYTES) return toLiteral(value);
+    if (!isLarge || value.length <= MAX_INLINE_BYTES) return undefined;
     // A literal can be twice as large as its value, and so exceed max_allowed_packet.
     const variables: string[] = [];
     for (let from = 0; from < value.length; from += this.#batchBytes) {
