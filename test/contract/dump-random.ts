@@ -230,7 +230,10 @@ export function drawDatabase(chance: Chance, characterSets: readonly string[]): 
       one("", "; DO 1", " -- it's the end\n", " /* end */", " # ;\n");
     const comment = one("", `COMMENT '${encoding === "latin1" ? letters : "a"}'`);
     const definition = one(
-      `TRIGGER ${name} ${one("BEFORE", "AFTER")} INSERT ON parts FOR EACH ROW ${body}`,
+      // MySQL cannot parse its own trigger if the name ends in such a character.
+      `TRIGGER ${encoding === "big5" ? `p${at}` : name} ${
+        one("BEFORE", "AFTER")
+      } INSERT ON parts FOR EACH ROW ${body}`,
       `PROCEDURE ${name} (IN a INT) ${comment} ${body}`,
       `FUNCTION ${name} () RETURNS TEXT CHARSET utf8mb4 DETERMINISTIC ${comment} RETURN ${literal}`,
       `EVENT ${name} ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' ${

@@ -112,6 +112,13 @@ export class StatementReader {
     if (!/^(--|#)/.test(head)) return this.#readCommand(head) ?? this.#readStatement();
     const end = text.indexOf("\n");
     if (end < 0) return Infinity;
+    if (/\r[^\r;]*;/.test(text.slice(0, end))) {
+      const remedy = "tr '\\r' '\\n' < FILE | kubectl mysql import CLUSTER -";
+      throw new DumpError(
+        `lines end in CR, so a comment hides statements; run: ${remedy}`,
+        this.#place,
+      );
+    }
     this.#add("comment", text.slice(0, end));
     return end;
   }

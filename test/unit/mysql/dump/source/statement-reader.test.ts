@@ -73,6 +73,7 @@ t.test("an error names the line and the cause", async (t) => {
   const rows: [text: string, message: RegExp][] = [
     ["DO 1;\nDO\n'a;", /^line 2: the file is truncated: it ends inside this statement/],
     ["INSERT t VALUES (1),", /truncated/],
+    ["DO 1;\r-- a\rDO 2;\r", /lines end in CR/],
     ["INSERT t VALUES (1", /truncated/],
     ["\n/* a", /^line 2: the file is truncated/],
     ["DO 1;\nsystem ls", /^line 2: "system" is not SQL/],
