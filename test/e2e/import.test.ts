@@ -99,15 +99,16 @@ t.test("kubectl mysql import and export", async (t) => {
   });
 
   await t.test(safety("a dump that fails the check writes nothing"), async (t) => {
-    const executed = () => query(["SELECT @@gtid_executed"]);
-    const before = await executed();
+    // The GTIDs can change meanwhile, because the agent records the scheduled events.
+    const look = () => query(["SHOW DATABASES", ...forms.LEGACY_CONTENT]);
+    const before = await look();
     const cut = forms.MYSQL_5_7.slice(0, forms.MYSQL_5_7.indexOf("INSERT INTO `notes`"));
     t.match(await importDump(cut), { status: 1, stderr: /truncated.*\nNothing was imported/ });
     t.match(await importDump(forms.MARIADB, "--database=other"), {
       status: 1,
       stderr: /The DEFINER gone@10\.% does not exist.*line \d+/,
     });
-    t.strictSame(await executed(), before);
+    t.strictSame(await look(), before);
   });
 
   await t.test("a failure on the server is never reported as success", async (t) => {
