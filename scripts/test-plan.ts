@@ -163,10 +163,13 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "contract",
     part: "mysqld",
     needs: "servers",
-    minutes: 8,
+    minutes: 11,
     steps: [{
       ...WAITING,
-      files: ["contract/{copy,mysql-offline,backup-kills,mysql-fixed-settings}", "contract/*"],
+      files: [
+        "contract/{copy,dump-*,mysql-offline,backup-kills,mysql-fixed-settings}",
+        "contract/*",
+      ],
       except: [...WITHOUT_MYSQLD, SHELL, DEFAULT_CONTRACTS],
     }],
   },

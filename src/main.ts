@@ -51,7 +51,7 @@ function disableCompilers(): void {
 /** The image's flags save memory, but double the CPU time of a dump. Call this after the imports. */
 function preferSpeed(): void {
   if (!process.execArgv.includes("--memory-saver-mode")) return;
-  for (const flag of ["--opt", "--no-memory-saver-mode"]) setFlagsFromString(flag);
+  setFlagsFromString("--opt --no-memory-saver-mode --heap-growing-percent=50");
 }
 
 async function main(): Promise<number> {

@@ -1,6 +1,7 @@
 // Wires up `kubectl mysql import` and `export`.
 
 import process from "node:process";
+import { setFlagsFromString } from "node:v8";
 import { describeStandbyRefusal } from "../../api/backup/standby.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { systemClock } from "../../base/clock.ts";
@@ -14,6 +15,9 @@ import { createProgress } from "./progress.ts";
 
 export type TransferFlags = ImportFlags & Pick<ExportOptions, "allow-inexact">;
 type Request = TransferFlags & { readonly file: string; readonly getCluster: () => Cluster };
+
+// V8 would otherwise let the garbage of a long transfer grow to 100 MB.
+setFlagsFromString("--semi-space-growth-factor=1 --heap-growing-percent=50");
 
 const progress = createProgress(systemClock, (line) => process.stderr.write(line));
 
