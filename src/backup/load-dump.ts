@@ -89,7 +89,8 @@ async function loadFrom(
     const members = online.map((one) => ({ name: podOf(one), open: dumpSessionsOn(options, one) }));
     await confirmLoad(members, report.gtids, signal);
   } catch (error) {
-    notes.push(`Warning: not every member has confirmed the load: ${describeError(error)}.`);
+    log.warn("the load is not confirmed", { err: error });
+    notes.push("Warning: not every member has confirmed the load; see the Cluster's conditions.");
   }
   return notes;
 }

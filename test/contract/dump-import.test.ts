@@ -114,11 +114,6 @@ const CASES: Record<string, Case> = {
       "CREATE TABLE t (id INT PRIMARY KEY, g INT AS (id * 2) STORED, s TEXT); INSERT t VALUES (1,2,'),('),\n(2,4,NULL); INSERT t (`g`, id) VALUES (6, 3);",
     rows: "1 2 ),(|2 4 NULL|3 6 NULL",
   },
-  "a foreign key on a key that is not unique": {
-    sql:
-      "CREATE TABLE p (id INT PRIMARY KEY, a INT, KEY (a)); CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (a)); INSERT p VALUES (1, 2); INSERT t VALUES (2);",
-    rows: "2",
-  },
   ...Object.fromEntries(
     Object.entries({
       "beside a unique key":
@@ -128,6 +123,8 @@ const CASES: Record<string, Case> = {
       "after CREATE TABLE with SELECT": "SELECT 1 id; ALTER TABLE t ADD PRIMARY KEY (id)",
       "in a partitioned table":
         "(id INT NOT NULL) PARTITION BY HASH (id) PARTITIONS 2; INSERT t VALUES (1); ALTER TABLE t ADD PRIMARY KEY (id)",
+      "in place of another":
+        "(id INT, c INT PRIMARY KEY); INSERT t VALUES (1, 5); ALTER TABLE t DROP PRIMARY KEY; ALTER TABLE t ADD PRIMARY KEY (id)",
       "as SERIAL": "(id SERIAL, c INT); INSERT t (c) VALUES (5)",
     }).map((
       [name, rest],
@@ -228,6 +225,12 @@ t.test(safety("the check lists every obstacle, and writes nothing"), async (t) =
     ],
     ["CREATE TABLE k (id INT PRIMARY KEY)", /shop\.k exists/],
     ["INSERT t VALUES (1)", /does not create the table shop\.t/],
+    ["CREATE TABLE e (a INT) ENCRYPTION='Y'", /no keyring/],
+    ["CREATE TABLE g (a TEXT, FULLTEXT (a) WITH PARSER mecab)", /parser mecab/],
+    [
+      "CREATE TABLE h (a INT CHECK (a > 0), FOREIGN KEY (a) REFERENCES k (id) ON DELETE SET NULL)",
+      /CHECK on shop\.h\.a/,
+    ],
     ["CREATE SEQUENCE s", /1064/],
     ["CREATE TABLE b (id INT PRIMARY KEY) WITH SYSTEM VERSIONING", /shop\.b .* 1064/],
     ["CREATE TABLE c (id INT PRIMARY KEY) COLLATE utf8mb4_nopad_bin", /1273/],
@@ -235,6 +238,17 @@ t.test(safety("the check lists every obstacle, and writes nothing"), async (t) =
     ["CREATE FUNCTION f () RETURNS INT RETURN 1", /log_bin_trust_function_creators/],
     ["CREATE DEFINER = gone VIEW v AS SELECT 1", /gone@% does not exist/],
     ["SET time_zone = 'No/Where'", /1298/],
+    ["PREPARE s FROM 'SET sql_log_bin = 0'", /Dynamic SQL/],
+    [
+      `SET innodb_strict_mode = 0; CREATE TABLE w (${
+        Array.from({ length: 30 }, (_, at) => `c${at} TEXT`)
+      }) CHARSET utf8mb4 ROW_FORMAT=COMPACT`,
+      /1118/,
+    ],
+    [
+      "CREATE TABLE p (a INT, b INT, KEY (a), FOREIGN KEY (b) REFERENCES p (a))",
+      /unique key on shop\.p \(a\)/,
+    ],
   ];
   const before = await executed();
   const script = ["DROP TABLE t", ...obstacles.map(([sql]) => sql), ""].join(";\n");
@@ -271,6 +285,14 @@ t.test(safety("a small transaction stays whole, and a large one is split"), asyn
   await t.rejects(importText(`BEGIN; ${rows} ROLLBACK;`, SHOP), /ROLLBACK cannot work.*\nNothing/);
 });
 
+t.test("an import that leaves a table without a key fails", async (t) => {
+  await reset();
+  await t.rejects(
+    importText(`${ITEM} ALTER TABLE t DROP PRIMARY KEY;`, SHOP),
+    /shop\.t takes no writes/,
+  );
+});
+
 t.test("--strict fails when MySQL changes or skips a value", async (t) => {
   for (const values of ["(1, 'too long', 1)", "(1, 'a', 1.25)", "(1, 'a', 1), (1, 'b', 1)"]) {
     await reset();
@@ -305,10 +327,10 @@ t.test("a large import warns if the group's memory use has no bound", async (t) 
 });
 
 t.test("an import succeeds only if every member confirms it", async (t) => {
-  members.all[1]!.open = () => Promise.reject(new Error("gone"));
+  await stage.server(4102).query("STOP GROUP_REPLICATION");
   await t.rejects(
-    importText("DO 1;"),
-    /main-1 has not applied the dump[^]*not every member has confirmed/,
+    importText("DROP DATABASE shop;"),
+    /main-1 has not applied the dump: it has left[^]*not every member has confirmed/,
   );
   members.all[1]!.isOnline = false;
   await t.rejects(importText("DO 1;"), /main-1 is not ONLINE, so nothing was imported/);

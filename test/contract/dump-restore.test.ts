@@ -209,6 +209,25 @@ t.test(
   },
 );
 
+t.test("odd views and broken triggers do not stop a Restore, and grants stay", LIMIT, async (t) => {
+  await create(`CREATE TABLE t (a INT PRIMARY KEY, gone INT); INSERT t VALUES (1, 1);
+    CREATE TRIGGER bad BEFORE DELETE ON t FOR EACH ROW DO OLD.gone;
+    CREATE TRIGGER good BEFORE UPDATE ON t FOR EACH ROW DO NEW.\`A\`; ALTER TABLE t DROP gone;
+    CREATE VIEW v AS SELECT a FROM (SELECT a, ${"a + ".repeat(20)} 1 FROM t) d;
+    CREATE PROCEDURE P () DO 1; CREATE USER caller; GRANT EXECUTE ON PROCEDURE P TO caller WITH GRANT OPTION;
+    CREATE DATABASE outside; CREATE TABLE outside.t (a INT); CREATE VIEW a AS TABLE outside.t;`);
+  const grants = await run("SHOW GRANTS FOR caller");
+  t.match((await backUp()).warnings, { length: 1, 0: /trigger shop\.bad is left out/ });
+  await run("ALTER DATABASE READ ONLY = 1");
+  await t.rejects(restore(), /nothing was loaded.*read-only/);
+  await run("ALTER DATABASE READ ONLY = 0");
+  await restore();
+  t.equal(await run("SHOW GRANTS FOR caller"), grants);
+  await create("DROP DATABASE outside");
+  await t.rejects(restore(), /ran to its end.*CREATE VIEW failed.*outside/);
+  t.match(await run("TABLE v; SHOW TRIGGERS"), /^1\|good [^|]*$/);
+});
+
 t.test(safety("an encrypted dump needs its key"), LIMIT, async (t) => {
   await create("CREATE TABLE t (a TEXT); INSERT t VALUES ('classified')");
   const encrypted = {

@@ -130,7 +130,11 @@ t.test("kubectl mysql import and export", async (t) => {
         /file's encoding .* Incorrect string value/,
       ],
       ["a lost connection", "KILL CONNECTION_ID();\n", /line 1: /],
-      ["no binary log", "PREPARE s FROM 'SET sql_log_bin = 0'; EXECUTE s;", /on the primary only/],
+      [
+        "no binary log",
+        "SET @s = CONCAT('SET sql_', 'log_bin = 0'); PREPARE s FROM @s; EXECUTE s;",
+        /on the primary only/,
+      ],
     ];
     for (const [name, script, stderr] of rows) {
       const result = await importDump(Buffer.from(script, "latin1"), "--database=legacy");

@@ -45,6 +45,10 @@ export function describeRenameProblem(renames: readonly DatabaseRename[]): strin
     /^mysql_innodb_cluster_metadata/i.test(to)
   );
   if (invalid !== undefined) return `must name an application's database, not "${invalid.to}"`;
+  const chained = renames.find(({ from, to }) =>
+    from !== to && renames.some((one) => one.from === to)
+  );
+  if (chained !== undefined) return `must not use ${chained.to} as both an old and a new name`;
   const targets = new Map(renames.map(({ from, to }) => [from, to.toLowerCase()])).values();
   return new Set(targets).size < renames.length ? "must name each database only once" : undefined;
 }

@@ -5,7 +5,7 @@ import { DumpCheck } from "./check/check.ts";
 import { DumpError } from "./error.ts";
 import { type OpenSession, withDumpSession } from "./session.ts";
 import { StatementReader } from "./source/statement-reader.ts";
-import { readBrokenViews } from "./write/definitions.ts";
+import { type Definition, findMissingColumn, readBrokenViews } from "./write/definitions.ts";
 import { CLOSING_LINE, type DumpRequest, openDump, writeDump } from "./write/dumper.ts";
 
 export type DumpOptions = Pick<DumpRequest, "databases" | "isEventEnabled"> & {
@@ -52,8 +52,17 @@ export async function dumpDatabases(
           .some(([id, name]) => name !== (names.get(id) ?? name)),
     });
     for (const name of options.databases) leftOut.push(...await readBrokenViews(inspector, name));
+    const definitions: Definition[] = [];
+    const omissions: string[] = [];
+    for (const one of dump.definitions) {
+      const column = one.kind === "TRIGGER" ? await findMissingColumn(inspector, one) : undefined;
+      if (column === undefined) definitions.push(one);
+      else {omissions.push(
+          `The trigger ${one.schema}.${one.name} is left out, because its column ${column} is gone.`,
+        );}
+    }
     const statements = new StatementReader();
-    for await (const text of writeDump(dump)) {
+    for await (const text of writeDump({ ...dump, definitions })) {
       const chunk = Buffer.from(text, "latin1");
       await check.push(statements.push(chunk));
       yield chunk;
@@ -62,7 +71,10 @@ export async function dumpDatabases(
       throw new DumpError([...warnings, "To accept that, add --allow-inexact."].join("\n"));
     }
     await check.push([...statements.push(Buffer.from(CLOSING_LINE)), ...statements.end()]);
-    warnings.push(...check.end().obstacles.map((one) => `A load would be refused now. ${one}`));
+    warnings.push(
+      ...omissions,
+      ...check.end().obstacles.map((one) => `A load would be refused now. ${one}`),
+    );
     yield Buffer.from(CLOSING_LINE);
   }
   const using = (work: (session: Session) => Promise<void>): Promise<void> =>

@@ -16,6 +16,7 @@ type Items = AsyncIterable<readonly DumpItem[]>;
 /** A rollback can take this long. */
 const STOP_TIMEOUT_SECONDS = 300;
 const APPLY_TIMEOUT_SECONDS = 1800;
+const POLL_SECONDS = 5;
 
 /** Rewrites the items and runs them in a prepared session. @throws DumpError, SqlError */
 export async function runItems(
@@ -92,9 +93,14 @@ export async function confirmLoad(
   signal: AbortSignal,
 ): Promise<void> {
   const wait = async (session: Session): Promise<void> => {
-    const sql = "SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) isLate";
-    const [row] = await session.query(sql, [gtids, APPLY_TIMEOUT_SECONDS]);
-    if (Number(row?.isLate) !== 0) throw new Error(`${APPLY_TIMEOUT_SECONDS} s have passed`);
+    const sql = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${POLL_SECONDS}) isLate, (SELECT MEMBER_STATE
+      FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid) state`;
+    for (let seconds = 0; seconds < APPLY_TIMEOUT_SECONDS; seconds += POLL_SECONDS) {
+      const [{ isLate, state } = {}] = await session.query(sql, [gtids]);
+      if (Number(isLate) === 0) return;
+      if (state !== "ONLINE" && state !== "RECOVERING") throw new Error("it has left the group");
+    }
+    throw new Error(`${APPLY_TIMEOUT_SECONDS} s have passed`);
   };
   const problems = await Promise.all(
     members.map(({ name, open }) =>

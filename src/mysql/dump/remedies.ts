@@ -7,13 +7,14 @@ const REMEDIES: Readonly<Record<number, string>> = {
   1050: "drop the table, or load the dump into another database",
   1064: "correct or remove the statement",
   1067: "correct the default; for a zero date, start the file with SET sql_mode = ''",
+  1118: 'make some columns TEXT, or set innodb_strict_mode: "OFF" in spec.mysqld',
   1170: "make the column a VARCHAR, or put the key on a hash of it: ((SHA2(column, 256)))",
   1193: "remove the statement",
   1205: "end the transactions that use the table",
-  1235: "if the statement drops a primary key, add the new key in the same statement",
   1273: "replace it with one that SHOW COLLATION lists",
   1290: "if the server is read-only, the primary changed; check kubectl mysql status",
   1298: "load the time zone tables",
+  1356: "grant the DEFINER its privileges on this database",
   1449: "create that account",
   3098:
     "the table needs InnoDB, a primary key and, in multi-primary mode, no cascading foreign key",
@@ -21,6 +22,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
   3105: "replace the generated column's values in the dump with DEFAULT",
   3770: "remove the default; AUTO_INCREMENT can replace a sequence",
   4094: "a switchover interrupted the load; start it again",
+  6125: "add a unique key, or remove the foreign key",
 };
 
 export function describeServerError({ errno, message }: SqlError): string {

@@ -10,7 +10,9 @@ import { pattern } from "../sql-text.ts";
 import { prepareForLoad, readTarget, type Target } from "../target.ts";
 import { type ClosingLine, CompletenessCheck } from "./completeness.ts";
 import { ExistenceCheck } from "./existence.ts";
+import { ForeignKeyCheck } from "./foreign-keys.ts";
 import { type Conflict, type FindConflicts, readConflictFinder } from "./kept-tables.ts";
+import { classifyDefinition } from "./obstacles.ts";
 import { rehearse } from "./rehearsal.ts";
 
 export type CheckOptions = RewriteOptions & { readonly closingLine: ClosingLine };
@@ -35,7 +37,6 @@ export type CheckedDump = {
 
 /** The command byte and the header of the query attributes count towards max_allowed_packet. */
 const PACKET_OVERHEAD_BYTES = 4;
-const SAFE_FUNCTION = pattern`(?<!\bNOT )\bDETERMINISTIC\b|\bNO SQL\b|\bREADS SQL DATA\b`;
 const CASCADE = pattern`\bON (DELETE|UPDATE) (CASCADE|SET NULL)\b`;
 const UNKNOWN_END =
   "The file has no known closing line, so a cut between statements is not noticed.";
@@ -51,6 +52,7 @@ export class DumpCheck {
   readonly #checksummed = new Set<string>();
   #sample = "";
   #largest = { bytes: 0, place: "" };
+  readonly #foreignKeys: ForeignKeyCheck;
   readonly #existence: ExistenceCheck;
   /** The keys of the dropped databases, tables and views. */
   readonly #dropped = new Set<string>();
@@ -66,6 +68,7 @@ export class DumpCheck {
     this.#session = session;
     this.#target = target;
     this.#findConflicts = find;
+    this.#foreignKeys = new ForeignKeyCheck(target);
     this.#existence = new ExistenceCheck(target);
     this.#rewriter = new Rewriter(target, options);
     this.#completeness = new CompletenessCheck(options.closingLine);
@@ -101,6 +104,7 @@ export class DumpCheck {
     const { notes, obstacles } = this.#rewriter;
     this.#completeness.end();
     this.#rewriter.end();
+    for (const found of this.#foreignKeys.end()) obstacles.add(...found);
     const { bytes, place } = this.#largest;
     if (bytes > target.maxAllowedPacket) {
       const remedy = `set max_allowed_packet in spec.mysqld to at least ${
@@ -114,7 +118,7 @@ export class DumpCheck {
     // Any other script may resolve a conflict by itself.
     for (const { cause, other, place } of isMysqldump ? this.#conflicts : []) {
       if (!isKept(other)) continue;
-      const remedy = "drop that table, or load the dump under another name";
+      const remedy = "drop that constraint or trigger, or load the dump under another name";
       obstacles.add(`The dump does not replace ${other}, which ${cause}; ${remedy}`, place);
     }
     return {
@@ -137,8 +141,10 @@ export class DumpCheck {
     const { action, key, place, sql } = statement;
     if (this.#statements++ < 100) this.#sample = sha256(this.#sample + key + sql.text.slice(-999));
     if (/^DROP (TABLE|VIEW|DATABASE)/.test(action)) this.#dropped.add(key);
+    this.#foreignKeys.push(statement);
     this.#hasRows ||= action === "INSERT";
-    const obstacle = this.#existence.push(statement) ?? this.#findObstacle(statement);
+    const obstacle = this.#existence.push(statement) ??
+      classifyDefinition(statement, this.#target) ?? this.#findCascade(statement);
     if (obstacle !== undefined) this.#rewriter.obstacles.add(obstacle, place);
     // A rehearsal sends the statement in hexadecimal.
     if (3 * sql.text.length > this.#target.maxAllowedPacket) return;
@@ -155,12 +161,8 @@ export class DumpCheck {
     }
   }
 
-  #findObstacle({ action, key, sql }: Statement): string | undefined {
-    const { isMultiPrimary, trustsFunctions } = this.#target;
-    if (action === "CREATE FUNCTION" && !trustsFunctions && !sql.has(SAFE_FUNCTION)) {
-      return `The function ${key} is neither DETERMINISTIC, NO SQL nor READS SQL DATA; ` +
-        'set log_bin_trust_function_creators: "ON" in spec.mysqld';
-    }
+  #findCascade({ action, key, sql }: Statement): string | undefined {
+    const { isMultiPrimary } = this.#target;
     if (isMultiPrimary && action === "CREATE TABLE" && sql.has(CASCADE)) this.#cascading.add(key);
     if (!/^(INSERT|REPLACE)$/.test(action) || !this.#cascading.has(key)) return undefined;
     return `A multi-primary Cluster takes no rows for ${key}; remove its cascading foreign key`;

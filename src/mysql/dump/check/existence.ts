@@ -12,7 +12,7 @@ export class ExistenceCheck {
   readonly #target: Target;
   /** The keys of each database's tables and views. */
   readonly #databases = new Map<string, Set<string>>();
-  /** False after a statement that may create or drop tables under other names. */
+  /** False after a statement whose effect is not followed. */
   #isCertain = true;
 
   constructor(target: Target) {
@@ -26,7 +26,7 @@ export class ExistenceCheck {
     const { action, sql } = statement;
     const isOpaque = /^(RENAME|CALL|EXECUTE|\w+ TEMPORARY)/.test(action) ||
       /^DROP (TABLE|VIEW)/.test(action) && sql.has(/,/) ||
-      action === "ALTER TABLE" && sql.has(/\bRENAME\b/i);
+      action.startsWith("ALTER") && sql.has(/\b(RENAME|READ\s+ONLY)\b/i);
     this.#isCertain &&= !isOpaque;
     const obstacle = statement.database === undefined ? undefined : this.#follow(statement);
     // Other names may be in a character set that is not decoded.
@@ -43,6 +43,9 @@ export class ExistenceCheck {
     const exists = action === "CREATE DATABASE" ? known !== undefined : tables.has(key);
     this.#databases.set(name, tables.add(key));
     this.used.add(name);
+    if (this.#target.readOnlyDatabases.has(name) && !/USE|DATABASE/.test(action)) {
+      return `The database ${name} is read-only; run ALTER DATABASE with READ ONLY = 0`;
+    }
     if (known === undefined && action !== "CREATE DATABASE") {
       return `The dump does not create its database; add --database ${database}`;
     }

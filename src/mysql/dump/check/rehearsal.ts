@@ -43,10 +43,12 @@ export async function rehearse(session: Session, { action, sql }: Statement): Pr
     !one.has(FOREIGN_KEY) && !one.has(/\bFULLTEXT\b/i)
   );
   const options = table.tail.findAll(CHARACTER_SET).map(({ parts: [{ text }] }) => text).join(" ");
+  const format = table.tail.find(pattern`\bROW_FORMAT[\s=]+(COMPACT|REDUNDANT)\b`)?.parts[0].text;
   return await attempt(
     session,
     `DROP TEMPORARY TABLE IF EXISTS rehearsal;
-     CREATE TEMPORARY TABLE rehearsal (${joinList(elements)}) ENGINE = InnoDB ${options}` +
+     CREATE TEMPORARY TABLE rehearsal (${joinList(elements)}) ENGINE = InnoDB
+       ${format ?? ""} ${options}` +
       (options && "; SHOW FULL COLUMNS FROM rehearsal"),
     options ? [...TABLE_ERRORS, ...SIZE_ERRORS] : TABLE_ERRORS,
   );

@@ -75,8 +75,7 @@ export function decideSourceAfterAlter(before: KeySource, clauses: SqlText): Key
 
 /** Whether the clauses of an ALTER TABLE would fail on a table with an added key. */
 export function conflictsWithAddedKey(clauses: SqlText): boolean {
-  return !clauses.has(pattern`\bDROP PRIMARY KEY\b`) &&
-    [PRIMARY_KEY, COUNTER, SERIAL].some((one) => clauses.has(one));
+  return [PRIMARY_KEY, COUNTER, SERIAL].some((one) => clauses.has(one));
 }
 
 /** Returns the clauses that must precede those. `keys` are the table's rows of SHOW KEYS. */

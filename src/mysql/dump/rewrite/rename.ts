@@ -10,10 +10,41 @@ import type { Reporter } from "./report.ts";
 /** The new name for each database of the dump. */
 export type Renames = ReadonlyMap<string, string>;
 
-const BEFORE_OBJECT = "FROM|JOIN|INTO|UPDATE|TABLES?|EXISTS|REFERENCES|CALL|VIEW|TRIGGER|EVENT|" +
-  "(?:INSERT|UPDATE|DELETE) ON";
-const PATH =
-  pattern`(\b(?:${BEFORE_OBJECT})\b[\s(]*)?(?!(?:${BEFORE_OBJECT})\b)(?<![@.])(${NAME})(\s*\.\s*(${NAME})(\s*[.(])?)?`;
+/** A sign, or a name with the next part of its path and the sign that follows that. */
+const TOKEN = pattern`[(),;]|(?<![@.])(${NAME})(\s*\.\s*(${NAME})(?=(\s*[.(])?))?`;
+const BEFORE_OBJECT =
+  /^(FROM|(STRAIGHT_)?JOIN|INTO|INSERT|REPLACE|IGNORE|UPDATE|TRUNCATE|TABLES?|USING|TO|EXISTS|REFERENCES|CALL|VIEW|TRIGGER|EVENT)$/;
+const AFTER_OBJECTS = /^(SELECT|SET|WHERE|BY|HAVING|VALUES|DUPLICATE|;)$/;
+
+/** Returns a function that takes each token in turn, and says whether it stands where a table does. */
+function trackPosition(): (token: string) => boolean {
+  const levels = [{ isList: false, isFunction: false }];
+  let [previous, isExpected] = ["", false];
+  return (token) => {
+    const [wasExpected, level] = [isExpected, levels.at(-1)!];
+    const isKeyword = BEFORE_OBJECT.test(token) && !level.isFunction && previous !== "KEY" ||
+      token === "ON" && /^(INSERT|UPDATE|DELETE)$/.test(previous);
+    if (token === "(") {
+      const isFunction = /^(EXTRACT|TRIM|SUBSTR(ING)?|REPLACE|INSERT|TRUNCATE)$/.test(previous);
+      isExpected &&= !isFunction;
+      levels.push({ isList: isExpected, isFunction });
+    } else isExpected = isKeyword || token === "," && level.isList;
+    if (token === ")" && levels.length > 1) levels.pop();
+    if (isKeyword && /FROM|UPDATE|TABLE|VIEW/.test(token)) level.isList = true;
+    if (AFTER_OBJECTS.test(token)) level.isList = false;
+    previous = token;
+    return wasExpected;
+  };
+}
+
+/** Whether a string that may be run as SQL names the database. */
+function namesDynamically(sql: SqlText, database: string): boolean {
+  const buildsSql = sql.has(/^\s*(SET\s+@|CALL\b|SELECT\b[^@]*@)|\bPREPARE\b/i);
+  if (!buildsSql && !sql.has(/\bCALL\b/i)) return false;
+  const escaped = toBinaryText(database).replace(/\W/g, "\\$&");
+  const name = new RegExp(`(?<!\\w)${escaped}${buildsSql ? "(?!\\w)" : "`?\\."}`);
+  return sql.findAll(/'_*'|"_*"/).some(({ parts: [{ text }] }) => name.test(text));
+}
 
 export function renameDatabases(
   sql: SqlText,
@@ -31,19 +62,17 @@ export function renameDatabases(
   }
   // Most statements are rows without any qualified name.
   if (INSERT.test(sql.text) && !sql.has(/\.\s*[`"a-z_$]|[`"a-z_$]\s*\./i)) return sql;
-  const bareNames = new Set(
-    sql.findAll(PATH).map(({ parts: [, , first, , second] }) => (second ?? first)?.name),
-  );
-  for (const [from] of sql.has(/^\s*SET\s+@|\bPREPARE\b/i) ? changes : []) {
-    const strings = sql.findAll(/'_*'|"_*"/).map(({ parts }) => parts[0].text.replaceAll("`", ""));
-    if (!strings.some((text) => text.includes(`${toBinaryText(from)}.`))) continue;
-    refuse(`Dynamic SQL names ${from}, and would change it; load the dump into another Cluster`);
+  for (const [from] of changes.filter(([name]) => namesDynamically(sql, name))) {
+    refuse(`Dynamic SQL names ${from}, and could change it; load the dump into another Cluster`);
   }
-  return sql.replace(PATH, ([, keyword, first, rest, second, more]) => {
-    const to = second && newNameOf(first?.name);
+  const lastNames = new Set(
+    sql.findAll(TOKEN).map(({ parts: [, first, , second] }) => (second ?? first)?.name),
+  );
+  const isTablePosition = trackPosition();
+  return sql.replace(TOKEN, ([{ mask }, first, rest, second, more]) => {
     // If a table or an alias has the database's name, `a.b` may be a column.
-    const isColumn = bareNames.has(first?.name) && !keyword && !more &&
-      !target.tables.has(keyOf(target, first?.name, second?.name));
-    return to && !isColumn ? `${keyword?.text ?? ""}${quoteName(to)}${rest?.text}` : undefined;
+    const isColumn = !isTablePosition(mask.toUpperCase()) && !more && lastNames.has(first?.name);
+    const to = second && !isColumn ? newNameOf(first?.name) : undefined;
+    return to && `${quoteName(to)}${rest?.text}`;
   });
 }

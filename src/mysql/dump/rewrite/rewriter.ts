@@ -24,6 +24,8 @@ export type RewriteOptions = {
   readonly database?: string | undefined;
   readonly renames?: Renames | undefined;
   readonly missingDefiner: MissingDefiner;
+  /** Fails at the first value that the server changes or skips. */
+  readonly isStrict?: boolean;
   /** Changes nothing, because the result must equal its source, as in a migration. */
   readonly isVerbatim?: boolean;
 };
@@ -158,13 +160,26 @@ export class Rewriter {
   #rewrite(original: SqlText, { action, database, name }: Subject): SqlText | undefined {
     const { missingDefiner: missing, renames, target: { accounts } } = this.#options;
     const reporter = this.#reporter;
+    if (/^(SET|PREPARE)$/.test(action) && /['"]\s*SET\s[\w@. ]*sql_log_bin/i.test(original.text)) {
+      reporter.refuse("Dynamic SQL sets sql_log_bin, so members would differ; remove it");
+    }
     if (action === "SET") return rewriteSet(original, reporter);
     if (action === "LOAD") reporter.refuse("LOAD DATA is not supported; dump the rows as INSERTs");
+    if (action === "CALL") {
+      const limit = "MySQL does not report the values that a CALL changes";
+      if (this.#options.isStrict) reporter.refuse(`${limit}; leave out --strict`);
+      else reporter.note(limit);
+    }
     const located = this.#locate(database, name);
     let sql = this.#tables.rewrite(original, action, located.key);
     if (!/^(CREATE|ALTER)/.test(action)) return sql;
     sql = replaceCollations(rewriteDefiner(sql, { accounts, missing }, reporter), reporter);
     const isCopy = [...renames].some(([from, to]) => from !== to && to === located.database);
+    if (isCopy && sql.has(/\bDEFINER\s*=/i) && !/\bDEFINER\s*=\s*.?root\b/i.test(sql.text)) {
+      reporter.note(
+        `Views and stored programs work only if their DEFINER may use ${located.database}`,
+      );
+    }
     if (!action.endsWith("EVENT") || !isCopy && !isReplicatedEvent(sql)) return sql;
     const which = isCopy ? "of a renamed database" : "that the dumped server did not run";
     reporter.note(`Disabled events ${which}; start those that you need with ALTER EVENT`);

@@ -14,6 +14,10 @@ function decideRemoval({ isGlobal, value, variable }: Assignment): string | unde
   if (variable === "sql_log_bin") {
     return "Skipped SQL_LOG_BIN, so that the data reaches all members";
   }
+  // The other members can leave the group over a table that only this session accepts.
+  if (/^(innodb_strict_mode|restrict_fk_on_non_standard_key)$/.test(variable)) {
+    return `Skipped ${variable}, which must be the same on all members`;
+  }
   if (isGlobal) return "Skipped server-wide settings; put them in spec.mysqld";
   if (/^(default_)?storage_engine$/.test(variable)) {
     return /InnoDB/i.test(value.text) ? "" : "Kept InnoDB as the default storage engine";

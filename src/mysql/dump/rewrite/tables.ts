@@ -17,7 +17,7 @@ const ENGINE = pattern`\b(ENGINE|TYPE)\b[\s=]*('_*'|${NAME})`;
 const CONVERTIBLE_ENGINE = /^(MyISAM|Aria|MEMORY|HEAP|ARCHIVE|CSV|TokuDB|RocksDB)$/i;
 const OTHER_ENGINE = /^(BLACKHOLE|FEDERATED|MRG_MyISAM|MERGE|CONNECT|SPIDER|SPHINX)$/i;
 const OPTION_OF_OTHER_ENGINE =
-  pattern`,?\s?\b(ROW_FORMAT[\s=]+(FIXED|PAGE)|(PAGE_CHECKSUM|TRANSACTIONAL)\s*=\s*[01])\b`;
+  pattern`,?\s?\b(ROW_FORMAT[\s=]+(FIXED|PAGE)|(PAGE_CHECKSUM|TRANSACTIONAL)\s*=\s*[01]|(DATA|INDEX) DIRECTORY[\s=]+'_*')(?!\w)`;
 
 const MERGES_ROWS = pattern`^\s*REPLACE\b|\bIGNORE\b|\bON DUPLICATE\b`;
 
@@ -122,7 +122,7 @@ export class TableRewriter {
       this.#converted.add(table);
       return "ENGINE=InnoDB";
     }).replace(OPTION_OF_OTHER_ENGINE, () => {
-      note("Removed table options that InnoDB does not have");
+      note("Removed table options that do not apply to this Cluster");
       return "";
     });
     return sql.splice(0, end, options.text);

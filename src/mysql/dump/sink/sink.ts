@@ -11,7 +11,7 @@ import {
   describeCounterKey,
 } from "../rewrite/keys.ts";
 import { describeNames, Tally } from "../rewrite/report.ts";
-import type { Statement, Step, Verification } from "../rewrite/rewriter.ts";
+import type { RewriteOptions, Statement, Step, Verification } from "../rewrite/rewriter.ts";
 import { queryText } from "../session.ts";
 import { NAME, pattern, quoteName } from "../sql-text.ts";
 import { parseSubject } from "../syntax.ts";
@@ -19,12 +19,13 @@ import { keyOf } from "../target.ts";
 import { Sender } from "./sender.ts";
 import { describeChange, isInvalidText } from "./warnings.ts";
 
-export type SinkOptions = Pick<CheckedDump, "target" | "replaced" | "checksummed"> & {
-  /** Fails at the first value that the server changes or skips. */
-  readonly isStrict?: boolean;
-  /** Runs before the second attempt to create a view, which may need its definer's grants. */
-  readonly onViewRefused?: () => Promise<void>;
-};
+export type SinkOptions =
+  & Pick<CheckedDump, "target" | "replaced" | "checksummed">
+  & Pick<RewriteOptions, "isStrict">
+  & {
+    /** Runs before the second attempt to create a view, which may need its definer's grants. */
+    readonly onViewRefused?: () => Promise<void>;
+  };
 
 export type LoadReport = {
   readonly statements: number;
@@ -39,11 +40,14 @@ export type LoadReport = {
 
 /** A name is taken, or a foreign key does not fit a table that has yet to be replaced. */
 const CONFLICT_ERRORS = [1050, 1359, 1822, 1826, 3734, 3780, 3822, 6125];
-/** A view's database, column, table, function or definer is missing. */
-const VIEW_ERRORS = [1049, 1054, 1142, 1143, 1146, 1305, 1356, 1370, 1449];
+/** A lock timeout, a read-only server, an interruption and a switchover affect any statement. */
+const SERVER_ERRORS = [1205, 1290, 1317, 3100, 4094];
 const ER_TABLESPACE_EXISTS = 1813;
 const ADDED_KEYS_SQL = `SELECT TABLE_SCHEMA db, TABLE_NAME name FROM information_schema.COLUMNS
-  WHERE COLUMN_NAME IN (?, ?) AND COLUMN_KEY = 'PRI' AND EXTRA LIKE '%INVISIBLE%' ORDER BY 1, 2`;
+  WHERE COLUMN_NAME IN ('${ADDED_KEY_NAMES.join("', '")}')
+    AND COLUMN_KEY = 'PRI' AND EXTRA LIKE '%INVISIBLE%' ORDER BY 1, 2`;
+const KEYLESS_SQL = `SELECT TABLE_SCHEMA db, TABLE_NAME name FROM information_schema.COLUMNS
+  GROUP BY 1, 2 HAVING SUM(COLUMN_KEY = 'PRI') = 0`;
 
 export class Sink {
   readonly #session: Session;
@@ -55,6 +59,9 @@ export class Sink {
   readonly #outdated: Set<string>;
   /** The tables that the dump has created, except those that bring a generated key. */
   readonly #created = new Set<string>();
+  readonly #routines = new Set<string>();
+  /** The tables whose primary key the dump has dropped. */
+  readonly #unkeyed = new Set<string>();
   #statements = 0;
   #verified = 0;
 
@@ -79,6 +86,10 @@ export class Sink {
   async run(step: Step): Promise<void> {
     if ("checksum" in step) return await this.#verify(step);
     this.#statements++;
+    const [, verb, kind] = /^(CREATE|DROP) (PROCEDURE|FUNCTION)$/.exec(step.action) ?? [];
+    if (kind) {
+      this.#routines[verb === "DROP" ? "delete" : "add"](`${kind} ${step.key}`.toLowerCase());
+    }
     if (step.action === "ALTER TABLE") await this.#alterTable(step);
     else if (/^CREATE (TABLE|VIEW|TRIGGER)$/.test(step.action)) await this.#create(step);
     else await this.#sender.send(step);
@@ -93,7 +104,17 @@ export class Sink {
       `COMMIT; UNLOCK TABLES; SET NAMES utf8mb4, sql_select_limit = 18446744073709551615;
        SELECT @@sql_log_bin isLogged, @@GLOBAL.gtid_executed gtids`,
     );
+    const { replaced, target } = this.#options;
+    for (const { routine, sql } of replaced === undefined ? [] : target.routineGrants) {
+      if (this.#routines.has(routine)) await session.query(sql);
+    }
+    const findTables = async (sql: string, among: ReadonlySet<string>): Promise<string[]> =>
+      (among.size === 0 ? [] : await session.query(sql))
+        .map(({ db, name }) => keyOf(target, db, name)).filter((key) => among.has(key));
     const failures = this.#failures.describe();
+    for (const key of await findTables(KEYLESS_SQL, this.#unkeyed)) {
+      failures.push(`${key} takes no writes until you add a primary key.`);
+    }
     if (state?.isLogged !== "1") {
       failures.push(
         "The dump turned off sql_log_bin indirectly, so some data is on the primary only; " +
@@ -101,10 +122,7 @@ export class Sink {
       );
     }
     const notes = this.#notes.describe();
-    const keyed =
-      (this.#created.size === 0 ? [] : await session.query(ADDED_KEYS_SQL, ADDED_KEY_NAMES))
-        .map(({ db, name }) => keyOf(this.#options.target, db, name))
-        .filter((key) => this.#created.has(key));
+    const keyed = await findTables(ADDED_KEYS_SQL, this.#created);
     if (keyed.length > 0) {
       notes.push(`Added the invisible primary key my_row_id to ${describeNames(keyed)}.`);
     }
@@ -123,12 +141,14 @@ export class Sink {
     await this.#sender.finish();
   }
 
-  /** Returns the error if it is one of `expected`. */
-  async #attempt(statement: Statement, expected: number[]): Promise<DumpError | undefined> {
+  /** Returns the error if the statement itself is its cause. */
+  async #attempt(statement: Statement): Promise<DumpError | undefined> {
     try {
       return void await this.#runAlone(statement);
     } catch (error) {
-      if (error instanceof DumpError && expected.includes(error.errno ?? 0)) return error;
+      if (error instanceof DumpError && error.errno && !SERVER_ERRORS.includes(error.errno)) {
+        return error;
+      }
       throw error;
     }
   }
@@ -141,17 +161,15 @@ export class Sink {
       await this.#createTablespaces(statement);
     }
     if (this.#options.replaced === undefined) return await this.#runAlone(statement);
-    if (action !== "CREATE VIEW") {
-      if (await this.#attempt(statement, CONFLICT_ERRORS)) {
-        await this.#dropOutdated();
-        await this.#runAlone(statement);
-      }
-    } else if (await this.#attempt(statement, VIEW_ERRORS)) {
-      await this.#options.onViewRefused?.();
-      // A view on something outside the dump must not keep the rest from being loaded.
-      const cause = (await this.#attempt(statement, VIEW_ERRORS))?.message.slice(place.length);
-      if (cause !== undefined) this.#failures.add(`The view ${key} is missing${cause}`, place);
+    let error = await this.#attempt(statement);
+    const isConflict = CONFLICT_ERRORS.includes(error?.errno ?? 0);
+    if (isConflict || error && action === "CREATE VIEW") {
+      await (isConflict ? this.#dropOutdated() : this.#options.onViewRefused?.());
+      error = await this.#attempt(statement);
     }
+    if (error && action === "CREATE TABLE") throw error;
+    // One view or trigger must not keep the rest from being loaded.
+    if (error) this.#failures.add(`${action} failed${error.message.slice(place.length)}`, place);
     if (action !== "CREATE TRIGGER") this.#outdated.delete(key);
   }
 
@@ -181,6 +199,10 @@ export class Sink {
   async #alterTable(statement: Statement): Promise<void> {
     const { sql } = statement;
     const { end, start } = parseSubject(sql);
+    if (sql.has(/\bDROP\s+PRIMARY\b/i)) {
+      this.#unkeyed.add(statement.key);
+      return await this.#replaceKey(statement);
+    }
     if (!conflictsWithAddedKey(sql.slice(end))) return await this.#sender.send(statement);
     await this.#sender.finish();
     // If the table is missing, the statement itself reports that.
@@ -191,8 +213,13 @@ export class Sink {
     if (removal.includes("ADD PRIMARY")) {
       this.#notes.add(describeCounterKey(statement.key), statement.place);
     }
+    await this.#replaceKey({ ...statement, sql: sql.splice(end, end, ` ${removal}, `) });
+  }
+
+  async #replaceKey(statement: Statement): Promise<void> {
+    await this.#sender.finish();
     await this.#session.query("SET sql_generate_invisible_primary_key = OFF");
-    await this.#runAlone({ ...statement, sql: sql.splice(end, end, ` ${removal}, `) });
+    await this.#runAlone(statement);
     await this.#session.query("SET sql_generate_invisible_primary_key = ON");
   }
 

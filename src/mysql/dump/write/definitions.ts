@@ -3,8 +3,9 @@
 import { fromBinaryText } from "../../binary-text.ts";
 import type { Session } from "../../session.ts";
 import { DumpError } from "../error.ts";
+import { buildDialect } from "../lexer.ts";
 import { queryText } from "../session.ts";
-import { quoteName } from "../sql-text.ts";
+import { NAME, pattern, quoteName, SqlText } from "../sql-text.ts";
 
 export type ObjectName = {
   readonly kind: "DATABASE" | "TABLE" | "FUNCTION" | "PROCEDURE" | "VIEW" | "TRIGGER" | "EVENT";
@@ -113,4 +114,26 @@ export async function sortViews(session: Session, views: Definition[]): Promise<
   }
   for (const key of waiting.keys()) await visit(key);
   return sorted;
+}
+
+/** Returns a column that a trigger names and its table lacks. No load can create such a trigger. */
+export async function findMissingColumn(
+  session: Session,
+  trigger: Definition,
+): Promise<string | undefined> {
+  const { name, schema, settings: { character_set_client: encoding = "", sql_mode: mode = "" } } =
+    trigger;
+  const columns = await session.query(
+    `SELECT LOWER(COLUMN_NAME) name FROM information_schema.COLUMNS
+      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = (SELECT EVENT_OBJECT_TABLE
+        FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ? AND TRIGGER_NAME = ?)`,
+    [schema, schema, name],
+  );
+  const sql = new SqlText(trigger.statement, buildDialect(mode, encoding));
+  // NEW and OLD can also name a database, and other names may be in any character set.
+  return sql.findAll(
+    pattern`(?<![@.$])\b(?=NEW|OLD)(?<!\b(?:FROM|JOIN|INTO|INSERT|UPDATE|CALL) )\w{3}\.(${NAME})(?![.(])`,
+  )
+    .map(({ parts }) => parts[1]?.name.toLowerCase() ?? "")
+    .find((used) => /^\w+$/.test(used) && !columns.some((column) => column.name === used));
 }

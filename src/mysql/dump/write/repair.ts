@@ -1,5 +1,6 @@
 // Repairs the definitions that SHOW CREATE does not show exactly.
 
+import { shortHash } from "../../../base/hash.ts";
 import { quoteSql } from "../../accounts/accounts.ts";
 import { exactValueSql } from "../../exact-value.ts";
 import { type Session, sqlErrno } from "../../session.ts";
@@ -102,8 +103,15 @@ const GENERATED_PARTS = {
 export async function repairProgram(session: Session, program: Definition): Promise<SqlText> {
   const { kind, settings: { character_set_client: encoding = "", sql_mode: mode = "" } } = program;
   const dialect = buildDialect(mode, encoding);
+  if (kind === "VIEW") {
+    // MySQL names an inner column after its expression, and then rejects that name as too long.
+    return new SqlText(program.statement, dialect).replace(
+      /`_{65,}`/,
+      ([{ name }]) => name.length > 64 ? `\`expression ${shortHash(name)}\`` : undefined,
+    );
+  }
   let sql = new SqlText(program.statement, buildDialect(mode, ""));
-  if (/^(utf8|binary)/.test(encoding) || !(kind in GENERATED_PARTS) || !NOT_ASCII.test(sql.text)) {
+  if (/^(utf8|binary)/.test(encoding) || !NOT_ASCII.test(sql.text)) {
     return new SqlText(sql.text, dialect);
   }
   const ranges: { start: number; end: number }[] = sql.findAll(GENERATED_PARTS[kind as "EVENT"]);

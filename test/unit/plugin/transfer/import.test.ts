@@ -6,6 +6,7 @@ t.test("import refuses flags that it cannot honour", async (t) => {
     [{ database: ["a", "b"] }, /only once/],
     [{ database: ["mysql"] }, /--database must name an application's/],
     [{ database: [""] }, /--database must name an application's/],
+    [{ rename: ["a=b", "b=c"] }, /both an old and a new/],
     [{ rename: ["a"] }, /OLD=NEW/],
     [{ rename: ["a=SYS"] }, /--rename must name an application's/],
     [{ rename: ["a=c", "b=c"] }, /only once/],

@@ -5,9 +5,10 @@ import { SqlText } from "../../../../../src/mysql/dump/sql-text.ts";
 type State = Partial<RewriteOptions> & { currentDatabase?: string | undefined };
 
 const TARGET = {
-  ...{ maxAllowedPacket: 2 ** 20, transactionLimit: 0 },
+  ...{ maxAllowedPacket: 2 ** 20, transactionLimit: 0, restrictsForeignKeys: true },
   ...{ isMultiPrimary: false, trustsFunctions: false, ignoresCase: false },
   accounts: new Set(["app@%", "root@localhost"]),
+  ...{ readOnlyDatabases: new Set<string>(), plugins: new Set<string>(), routineGrants: [] },
   databases: new Set(["shop"]),
   tables: new Map([["shop.live", { database: "shop", name: "live", kind: "TABLE" } as const]]),
 };
@@ -61,6 +62,7 @@ t.test("import skips statements about replication, accounts and system databases
     ["SET GLOBAL gtid_slave_pos='0-1-2'", /GTIDs/],
     ["/*!50606 SET GLOBAL INNODB_STATS_AUTO_RECALC=OFF */", /server-wide/],
     ["SET GLOBAL a = 1, b = 2", /server-wide/],
+    ["SET innodb_strict_mode = 0", /innodb_strict_mode/],
     ["CHANGE MASTER TO MASTER_LOG_POS=4", /replication/],
     ["/*! FLUSH PRIVILEGES */", /administration/],
     ["DROP USER mysqlagent", /accounts/],
@@ -102,6 +104,7 @@ t.test("import rewrites incompatible statements, and notes each change", async (
       "CREATE DATABASE a /*!40100 COLLATE utf8mb3_unicode_520_ci */",
     ],
     [`${KEYED}) ENGINE=MyISAM ROW_FORMAT=FIXED`, `${KEYED}) ENGINE=InnoDB`],
+    [`${KEYED}) DATA DIRECTORY='/a'`, `${KEYED})`],
     [`${KEYED}) ENGINE = Aria PAGE_CHECKSUM=1`, `${KEYED}) ENGINE=InnoDB`],
     [`${KEYED}, a text NOT NULL DEFAULT 'it''s')`, `${KEYED}, a text NOT NULL DEFAULT ('it''s'))`],
     [
@@ -131,6 +134,10 @@ t.test("import refuses statements that it cannot convert", async (t) => {
     ["USE other", /--rename other=shop/, { database: "shop" }],
     ["USE other", /also changes the database other/, RENAMING],
     ["PREPARE s FROM 'DROP TABLE `shop`.t'", /Dynamic SQL/, RENAMING],
+    ["CALL run('DROP TABLE shop.t')", /Dynamic SQL/, RENAMING],
+    ["SET @db = 'shop'", /Dynamic SQL/, RENAMING],
+    ["CREATE PROCEDURE p () CALL run('DELETE FROM shop.t')", /Dynamic SQL/, RENAMING],
+    ["CALL p()", /--strict/, { isStrict: true }],
     ["LOAD DATA LOCAL INFILE 'a' INTO TABLE t", /LOAD DATA/],
     [`${KEYED}) ENGINE=FEDERATED`, /shop\.t uses the engine FEDERATED/],
     ["CREATE TABLE t (a INT) /*!50100 PARTITION BY HASH (a) */", /partitioned table shop\.t/],
@@ -146,6 +153,9 @@ t.test("a rename changes the database's name, and no table, alias or string", as
   const rows = [
     "DROP DATABASE IF EXISTS $",
     "INSERT INTO $ . t VALUES ('shop.t', 1.5)",
+    "SELECT a, shop.live, EXTRACT(DAY FROM shop.d), REPLACE(shop.a), shop.b FROM (shop, $.t), $.u",
+    "INSERT $.shop VALUES (1) ON DUPLICATE KEY UPDATE shop.a = 1, shop.b = 2",
+    "CREATE TRIGGER $.r AFTER DELETE ON $.shop FOR EACH ROW UPDATE $.shop SET shop.shop = 1",
     "DROP TABLE $.a, $.b",
     `${KEYED}, FOREIGN KEY (id) REFERENCES $.p (id))`,
     "CREATE VIEW v AS SELECT shop.id, $.shop.id, $.f(1), @shop.a FROM $.shop JOIN $.t ON shop.id",
