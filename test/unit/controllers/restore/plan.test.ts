@@ -171,7 +171,7 @@ t.test("a rename reaches the Job, or is refused", async (t) => {
       Date.parse(MADE),
     );
   t.match(
-    plan("b").create?.spec.template.spec.containers[0]?.args?.join(" "),
+    plan("b").create?.spec.template.spec?.containers?.[0]?.args?.join(" "),
     '--rename [{"from":"a","to":"b"}]',
   );
   t.match(plan("mysql"), { reason: "Refused", message: /spec\.rename must name/ });
