@@ -367,5 +367,8 @@ t.test("an encrypted dump has its own suffix, and a flag that older images rejec
   const { create } = planBackup(
     snapshot({ backup: aDump("a", { encryptionKeySecret: { name: "k" } }) }),
   );
-  t.match(create?.spec.template.spec?.containers?.[0]?.args?.join(" "), /\.sql\.enc --encrypt true/);
+  t.match(
+    create?.spec.template.spec?.containers?.[0]?.args?.join(" "),
+    /\.sql\.enc --encrypt true/,
+  );
 });
