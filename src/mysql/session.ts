@@ -145,10 +145,11 @@ export class Session {
         finish(new SqlError(`no answer within ${effectiveTimeoutMs} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
-      const formatted = values.length === 0 ? sql : this.#connection.format(sql, [...values]);
-      const text = this.#options.isBinary ? toBinaryText(formatted) : formatted;
+      const encode = <T>(one: T): T | string =>
+        this.#options.isBinary && typeof one === "string" ? toBinaryText(one) : one;
       // With an empty array instead of null, mysql2 would still parse placeholders.
-      this.#connection.query(text, null, (error: QueryError | null, rows: unknown) => {
+      const given = values.length === 0 ? null : values.map(encode);
+      this.#connection.query(encode(sql), given, (error: QueryError | null, rows: unknown) => {
         if (error !== null) return finish(toSqlError(error, this.#options));
         finish();
         resolve(Array.isArray(rows) ? rows : []);

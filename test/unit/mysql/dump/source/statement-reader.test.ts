@@ -99,7 +99,7 @@ function generateDump(chance: Chance): { text: string; expected: string[]; insid
     Array.from({ length: chance.below(limit) }, make).join("");
   const traps = (...more: string[]): string => some(30, () => pick([...TRAPS, ...more]) + " ");
   const lineComment = (): string =>
-    `${pick(["-- ", "#"])}${traps("'", "`", "\\").replaceAll("\n", "")}\n`;
+    `${pick(["-- ", "#"])}${traps("'", "`", "\\").replace(/[\r\n]/g, "")}\n`;
   const blockComment = (): string => `/* ${traps("'", '"', "\\")}*/`;
   const tokens: readonly (() => string)[] = [
     () => `'${traps("\\'", "''", "\\\\", '"', "`", "*/")}'`,
