@@ -262,7 +262,7 @@ t.test(safety("the check lists every obstacle, and writes nothing"), async (t) =
     /truncated.*--allow-incomplete/,
   );
   await t.rejects(importText("DROP TABLE shop.t; USE missing;"), /add --database missing/);
-  await t.rejects(importText("DROP TABLE shop.t;", { definer: "nobody" }), /nobody@%/);
+  await t.rejects(importText("DROP TABLE shop.t;", { definer: "absent" }), /absent@%/);
   t.equal(await executed(), before);
 });
 

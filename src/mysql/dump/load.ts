@@ -2,7 +2,8 @@
 // the server is still running.
 
 import { describeError } from "../../base/errors.ts";
-import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "../session.ts";
+import { killConnection } from "../clients/activity.ts";
+import type { Session } from "../session.ts";
 import type { CheckedDump } from "./check/check.ts";
 import { DumpError } from "./error.ts";
 import { type RewriteOptions, Rewriter } from "./rewrite/rewriter.ts";
@@ -76,9 +77,7 @@ export async function loadCheckedDump(
 async function stop(session: Session, lock: string, connection: number): Promise<void> {
   const [{ holder } = {}] = await session.query("SELECT IS_USED_LOCK(?) holder", [lock]);
   if (Number(holder) !== connection) return;
-  await session.query("KILL ?", [connection]).catch((error) => {
-    if (sqlErrno(error) !== ER_NO_SUCH_THREAD) throw error;
-  });
+  await killConnection(session, connection);
   const sql = "SELECT GET_LOCK(?, ?) AND RELEASE_LOCK(?) hasEnded";
   const [{ hasEnded } = {}] = await session.query(sql, [lock, STOP_TIMEOUT_SECONDS, lock]);
   if (Number(hasEnded) !== 1) {

@@ -149,7 +149,7 @@ await test("a member that is far behind joins", 3, async (t) => {
   } finally {
     await kubectl(["uncordon", node]);
   }
-  // Only the writer goes on. With 4 MiB a second, two cores need more than an hour.
+  // Only the writer continues. With 4 MiB a second, two cores need more than an hour.
   const start = Date.now();
   await untilDoing(database, pod, /catch-up: about/);
   await joinsAtFirstAttempt(t, pod, 0);
