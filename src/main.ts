@@ -22,7 +22,7 @@ import {
   parseCommandLine,
   type ParsedCommand,
   UsageError,
-} from "./cli/config.ts";
+} from "./commands/config.ts";
 
 const EXIT_CODE_FAILURE = 1;
 const EXIT_CODE_USAGE = 2;
@@ -87,7 +87,7 @@ async function main(): Promise<number> {
 
 /** Runs the command. Its result goes to stdout. Progress and errors go to stderr. */
 async function runOfflineCommand(command: OfflineBackupCommand, log: Logger): Promise<number> {
-  const { runOfflineBackupCommand } = await import("./run-offline.ts");
+  const { runOfflineBackupCommand } = await import("./commands/backup/offline.ts");
   try {
     const text = await runOfflineBackupCommand(
       command,
@@ -111,11 +111,11 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
   const clock = systemClock;
   const env = process.env;
   if (command.type === "operator") {
-    const { runOperator } = await import("./run-operator.ts");
+    const { runOperator } = await import("./commands/operator/run.ts");
     return await runOperator(command.config, { log, clock, env }, signal);
   }
   if (command.type === "backup") {
-    const { runBackupSubcommand } = await import("./run-backup.ts");
+    const { runBackupSubcommand } = await import("./commands/backup/run.ts");
     if (command.verb === "dump" || command.verb === "load") preferSpeed();
     return await runBackupSubcommand(
       command.verb,
@@ -125,19 +125,19 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
     );
   }
   if (command.type === "copy") {
-    const { runCopy } = await import("./run-copy.ts");
+    const { runCopy } = await import("./commands/copy.ts");
     preferSpeed();
     return await runCopy({ ...command.config, env, log, clock }, signal);
   }
   if (command.type === "verify") {
-    const { runVerify } = await import("./run-verify.ts");
+    const { runVerify } = await import("./commands/verify.ts");
     return await runVerify({ ...command.config, env, log, clock }, signal);
   }
   if (command.type === "agentInit") {
-    const { runAgentInit } = await import("./run-agent-init.ts");
+    const { runAgentInit } = await import("./commands/agent/init.ts");
     return await runAgentInit(command.config, { log, clock }, signal);
   }
-  const { runAgent } = await import("./run-agent.ts");
+  const { runAgent } = await import("./commands/agent/run.ts");
   // Disable V8's JIT compilers to save memory in every MySQL Pod. This must follow the import,
   // because V8 rejects the image's compile cache once a flag has changed. The Node.js options that
   // apply to every command are in deploy/Dockerfile.

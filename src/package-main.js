@@ -23,4 +23,6 @@ registerHooks({
     return { format: "module", source, shortCircuit: true };
   },
 });
-await import(basename(process.argv[1]).startsWith("kubectl-") ? "./kubectl-mysql.ts" : "./main.ts");
+await import(
+  basename(process.argv[1]).startsWith("kubectl-") ? "./commands/kubectl-mysql.ts" : "./main.ts"
+);

@@ -4,11 +4,11 @@
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { loadConnection } from "../../src/access/connection.ts";
-import { readAgentSettings } from "../../src/agent-inputs.ts";
+import { readAgentSettings } from "../../src/commands/agent/inputs.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { connect } from "../../src/kube/client.ts";
-import { API_REQUEST_TIMEOUT_MS, startAgent } from "../../src/run-agent.ts";
+import { API_REQUEST_TIMEOUT_MS, startAgent } from "../../src/commands/agent/run.ts";
 import type { AgentLaunch } from "../../test/integration/agent-instance.ts";
 
 const [launch] = process.argv.slice(2);

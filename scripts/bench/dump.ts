@@ -22,7 +22,7 @@ const folder = mkdtempSync(`${tmpdir()}/bench-dump-`);
 process.on("exit", () => rmSync(folder, { recursive: true }));
 const [program = "", ...flags] = [...kubectlArgv(), "-n", database.namespace];
 const PEAK = "process.on('exit', () => console.error('peak', process.resourceUsage().maxRSS))";
-const PLUGIN = `node --import "data:text/javascript,${PEAK}" src/kubectl-mysql.ts ${
+const PLUGIN = `node --import "data:text/javascript,${PEAK}" src/commands/kubectl-mysql.ts ${
   flags.join(" ")
 }`;
 const IMPORT = `${PLUGIN} import main ${folder}/in.sql`;

@@ -9,7 +9,7 @@ import { type Pod, pods, type StatefulSet, statefulSets } from "../../src/api/ki
 import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
-import { OPERATOR_VERSION } from "../../src/cli/config.ts";
+import { OPERATOR_VERSION } from "../../src/commands/config.ts";
 import { keyOf } from "../../src/kube/store.ts";
 import { watch } from "../../src/kube/watch.ts";
 import { LIMIT, waitFor, type World } from "../../test/integration/operator-world.ts";

@@ -37,7 +37,7 @@ export const PURPOSES: Purposes = [
 export const MINIMAL_PURPOSES: Purposes = [
   {
     files:
-      /^app\/src\/((main|run-operator|own-image)\.ts$|(access|api|base|cli|controllers|kube|mysql|pki|runtime)\/)/,
+      /^app\/src\/((main|commands\/(config|.*flags))\.ts$|(access|api|base|commands\/operator|controllers|kube|mysql|pki|runtime)\/)/,
     what: "the operator",
   },
   { files: /^app\/node_modules\/(croner|undici|yaml|zod)\//, what: "the npm packages" },

@@ -24,8 +24,8 @@ registerHooks({
     return resolved;
   },
 });
-// main.ts runs the command `version`. It imports run-operator.ts only for the command `operator`.
-for (const entry of ["src/run-operator.ts", "src/main.ts"]) {
+// main.ts runs the command `version`. It imports the operator only for the command `operator`.
+for (const entry of ["src/commands/operator/run.ts", "src/main.ts"]) {
   await import(pathToFileURL(resolve(entry)).href);
 }
 

@@ -28,7 +28,8 @@ function runInstruction(instruction: "RUN" | "ENTRYPOINT", ...more: string[]) {
 t.equal(runInstruction("RUN").status, 0);
 
 // Each command loads its code and then exits, because it has no settings and no kubeconfig.
-for (const [verb, file] of [["init", "run-agent-init.ts"], ["run", "run-agent.ts"]] as const) {
+for (const verb of ["init", "run"]) {
+  const file = `commands/agent/${verb}.ts`;
   t.test(`agent ${verb}`, async (t) => {
     const lines = runInstruction("ENTRYPOINT", "agent", verb).stderr.split("\n");
     const accepted = lines.filter((line) => line.includes("was accepted")).join("\n");

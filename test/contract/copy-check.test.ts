@@ -4,7 +4,7 @@
 import { writeFile } from "node:fs/promises";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { readServerFacts } from "../../src/backup/copy/facts.ts";
+import { readServerFacts } from "../../src/migration/facts.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { quoteSql } from "../../src/mysql/accounts/accounts.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";

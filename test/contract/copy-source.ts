@@ -2,7 +2,7 @@
 
 import type { Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
-import { type ServerAccess, withCopySession } from "../../src/backup/copy/context.ts";
+import { type ServerAccess, withCopySession } from "../../src/migration/context.ts";
 import { quoteSql } from "../../src/mysql/accounts/accounts.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
 import { waitForExecutedGtids } from "../../src/mysql/replication/applier.ts";

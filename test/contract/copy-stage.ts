@@ -14,8 +14,8 @@ import { instanceIdentityOf, parseAgentSettings } from "../../src/agent/settings
 import { POD_PATHS, TEMP_SERVER_EXIT_CODE_FILE } from "../../src/api/agent/pod-paths.ts";
 import { copyRequestSchema, type SourceRequest } from "../../src/api/backup/initial-copy.ts";
 import type { RecoveryPoint } from "../../src/api/backup/recovery-point.ts";
-import { type CopyOptions, copyServer } from "../../src/backup/copy/copy.ts";
-import { type CopyReport, withCopyReport } from "../../src/backup/copy/report.ts";
+import { type CopyOptions, copyServer } from "../../src/migration/copy.ts";
+import { type CopyReport, withCopyReport } from "../../src/migration/report.ts";
 import { type TemporaryServer, waitForTemporaryServer } from "../../src/backup/scratch-server.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";

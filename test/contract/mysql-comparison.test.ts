@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { SourceWriteWatcher } from "../../src/agent/tasks/replica/source-writes.ts";
+import { SourceWriteWatcher } from "../../src/agent/standby/source-writes.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";

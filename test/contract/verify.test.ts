@@ -6,7 +6,7 @@ import { EVERY_KIND } from "../../fixtures/mysqld/every-kind.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { removeChannel } from "../../src/mysql/source/channel.ts";
-import { ProgramPublisher } from "../../src/agent/tasks/replica/program-publisher.ts";
+import { ProgramPublisher } from "../../src/agent/standby/program-publisher.ts";
 import type { TaskInput } from "../../src/agent/tasks/task.ts";
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";

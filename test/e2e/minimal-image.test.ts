@@ -14,7 +14,7 @@ t.test("the minimal image on Node.js", async (t) => {
     // The command loads its code and then exits, because it finds no kubeconfig.
     const command = [...image.entrypoint, "operator", "--mysql-agent-image=full"];
     const { stderr } = await image.run(command, { NODE_DEBUG_NATIVE: "COMPILE_CACHE" });
-    t.match(stderr, /src\/run-operator\.ts was accepted/);
+    t.match(stderr, /src\/commands\/operator\/run\.ts was accepted/);
     t.strictSame(stderr.match(/.*was (rejected|not initialized).*/g), null);
 
     const cache = "/var/cache/node";

@@ -11,6 +11,6 @@ export function runPlugin(
 ): Promise<Result> {
   const [program = "", ...flags] = kubectlArgv();
   const path = `PATH=${dirname(program)}:${process.env["PATH"]}`;
-  const plugin = [process.execPath, "src/kubectl-mysql.ts", ...flags, "-n", namespace];
+  const plugin = [process.execPath, "src/commands/kubectl-mysql.ts", ...flags, "-n", namespace];
   return run(["env", path, ...plugin, ...args], options);
 }

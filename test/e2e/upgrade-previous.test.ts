@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { OPERATOR_VERSION } from "../../src/cli/config.ts";
+import { OPERATOR_VERSION } from "../../src/commands/config.ts";
 import { condition, type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
 import { kubeconfig } from "./kubeconfig.ts";
 import { apply, cluster, kubectl, kubectlArgv, ROOT } from "./kubectl.ts";

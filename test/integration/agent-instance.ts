@@ -20,10 +20,14 @@ import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger, type Logger } from "../../src/base/log.ts";
 import { configMaps, pods } from "../../src/api/kinds.ts";
-import { parseCommandLine } from "../../src/cli/config.ts";
+import { parseCommandLine } from "../../src/commands/config.ts";
 import { connect } from "../../src/kube/client.ts";
 import { loadConnection } from "../../src/access/connection.ts";
-import { type AgentOptions, API_REQUEST_TIMEOUT_MS, startAgent } from "../../src/run-agent.ts";
+import {
+  type AgentOptions,
+  API_REQUEST_TIMEOUT_MS,
+  startAgent,
+} from "../../src/commands/agent/run.ts";
 import { agentKubeconfig } from "./agent-kubeconfig.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 import { readServerPid } from "./server-pid.ts";

@@ -8,8 +8,8 @@ import { events, jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.
 import { DIFFERING_ANNOTATION, VERIFY_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
-import { parseCommandLine } from "../../src/cli/config.ts";
-import { runVerify } from "../../src/run-verify.ts";
+import { parseCommandLine } from "../../src/commands/config.ts";
+import { runVerify } from "../../src/commands/verify.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const LIMIT_MS = 120_000;

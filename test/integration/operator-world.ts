@@ -19,12 +19,16 @@ import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger } from "../../src/base/log.ts";
-import { OPERATOR_VERSION, type OperatorConfig, parseCommandLine } from "../../src/cli/config.ts";
+import {
+  OPERATOR_VERSION,
+  type OperatorConfig,
+  parseCommandLine,
+} from "../../src/commands/config.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { pods } from "../../src/api/kinds.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
-import { runOperator } from "../../src/run-operator.ts";
+import { runOperator } from "../../src/commands/operator/run.ts";
 import { waitFor } from "../e2e/wait.ts";
 
 const TEST_LIMIT_MS = 60_000;

@@ -8,7 +8,7 @@ import { POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { temporaryServerContainer } from "../../src/controllers/jobs/job-pod.ts";
-import { type BackupOptions, runBackupSubcommand } from "../../src/run-backup.ts";
+import { type BackupOptions, runBackupSubcommand } from "../../src/commands/backup/run.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { statefulSet } from "../unit/controllers/restore/builders.ts";
 

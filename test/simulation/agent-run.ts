@@ -7,8 +7,12 @@ import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
 import type { ExecRequest, ExecResult } from "../../src/mysql/exec.ts";
-import type { AgentIo } from "../../src/agent-io.ts";
-import { type AgentOptions, API_REQUEST_TIMEOUT_MS, assembleAgent } from "../../src/run-agent.ts";
+import type { AgentIo } from "../../src/commands/agent/io.ts";
+import {
+  type AgentOptions,
+  API_REQUEST_TIMEOUT_MS,
+  assembleAgent,
+} from "../../src/commands/agent/run.ts";
 import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";
 import { openSimulated } from "./connection.ts";

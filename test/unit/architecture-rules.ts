@@ -17,16 +17,29 @@ const LAYERS: Readonly<Record<string, number>> = {
   backup: 3,
   plugin: 3,
   verify: 3,
-  cli: 4,
+  migration: 4,
+  commands: 5,
 };
-const TOP_LAYER = 4;
+const TOP_LAYER = 5;
 
 /**
  * Folders with an inner order, lowest first: a part imports only itself and the parts before it.
  * "" stands for the files directly in the folder, unless they are listed by name.
  */
 const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
-  "src/agent/": ["", "init", "decide", "replica", "observe", "publish", "act", "tasks", "loop.ts"],
+  "src/agent/": [
+    "",
+    "init",
+    "decide",
+    "standby/decide",
+    "observe",
+    "publish",
+    "act",
+    "tasks",
+    "standby",
+    "task-list.ts",
+    "loop.ts",
+  ],
   "src/controllers/cluster/": ["model", "render", "operations", "status", "observe", ""],
 };
 
@@ -63,7 +76,7 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
   {
     name: "environment and arguments",
     what: /\bprocess\.(env|argv)\b/,
-    files: /^src\/(cli\/config|main|kubectl-mysql)\.ts$/,
+    files: /^src\/(main|commands\/(config|kubectl-mysql))\.ts$/,
   },
   {
     name: "the clock, timers or Math.random",
@@ -84,7 +97,7 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
  * the same rule if its header comment says "Pure".
  */
 const PURE_FOLDERS =
-  /^src\/(api|agent\/(decide|replica)|controllers\/cluster\/(model|operations|status|render))\//;
+  /^src\/(api|agent\/(decide|standby\/decide)|controllers\/cluster\/(model|operations|status|render))\//;
 const IMPURE = /\basync\b|\bawait\b|from "node:(fs|net|http|https|http2|child_process)/;
 /** Hashing is deterministic, so only the random part of node:crypto is impure. */
 const RANDOM = /\b(random(Bytes|Fill\w*|Int|UUID)|getRandomValues|generateKey\w*)\b/;
@@ -124,6 +137,7 @@ function layerOf(path: string): number {
 function innerLayerOf(path: string, folder: string): number {
   const order = INNER_LAYERS[folder] ?? [];
   const [part = "", ...below] = path.slice(folder.length).split("/");
+  if (order.includes(`${part}/${below[0]}`)) return order.indexOf(`${part}/${below[0]}`);
   return order.indexOf(below.length > 0 || order.includes(part) ? part : "");
 }
 
@@ -195,7 +209,8 @@ function importViolations(source: Source, target: string): string[] {
   if (to >= from) return [`${source.path} imports up or sideways: ${path}`];
   const mysqlFile = /^src\/mysql\/(.*)$/.exec(path)?.[1];
   if (
-    mysqlFile && !["agent", "backup", "plugin", "verify"].includes(folderOf(source.path)) &&
+    mysqlFile &&
+    !["agent", "backup", "migration", "plugin", "verify"].includes(folderOf(source.path)) &&
     from !== TOP_LAYER &&
     !PURE_MYSQL.includes(mysqlFile)
   ) {

@@ -147,7 +147,7 @@ t.test("fixtures, scripts and tests follow the rules for names and sizes", async
 
 t.test("each unit test is named after its source file or folder", async (t) => {
   const ofOtherFolders =
-    /^(architecture|guarantees|manual|docs|deploy|fixtures|scripts|history|migration)\b/;
+    /^(architecture|guarantees|manual|docs|deploy|fixtures|scripts|history|migration-oracle)\b/;
   const tests = globSync("**/*.test.ts", { cwd: join(ROOT, "test/unit") })
     .filter((path) => !ofOtherFolders.test(path));
   t.not(tests.length, 0);

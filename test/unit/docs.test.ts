@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import t from "tap";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
-import { agentFlags, operatorFlags } from "../../src/cli/config.ts";
+import { agentFlags, operatorFlags } from "../../src/commands/config.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");

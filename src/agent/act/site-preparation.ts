@@ -9,7 +9,7 @@ import { resetMemberAction } from "../../mysql/source/write-lock.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import { type Facts, isOnline, isPrimary, stateOf } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import { buildFirstRecord } from "../replica/decide.ts";
+import { buildFirstRecord } from "../standby/decide/decide.ts";
 import { ActionError } from "./call.ts";
 
 type LocalServer = Pick<LocalServerObserver, "withSession">;

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
 import { startMysqld } from "../../../fixtures/mysqld/mod.ts";
-import { openSnapshot } from "../../../src/backup/copy/snapshot.ts";
+import { openSnapshot } from "../../../src/migration/snapshot.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { countTransactions } from "../../../src/mysql/replication/gtid.ts";
 import { waitFor } from "../../e2e/wait.ts";

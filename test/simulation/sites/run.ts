@@ -1,7 +1,7 @@
 // One seeded run of two sites: random edits, faults and writes, and then a calm phase.
 
 import { isDeepStrictEqual } from "node:util";
-import { buildFirstRecord } from "../../../src/agent/replica/decide.ts";
+import { buildFirstRecord } from "../../../src/agent/standby/decide/decide.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
 import { CLOSED_RECORD } from "../../../src/mysql/source/site-record.ts";
 import { Chance } from "../../model/random.ts";

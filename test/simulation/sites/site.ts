@@ -2,8 +2,8 @@
 // runs the real decisions. It is a generator that pauses between any two statements, so every fault
 // and every step of the other site can fall there.
 
-import { classifyCutover, hashPromotion } from "../../../src/agent/replica/cutover.ts";
-import { decideLocally, decideWithSource } from "../../../src/agent/replica/decide.ts";
+import { classifyCutover, hashPromotion } from "../../../src/agent/standby/decide/cutover.ts";
+import { decideLocally, decideWithSource } from "../../../src/agent/standby/decide/decide.ts";
 import {
   extraGtids,
   type LocalSiteFacts,
@@ -11,7 +11,7 @@ import {
   shouldFollow,
   type SiteStep,
   type SourceFacts,
-} from "../../../src/agent/replica/facts.ts";
+} from "../../../src/agent/standby/decide/facts.ts";
 import { replicaSchema } from "../../../src/api/cluster/replica-fields.ts";
 import { formatTime } from "../../../src/base/clock.ts";
 import { filterGtidsBySource } from "../../../src/mysql/replication/gtid.ts";

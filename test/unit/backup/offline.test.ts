@@ -10,11 +10,11 @@ import { parseCredentials } from "../../../src/backup/offline/access.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type OfflineBackupCommand, parseCommandLine } from "../../../src/cli/config.ts";
+import { type OfflineBackupCommand, parseCommandLine } from "../../../src/commands/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
-import { runOfflineBackupCommand } from "../../../src/run-offline.ts";
+import { runOfflineBackupCommand } from "../../../src/commands/backup/offline.ts";
 import { UUID } from "./binlog-builder.ts";
 
 const signal = new AbortController().signal;

@@ -12,7 +12,7 @@ import { type DataFacts, readGtidsAndMetadata } from "../../../mysql/queries.ts"
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
-import { internalGtids } from "../../replica/facts.ts";
+import { internalGtids } from "../../standby/decide/facts.ts";
 import { ownEndpoint, podNameOfMember } from "../../settings.ts";
 import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 

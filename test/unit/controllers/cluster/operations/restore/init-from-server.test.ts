@@ -4,7 +4,7 @@ import t from "tap";
 import type { ClusterStatus } from "../../../../../../src/api/cluster/cluster.ts";
 import type { Job } from "../../../../../../src/api/kinds.ts";
 import { ALLOWED_CLIENT_LABEL } from "../../../../../../src/api/labels.ts";
-import { parseCommandLine } from "../../../../../../src/cli/config.ts";
+import { parseCommandLine } from "../../../../../../src/commands/config.ts";
 import type { InitFromBackupObjects } from "../../../../../../src/controllers/cluster/model/snapshot.ts";
 import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
 import { aJob, aTry } from "../../../job-builders.ts";

@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Job, Pod } from "../../../../../../src/api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../../../../../src/api/labels.ts";
-import { parseCommandLine } from "../../../../../../src/cli/config.ts";
+import { parseCommandLine } from "../../../../../../src/commands/config.ts";
 import { recloneJobName } from "../../../../../../src/controllers/cluster/operations/restore/reclone.ts";
 import { aJob, aTry, type End } from "../../../job-builders.ts";
 import { approving, ERRANT, reconcile, REPLICA, type Situation } from "./reclone-builders.ts";

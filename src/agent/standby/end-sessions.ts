@@ -1,0 +1,50 @@
+// Ends the sessions of a locked site before it gives up the right to write. read_only does not stop
+// administrators, so their open transactions, imports and running events could still commit.
+
+import { PEER_USER } from "../../api/cluster/replica-fields.ts";
+import { AGENT_USER } from "../../api/names.ts";
+import {
+  type Client,
+  ER_KILL_DENIED,
+  killConnection,
+  readClientConnections,
+} from "../../mysql/clients/activity.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
+import type { ContextFields } from "../context.ts";
+import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
+
+export type EndSessionsOptions = ContextFields<"clock"> & {
+  readonly root: Pick<RootPasswordRotation, "openSession">;
+  readonly signal: AbortSignal;
+};
+
+const POLL_INTERVAL_MS = 20;
+const TIMEOUT_MS = 5_000;
+
+/**
+ * Returns once the sessions have ended, because a killed session can still finish its commit.
+ * @throws if one of them is still there after the timeout
+ */
+export async function endClientSessions(
+  session: Session,
+  { clock, root, signal }: EndSessionsOptions,
+): Promise<void> {
+  const read = (): Promise<Client[]> => readClientConnections(session, AGENT_USER);
+  let left = (await read()).filter(({ user }) => user !== PEER_USER && user !== AGENT_USER);
+  const ids = new Set(left.map(({ id }) => id));
+  for (const id of ids) {
+    await killConnection(session, id).catch(async (error: unknown) => {
+      if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
+      const asRoot = await root.openSession();
+      await killConnection(asRoot, id).finally(() => asRoot.close());
+    });
+  }
+  const deadline = clock.monotonic() + TIMEOUT_MS;
+  while (left.length > 0) {
+    if (clock.monotonic() > deadline) {
+      throw new Error(`the killed connection ${left[0]?.id} has not rolled back yet`);
+    }
+    await clock.sleep(POLL_INTERVAL_MS, signal);
+    left = (await read()).filter(({ id }) => ids.has(id));
+  }
+}

@@ -1,0 +1,66 @@
+// Reports objects that have arrived from the source without their definer, because accounts do not
+// replicate. Such a trigger makes every write to its table fail after the cut-over.
+
+import type { Finding } from "../../api/agent/findings.ts";
+import type { Clock } from "../../base/clock.ts";
+import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
+import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
+import { readMissingDefiners } from "../../mysql/source/definers.ts";
+import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
+import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+
+type RootLogin = Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
+
+const CHECK_INTERVAL_MS = 30_000;
+const TIMEOUT_FINDING: Finding = {
+  reason: "ActionFailing",
+  message: "listing the definers of replicated objects timed out, so it is unknown whether all " +
+    "exist. The agent tries again after a pause. Check the primary's CPU and disk load",
+};
+
+export class MissingDefinerObserver implements Task {
+  readonly name = "missing-definers";
+  readonly #root: RootLogin;
+  readonly #clock: Clock;
+  /** spec.replica.enabled; undefined while this agent does not check. */
+  #enabled: boolean | undefined;
+  #missing: readonly string[] = [];
+  #hasTimedOut = false;
+
+  constructor(root: RootLogin, clock: Clock) {
+    this.#clock = clock;
+    this.#root = root;
+  }
+
+  get findings(): readonly Finding[] {
+    if (this.#enabled === undefined) return [];
+    if (this.#missing.length === 0) return this.#hasTimedOut ? [TIMEOUT_FINDING] : [];
+    const message =
+      "Views, routines, triggers or events fail, because their definers do not exist: " +
+      `${formatTruncatedNameList(this.#missing)}. Accounts do not replicate, so create them here ` +
+      "with their privileges";
+    return [{ reason: "DefinersMissing", message }];
+  }
+
+  poll({ actsForGroup, cluster }: TaskInput, scheduler: TaskScheduler): void {
+    const mayCheck = actsForGroup && this.#root.hasStartedRotation;
+    const enabled = mayCheck ? cluster?.spec?.replica?.enabled : undefined;
+    if (enabled !== this.#enabled) scheduler.hurry();
+    this.#enabled = enabled;
+    if (enabled !== undefined) scheduler.startIfDue(() => this.#check());
+  }
+
+  async #check(): Promise<number> {
+    const session = await this.#root.openSession();
+    const timer = new ScanTimer(this.#clock);
+    try {
+      this.#missing = await timer.time(() => readMissingDefiners(session));
+    } catch (error) {
+      if (!timer.hasTimedOut) throw error;
+    } finally {
+      session.close();
+    }
+    this.#hasTimedOut = timer.hasTimedOut;
+    return derivePauseMs({ readMs: timer.readMs, hasFailed: timer.hasTimedOut }, CHECK_INTERVAL_MS);
+  }
+}

@@ -1,0 +1,25 @@
+// Reads the GTID set of the peer site for the log purge. Every member asks the peer itself, because
+// any member can become the primary from which the peer replicates.
+
+import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import type { ContextFields, OpenSession } from "../context.ts";
+import type { SourceCredentials } from "./source-credentials.ts";
+
+export type PeerPositionOptions = ContextFields<"clock"> & {
+  readonly openSource: OpenSession;
+  readonly credentials: Pick<SourceCredentials, "login">;
+};
+
+const TIMEOUTS = { connectTimeoutMs: 4_000, queryTimeoutMs: 4_000 };
+
+/** @throws if the peer does not answer */
+export async function readPeerSiteGtids(
+  spec: ReplicaSpec,
+  { clock, credentials, openSource }: PeerPositionOptions,
+): Promise<string> {
+  const { host, port } = spec.source;
+  const login = await credentials.login(spec);
+  const session = await openSource({ server: { host, port }, login, clock, ...TIMEOUTS });
+  return await readExecutedGtids(session).finally(() => session.close());
+}

@@ -1,0 +1,74 @@
+// Reads the Secret of `spec.replica.source` from the API server. It is not mounted, so that a running
+// Cluster can get a source without a restart. Every member keeps the last value, so that a new
+// primary can follow while the API server is down.
+
+import {
+  MAX_SOURCE_PASSWORD_BYTES,
+  PEER_USER,
+  type ReplicaSpec,
+  USERNAME_KEY,
+} from "../../api/cluster/replica-fields.ts";
+import { secrets } from "../../api/kinds.ts";
+import { PASSWORD_KEY } from "../../api/names.ts";
+import { Secret } from "../../base/secret.ts";
+import { decodeText } from "../../base/text.ts";
+import { passwordFromSecret } from "../../mysql/accounts/accounts.ts";
+import type { Login } from "../../mysql/session.ts";
+import type { ContextFields } from "../context.ts";
+import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+
+const READ_INTERVAL_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
+
+export class SourceCredentials implements Task {
+  readonly name = "source-credentials";
+  readonly retryMs = 1_000;
+  readonly #options: ContextFields<"client" | "identity">;
+  #known: { readonly name: string; readonly data: Record<string, string> | undefined } | undefined;
+
+  constructor(options: ContextFields<"client" | "identity">) {
+    this.#options = options;
+  }
+
+  poll({ cluster }: TaskInput, scheduler: TaskScheduler): void {
+    const name = cluster?.spec?.replica?.source.credentialsSecret.name;
+    if (name !== undefined) {
+      scheduler.startIfDue(() => this.#read(name).then(() => READ_INTERVAL_MS));
+    }
+  }
+
+  /** @throws if the Secret is unusable */
+  async login({ peer, source }: ReplicaSpec): Promise<Login> {
+    const { name } = source.credentialsSecret;
+    if (this.#known?.name !== name) await this.#read(name);
+    const data = this.#known?.data;
+    if (data === undefined) throw new Error(`the Secret ${name} does not exist`);
+    const entry = (key: string): string => {
+      const text = passwordFromSecret(decodeText(Buffer.from(data[key] ?? "", "base64")));
+      if (text === "") throw new Error(`the Secret ${name} has no entry "${key}"`);
+      return text;
+    };
+    const password = entry(PASSWORD_KEY);
+    if (Buffer.byteLength(password) > MAX_SOURCE_PASSWORD_BYTES) {
+      throw new Error(
+        `the password in the Secret ${name} exceeds the ${MAX_SOURCE_PASSWORD_BYTES} bytes that replication allows`,
+      );
+    }
+    const { caBundle: ca, verifyIdentity } = source;
+    return {
+      user: peer ? PEER_USER : entry(USERNAME_KEY),
+      password: new Secret(password),
+      ca,
+      verifyIdentity,
+    };
+  }
+
+  async #read(name: string): Promise<void> {
+    const { client, identity: { namespace } } = this.#options;
+    const found = await client.of(secrets).get(
+      { namespace, name },
+      AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+    );
+    this.#known = { name, data: found && (found.data ?? {}) };
+  }
+}

@@ -1,0 +1,21 @@
+// `agent init`: writes the configuration files and scripts that mysqld and the agent need. Every
+// Pod start waits for this command, so it does not load the rest of the agent.
+
+import { readMyCnfInputs } from "./inputs.ts";
+import { writeMysqldStartupFiles } from "../../agent/init/init.ts";
+import { waitForMountedConfig } from "../../agent/init/mounted-config.ts";
+import { renewServerCertificate } from "../../agent/init/server-certificate.ts";
+import { instanceIdentityOf } from "../../agent/settings.ts";
+import type { AgentConfig } from "../config.ts";
+import type { AgentDeps } from "./run.ts";
+
+export async function runAgentInit(
+  config: AgentConfig,
+  { clock, log }: AgentDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  await waitForMountedConfig(config, clock, signal);
+  const inputs = await readMyCnfInputs(config, instanceIdentityOf(config));
+  await renewServerCertificate(inputs, clock.now());
+  await writeMysqldStartupFiles({ ...inputs, log });
+}

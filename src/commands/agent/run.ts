@@ -1,0 +1,324 @@
+// Creates all of the agent's components and connects them. This file contains no decision logic.
+//
+// On SIGTERM the agent starts no new action and waits for the running one, because MySQL Shell must
+// not be killed in the middle of a group change. If the action is still running after
+// SHUTDOWN_TIMEOUT_MS, the agent interrupts MySQL Shell. The agent's main loop stops last.
+
+import { ActionRunner } from "../../agent/act/actor.ts";
+import { BinlogArchiver } from "../../agent/tasks/archive/archive.ts";
+import { SwitchoverBlockerKiller } from "../../agent/act/switchover/blockers.ts";
+import { IdleConnectionCloser } from "../../agent/act/switchover/idle-closer.ts";
+import { ClientRedirect } from "../../agent/act/switchover/redirect.ts";
+import { MemberSessions } from "../../agent/act/switchover/sessions.ts";
+import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
+import { decide } from "../../agent/decide/decide.ts";
+import { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
+import { isPrimary } from "../../agent/decide/facts.ts";
+import { agentDirectoryOf, caBundlePath, clientOptionFilePath } from "../../agent/init/init.ts";
+import { dataDirectoryPath } from "../../agent/init/scripts.ts";
+import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
+import { AgentLoop } from "../../agent/loop.ts";
+import { AgentMetrics } from "../../agent/publish/metrics.ts";
+import { ClusterResourceClient } from "../../agent/observe/cluster.ts";
+import {
+  MemberRestrictedMysqlShell,
+  restrictSessionsToMembers,
+} from "../../agent/observe/confine.ts";
+import { DiskObserver } from "../../agent/observe/disk.ts";
+import { ExpulsionObserver } from "../../agent/observe/expulsion.ts";
+import { LocalServerObserver } from "../../agent/observe/local.ts";
+import { PeerObserver } from "../../agent/observe/peers.ts";
+import { ObservationCollector } from "../../agent/observe/observer.ts";
+import { perform } from "../../agent/act/perform.ts";
+import { InstanceReportPublisher } from "../../agent/publish/publish.ts";
+import { RoleLabelWriter } from "../../agent/publish/roles.ts";
+import { AutoRejoinNoOpWriter } from "../../agent/act/join-heartbeat.ts";
+import { type AgentSettings, type Identity, instanceIdentityOf } from "../../agent/settings.ts";
+import { createRoutes } from "./routes.ts";
+import { createBackgroundTasks } from "../../agent/task-list.ts";
+import { TaskRunner } from "../../agent/tasks/task-runner.ts";
+import { readAgentSettings } from "./inputs.ts";
+import { type AgentIo, createAgentIo } from "./io.ts";
+import { AGENT_USER } from "../../api/names.ts";
+import { clusters } from "../../api/group.ts";
+import { type Clock, startDeadline } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import type { AgentConfig } from "../config.ts";
+import { OPERATOR_VERSION } from "../config.ts";
+import { connect, type KubeClient } from "../../kube/client.ts";
+import { watch } from "../../kube/watch.ts";
+import { loadConnection } from "../../access/connection.ts";
+import { pingServer } from "../../mysql/admin.ts";
+import { createExec } from "../../mysql/exec.ts";
+import { killClientConnections, prepareForShutdown } from "../../mysql/statements.ts";
+import { startHealthServer } from "../../runtime/health-server.ts";
+import { LeaseLock } from "../../runtime/lease.ts";
+
+export type AgentOptions = AgentConfig & { readonly env: Record<string, string | undefined> };
+export type AgentDeps = { readonly log: Logger; readonly clock: Clock };
+
+/** How long a running action may continue after SIGTERM. */
+const SHUTDOWN_TIMEOUT_MS = 60_000;
+/**
+ * The timeout of one Kubernetes API request. It is short, so that a slow request cannot hold up the
+ * agent's main loop for long.
+ */
+export const API_REQUEST_TIMEOUT_MS = 5_000;
+
+/** `agent run`: manages the instance until the signal is aborted, then shuts down gracefully. */
+export async function runAgent(
+  config: AgentOptions,
+  deps: AgentDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const connection = await loadConnection({ ...config, ...deps, run: createExec(deps.clock) });
+  const userAgent = `mysql-operator-agent/${OPERATOR_VERSION}`;
+  const client = connect(connection, { userAgent, limitMs: API_REQUEST_TIMEOUT_MS, ...deps });
+  try {
+    const settings = await readAgentSettings(config);
+    await startAgent(
+      { config, settings, identity: instanceIdentityOf(config), client, ...deps },
+      signal,
+    );
+  } finally {
+    await client.close();
+  }
+}
+
+export type StartAgentOptions = AgentDeps & {
+  readonly config: AgentOptions;
+  readonly settings: AgentSettings;
+  readonly identity: Identity;
+  readonly client: KubeClient;
+};
+
+/** Runs the agent with the given settings and API client. Resolves when it has stopped. */
+export async function startAgent(parts: StartAgentOptions, signal: AbortSignal): Promise<void> {
+  const { clock, config, log } = parts;
+  // `lifetime` stops the agent's components when it is aborted. It is separate from `signal`, which
+  // SIGTERM aborts, so that a running action can finish first.
+  const lifetime = new AbortController();
+  const agent = assembleAgent(parts, createAgentIo(parts));
+  // The kubelet starts mysqld as soon as the agent answers its startup probe.
+  await agent.prepare?.();
+  const server = await startHealthServer({
+    address: config.healthAddress,
+    port: config.healthPort,
+    handle: createRoutes(
+      { ...parts, ...agent, runDirectory: config.runDirectory },
+      lifetime.signal,
+    ),
+  });
+  log.info("agent started", { instance: parts.identity.podName, port: server.port });
+  const looping = agent.loop.run(lifetime.signal);
+  watchCluster(parts, agent.cluster, lifetime.signal);
+  await new Promise<void>((resolve) => {
+    if (signal.aborted) return resolve();
+    signal.addEventListener("abort", () => resolve(), { once: true });
+  });
+  log.info("agent stopping", { running: agent.actor.running?.type });
+  const deadline = startDeadline(clock, SHUTDOWN_TIMEOUT_MS);
+  deadline.signal.addEventListener("abort", () => lifetime.abort());
+  await agent.actor.stop();
+  deadline.clear();
+  lifetime.abort();
+  await looping;
+  agent.closeTasks?.();
+  await agent.archive.close();
+  agent.local.close();
+  agent.peers.close();
+  agent.expulsion.close();
+  await server.close();
+}
+
+/**
+ * Watches the Cluster, so that a switchover request is noticed without waiting for the next poll.
+ */
+function watchCluster(
+  parts: StartAgentOptions,
+  reader: ClusterResourceClient,
+  signal: AbortSignal,
+): void {
+  const { namespace, clusterName } = parts.identity;
+  const target = { type: clusters, namespace, fieldSelector: `metadata.name=${clusterName}` };
+  const take = ({ type }: { type: string }) => type === "apply" && reader.noteChange();
+  watch({ ...parts, ...target, take, deferred: true }, signal).catch(() => {}); // the watch rejects only when `signal` is aborted
+}
+
+/**
+ * Creates and connects all components of one agent, without starting them. Dependencies that all
+ * components need, such as the clock and the logger, are passed in `context`.
+ */
+export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
+  const { client, clock, config, identity, log, settings } = parts;
+  const open = restrictSessionsToMembers(io.open, identity);
+  const context: ContextWithoutLeaseOrShell = {
+    ...settings,
+    identity,
+    clock,
+    log,
+    client,
+    open,
+    login: io.login,
+  };
+  const agentDirectory = agentDirectoryOf(config);
+  const programs = {
+    optionFile: clientOptionFilePath(agentDirectory),
+    path: config.env.PATH ?? "/usr/local/bin:/usr/bin:/bin",
+  };
+  const metrics = new AgentMetrics(identity);
+
+  // Components that observe the local server, its peers and the Cluster.
+  const expulsion = new ExpulsionObserver(context);
+  const server = identity.local;
+  const local = new LocalServerObserver({
+    ...context,
+    server,
+    isRunning: io.isRunning,
+    misnumbering: io.misnumbering,
+    checkExpulsion: (member) => expulsion.check(member),
+    ping: (signal) => pingServer(io.exec, server, { ...programs, file: config.adminFile }, signal),
+  });
+  const peers = new PeerObserver(context);
+  const cluster = new ClusterResourceClient(context);
+  const disk = new DiskObserver(io.disk, clock);
+  const { readRestored, rootAccount, saveErrant } = io;
+  const observer = new ObservationCollector({
+    ...context,
+    local,
+    peers,
+    cluster,
+    disk,
+    readRestored,
+  });
+
+  // Components that write the instance report, the role labels and the primary Service.
+  const publisher = new InstanceReportPublisher(context);
+  const roles = new RoleLabelWriter({
+    ...context,
+    confirmPrimary: async (signal) => {
+      const view = await local.observe(signal);
+      return view.server === "up" && isPrimary(view.member);
+    },
+  });
+
+  // Components that change the group.
+  const shell = new MemberRestrictedMysqlShell({
+    ...context,
+    local,
+    exec: io.exec,
+    places: { ...programs, file: config.shellFile, workDirectory: `${agentDirectory}/shell` },
+    seconds: metrics.shellSeconds,
+  });
+  const lease = new LeaseLock({
+    ...context,
+    namespace: identity.namespace,
+    name: settings.leaseName,
+    identity: `${identity.podName}_${identity.podUid}`,
+  });
+  const drainer: SwitchoverAndShutdownHandler = new SwitchoverAndShutdownHandler({
+    ...context,
+    lease,
+    shell,
+    roles,
+    observe: (signal) => local.observe(signal),
+    blockersOf: (primary) => new SwitchoverBlockerKiller({ ...context, rootAccount }, primary),
+    redirectOf: (primary, target) => new ClientRedirect({ ...context, roles }, primary, target),
+    channelSessions: () => tasks.mayHaveChannel() ? new MemberSessions(context) : undefined,
+    closerOf: (member) => new IdleConnectionCloser(context, member),
+    endClients: async () => local.session && await killClientConnections(local.session, AGENT_USER),
+    close: async () => local.session && await prepareForShutdown(local.session),
+  });
+  const switchOver: SwitchoverAndShutdownHandler["switchOverTo"] = (request, signal) =>
+    drainer.switchOverTo(request, signal);
+  const performOptions = {
+    ...context,
+    shell,
+    local,
+    cluster,
+    saveErrant,
+    switchOver,
+  };
+  const actor: ActionRunner = new ActionRunner({
+    ...context,
+    lease,
+    metrics,
+    observeAgain: async (how, signal) => {
+      local.invalidateData();
+      const options = { fresh: true, readCluster: how === "withApi", signal };
+      return await observer.allFacts(await local.observe(signal), actor.history, options);
+    },
+    decide: (facts) => decide({ ...facts, now: clock.monotonic() }),
+    perform: (action, facts, permit) => perform(action, facts, { permit, options: performOptions }),
+    ended: () => local.invalidateData(),
+  });
+
+  // Background tasks.
+  const archive = new BinlogArchiver({
+    ...context,
+    place: io.openArchive,
+    openSession: () => local.open(),
+    openRootSession: () => local.open(rootAccount.login),
+    isRunning: io.isRunning,
+    dataDirectory: dataDirectoryPath(config),
+    reached: (until) => metrics.setArchivedUntil(until),
+  });
+  const tasks = createBackgroundTasks(context, {
+    local,
+    observer,
+    actor,
+    drainer,
+    roles,
+    archive,
+    cluster,
+    metrics,
+    openSource: io.open,
+    volumeDirectory: config.volumeDirectory,
+    dataDirectory: dataDirectoryPath(config),
+    runDirectory: config.runDirectory,
+    tlsDirectory: settings.tls ? config.tlsDirectory : issuedTlsDirectory(config),
+    renewCertificate: () => renewServerCertificate({ ...config, ...context }, context.clock.now()),
+    caFile: caBundlePath(agentDirectory),
+    serverFiles: io.serverFiles,
+    rootAccount,
+    agentAccount: io.agentAccount,
+    adoptPassword: io.adoptPassword,
+    readExporterPassword: io.readExporterPassword,
+    volume: io.disk.volume,
+    misnumbering: io.misnumbering,
+    readAccounts: io.readAccounts,
+  });
+
+  const loop = new AgentLoop({
+    ...context,
+    observer,
+    local,
+    peers,
+    cluster,
+    disk,
+    expulsion,
+    countRestarts: io.countRestarts,
+    actor,
+    drainer,
+    heartbeat: new AutoRejoinNoOpWriter(context),
+    tasks: new TaskRunner(tasks, context),
+    publisher,
+    roles,
+    metrics,
+  });
+  const { close: closeTasks, prepare } = tasks;
+  return {
+    actor,
+    archive,
+    clock,
+    closeTasks,
+    cluster,
+    drainer,
+    expulsion,
+    local,
+    loop,
+    metrics,
+    peers,
+    prepare,
+  };
+}

@@ -1,0 +1,228 @@
+// Wires up `backup create`, `backup restore` and the other commands that run in Jobs. The result is
+// written to the container's termination message, where the operator reads it, so these Jobs need
+// no Kubernetes permissions.
+
+import { readFile, writeFile } from "node:fs/promises";
+import { readPasswordFile } from "../../agent/init/init.ts";
+import { parseAgentSettings } from "../../agent/settings.ts";
+import { instanceHost, MAX_MEMBERS } from "../../api/names.ts";
+import { renderBackupResult } from "../../api/backup/backup.ts";
+import {
+  binlogReplayDirectory,
+  dataDirectoryOn,
+  RESTORED_BACKUP_INFO_FILE,
+  TEMP_SERVER_ERRORS_FILE,
+  TEMP_SERVER_EXIT_CODE_FILE,
+} from "../../api/agent/pod-paths.ts";
+import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { PREVIOUS_DATA_DELETED_MESSAGE, renderLoadResult } from "../../api/backup/restore.ts";
+import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
+import { storeDump } from "../../backup/dump.ts";
+import { loadDump } from "../../backup/load-dump.ts";
+import type { GroupConnectionOptions } from "../../backup/group.ts";
+import type { RestoreTargetServer } from "../../backup/preflight.ts";
+import { replayLogs } from "../../backup/point-in-time/replay.ts";
+import { removeBackup } from "../../backup/remove.ts";
+import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
+import type { TemporaryServer } from "../../backup/scratch-server.ts";
+import type { Clock } from "../../base/clock.ts";
+import { describeError, TerminalError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { Secret } from "../../base/secret.ts";
+import { type BackupCommandConfig, type CopyCommandConfig, OPERATOR_VERSION } from "../config.ts";
+import { failureCauseFromLog } from "../../controllers/pod-problem.ts";
+import type { Login } from "../../mysql/session.ts";
+
+export type BackupOptions = BackupCommandConfig & {
+  readonly env: Readonly<Record<string, string | undefined>>;
+};
+export type Deps = { readonly log: Logger; readonly clock: Clock };
+/** The options that `backup copy` has too. */
+type JobOptions = Pick<BackupOptions, keyof BackupOptions & keyof CopyCommandConfig>;
+
+/**
+ * Error text is truncated to this length to fit in the container's termination message. If that
+ * message were too long, the kubelet would drop its beginning.
+ */
+const MAX_ERROR_LENGTH = 2_000;
+
+const SUBCOMMANDS = { check, create, restore, replay, remove, dump, load };
+
+/**
+ * Runs one `backup` subcommand, and writes its result or its error to the result file.
+ * @throws the error of a failed subcommand, after writing it
+ */
+export async function runBackupSubcommand(
+  verb: keyof typeof SUBCOMMANDS,
+  options: BackupOptions,
+  deps: Deps,
+  signal: AbortSignal,
+): Promise<void> {
+  const all = { ...options, ...deps };
+  await writeJobResult(
+    all,
+    (reportDeletion) => SUBCOMMANDS[verb]({ ...all, reportDeletion }, signal),
+  );
+}
+
+/** Runs `work`, and writes its result or its error to the result file. */
+export async function writeJobResult(
+  options: JobOptions & Deps,
+  work: (reportDeletion: () => Promise<void>) => Promise<string | void>,
+): Promise<void> {
+  let notice = "";
+  const writeResult = (text: string) => writeFile(options.resultFile, notice + text);
+  // A restore calls this before it deletes the volume's previous data. The notice goes into the
+  // result file at once, so the operator learns of the deletion even if this process is killed.
+  const reportDeletion = (): Promise<void> => {
+    notice = `${PREVIOUS_DATA_DELETED_MESSAGE}\n`;
+    return writeResult("");
+  };
+  try {
+    await writeResult(await work(reportDeletion) ?? "");
+  } catch (thrown) {
+    const error = await readTemporaryServerError(options) ?? thrown;
+    if (error !== thrown) {
+      options.log.warn("the temporary mysqld exited", { err: describeError(thrown) });
+    }
+    await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
+    throw error;
+  }
+}
+
+/**
+ * Returns the error that this Pod's temporary mysqld logged before it exited. Returns undefined if
+ * that mysqld has not failed or has logged no error.
+ */
+async function readTemporaryServerError(
+  { runDirectory }: JobOptions,
+): Promise<Error | undefined> {
+  const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
+  const code = (await read(TEMP_SERVER_EXIT_CODE_FILE)).trim();
+  // Read the first three log lines, because an InnoDB error can span three: the first has the
+  // operating system's error, and the third names the affected file.
+  const errors = (await read(TEMP_SERVER_ERRORS_FILE)).split("\n").slice(0, 3);
+  const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
+  if (code === "" || code === "0" || cause === "") return undefined;
+  const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
+  // mysqld exits with code 1 on an error that a retry cannot fix. Any other code means a crash or a
+  // signal, so a retry may work.
+  return code === "1" ? new TerminalError(message) : new Error(message);
+}
+
+async function check(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
+  await checkBackupStorageAccess({ ...options, attempt: attemptIdOf(options) }, signal);
+}
+
+/**
+ * Returns the ID of this backup attempt: the first 8 characters of the Pod's UID. A Job starts a
+ * new Pod for each attempt.
+ */
+const attemptIdOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
+
+async function restore(
+  options: BackupOptions & Deps & Pick<RestoreOptions, "reportDeletion">,
+  signal: AbortSignal,
+): Promise<string> {
+  const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
+  await restoreBackup({ ...options, target }, signal);
+  return options.until === "" && target === undefined ? await readRecoveryPoint(options) : "";
+}
+
+/** Reads the server version and options from the same configuration files that the members use. */
+async function readTargetServer(options: BackupOptions): Promise<RestoreTargetServer> {
+  const settings = await readFile(`${options.configDirectory}/cluster.json`, "utf8");
+  return {
+    version: parseAgentSettings(settings).serverVersion,
+    optionFile: await readFile(`${options.runDirectory}/my.cnf`, "utf8"),
+  };
+}
+
+/**
+ * Reads the point in time that the restored data corresponds to (the recovery point). The restore
+ * has saved it in a file on the volume.
+ */
+async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<string> {
+  const point = parseRecoveryPoint(
+    await readFile(`${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
+  );
+  return point === undefined ? "" : renderRecoveryPoint(point);
+}
+
+async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const dataDirectory = binlogReplayDirectory(options.volumeDirectory);
+  const server = await temporaryServerOf(options);
+  return renderRecoveryPoint(await replayLogs({ ...options, ...server, dataDirectory }, signal));
+}
+
+async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  return renderBackupResult(
+    await storeDump({ ...options, ...await readGroupAccess(options) }, signal),
+  );
+}
+
+async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  return renderLoadResult(
+    await loadDump({ ...options, ...await readGroupAccess(options) }, signal),
+  );
+}
+
+async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
+  await removeBackup({ ...options, ...await readGroupAccess(options) }, signal);
+}
+
+async function readGroupAccess(
+  options: BackupOptions,
+): Promise<Pick<GroupConnectionOptions, "login" | "members">> {
+  return { login: await rootLogin(options), members: memberEndpointsOf(options) };
+}
+
+export function memberEndpointsOf(options: JobOptions): GroupConnectionOptions["members"] {
+  const { clusterDomain: domain, clusterName, podNamespace: namespace, port } = options;
+  return Array.from({ length: MAX_MEMBERS }, (_, ordinal) => ({
+    host: instanceHost({ clusterName, ordinal, namespace, domain }),
+    port,
+  }));
+}
+
+async function create(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const { podNamespace: namespace } = options;
+  const result = await createBackup({
+    ...options,
+    ...await temporaryServerOf(options),
+    ...await readGroupAccess(options),
+    namespace,
+    attempt: attemptIdOf(options),
+    dataDirectory: dataDirectoryOn(options.volumeDirectory),
+    madeBy: OPERATOR_VERSION,
+    checkTables: options.verify === "Check",
+  }, signal);
+  return renderBackupResult(result);
+}
+
+/**
+ * Returns the address and login of the temporary mysqld in this Job's Pod, and a function that
+ * reads its exit code. The mysqld container writes that code to a file when mysqld exits.
+ */
+export async function temporaryServerOf(options: JobOptions & Deps): Promise<TemporaryServer> {
+  const { clock, port, runDirectory } = options;
+  return {
+    clock,
+    server: { host: "127.0.0.1", port },
+    login: await rootLogin(options),
+    exitCode: () =>
+      readFile(`${runDirectory}/${TEMP_SERVER_EXIT_CODE_FILE}`, "utf8")
+        .then((code) => code.trim(), () => undefined),
+  };
+}
+
+const caFile = ({ tlsDirectory }: JobOptions): string => `${tlsDirectory}/ca.crt`;
+
+export async function rootLogin(options: JobOptions): Promise<Login> {
+  const ca = await readFile(caFile(options), "utf8").catch(() => undefined);
+  return {
+    user: "root",
+    password: new Secret(await readPasswordFile(options.rootPasswordFile)),
+    ca,
+  };
+}
