@@ -105,7 +105,8 @@ export async function importDump(
   }
   const names = members.all.map(({ name }) => name).join(", ");
   progress(`Waiting for ${names}`);
-  await confirmLoad(members.all, gtids, signal)
+  // `gtids` comes from the primary.
+  await confirmLoad(members.all.filter(({ name }) => !members.isPrimary(name)), gtids, signal)
     .catch(
       explain(...notes, "The primary has the whole dump, but not every member has confirmed it."),
     );

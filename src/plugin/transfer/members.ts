@@ -20,6 +20,7 @@ export type Members = {
   }[];
   /** Connects to the member that was the primary at the first call. */
   readonly openPrimary: OpenSession;
+  readonly isPrimary: (name: string) => boolean;
 };
 
 /** The API server applies this default to a Cluster that has a spec. */
@@ -66,6 +67,7 @@ export function connectThroughKubectl(kubectl: Kubectl, cluster: Cluster): Membe
       const instance = status?.instances?.find((candidate) => candidate.name === pod);
       return { name: pod, isOnline: instance?.state === "Online", open: () => open(pod) };
     }),
+    isPrimary: (pod) => pod === primary,
     async openPrimary() {
       if (primary !== undefined) return await open(primary);
       const session = await open(onlinePod, primaryServiceName(name));

@@ -12,7 +12,7 @@ import type { Statement } from "../rewrite/rewriter.ts";
 export type OnWarning = (code: number, message: string, statement: Statement) => void;
 type Entry = { readonly text: string; readonly statement: Statement };
 
-const MAX_BATCH_BYTES = 2 ** 18;
+const MAX_BATCH_BYTES = 2 ** 21;
 const MAX_BATCH_ENTRIES = 500;
 const SHOW_WARNINGS = "SHOW WARNINGS LIMIT 1024";
 /** A statement may end in a line comment. */
