@@ -102,6 +102,12 @@ export function isConnectionLimitError(errno: number | undefined): boolean {
   return errno === TOO_MANY_CONNECTIONS || errno === TOO_MANY_USER_CONNECTIONS;
 }
 
+/** MySQL error numbers for access denied, password expired, offline mode and account locked. */
+export const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
+
+export const isMysqlAccessError = (error: unknown): boolean =>
+  ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
+
 /** One connection to one server. */
 export class Session {
   readonly #connection: Connection;

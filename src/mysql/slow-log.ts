@@ -1,4 +1,4 @@
-// Turns mysqld's slow query log on and off, and parses its entries.
+// Rotates mysqld's slow query log, and parses its entries.
 
 import type { Session } from "./session.ts";
 
@@ -17,20 +17,6 @@ export type SlowQuery = {
   readonly rowsExamined: number;
   readonly statement: string;
 };
-
-export type SlowLogSettings = { readonly file: string; readonly thresholdSeconds: number };
-export type SlowLogState = SlowLogSettings & {
-  readonly isOn: boolean;
-  /** False if log_output sends the logs only to tables, or nowhere. */
-  readonly writesFiles: boolean;
-};
-
-/** The variables that decide whether, where and from what duration statements are logged. */
-export const SLOW_LOG_VARIABLES = [
-  "slow_query_log",
-  "long_query_time",
-  "slow_query_log_file",
-];
 
 const ENTRY_HEAD = new RegExp(
   "^# Time: (?<at>\\S+)\\n" +
@@ -67,32 +53,9 @@ export function parseSlowLog(text: string): SlowQuery[] {
 }
 
 /** @throws SqlError */
-export async function readSlowLogState(session: Session): Promise<SlowLogState> {
-  const [row] = await session.query(
-    "SELECT @@global.slow_query_log_file file, @@global.long_query_time seconds, " +
-      "@@global.slow_query_log isOn, @@global.log_output output",
-  );
-  return {
-    file: String(row?.file),
-    thresholdSeconds: Number(row?.seconds),
-    isOn: Number(row?.isOn) === 1,
-    writesFiles: /^FILE/.test(String(row?.output)),
-  };
-}
-
-/** Open connections keep their old threshold. @throws SqlError */
-export async function startSlowLog(session: Session, settings: SlowLogSettings): Promise<void> {
-  await session.query(
-    "SET GLOBAL slow_query_log_file = ?, GLOBAL long_query_time = ?, GLOBAL slow_query_log = ON",
-    [settings.file, settings.thresholdSeconds],
-  );
-}
-
-/** Restores the defaults of the log's variables, except for those in `kept`. @throws SqlError */
-export async function stopSlowLog(session: Session, kept: readonly string[]): Promise<void> {
-  for (const name of SLOW_LOG_VARIABLES.filter((one) => !kept.includes(one))) {
-    await session.query(`SET GLOBAL ${name} = DEFAULT`);
-  }
+export async function isSlowLogWrittenTo(session: Session, file: string): Promise<boolean> {
+  const sql = "SELECT @@global.slow_query_log AND @@global.slow_query_log_file = ? isOn";
+  return Number((await session.query(sql, [file]))[0]?.isOn) === 1;
 }
 
 /** Makes mysqld open the log file again. LOCAL avoids a GTID. @throws SqlError */

@@ -190,11 +190,7 @@ await t.test("a revocation, a lock and a drop close the account's connections", 
     log,
     local: { withSession: (work) => withSession(server, work) },
   });
-  const round = () =>
-    new Promise((resolve) => {
-      const input = { isSteady: true, cluster: { applicationsRevision: "1" } };
-      closer.poll(input as never, { startIfDue: (run) => resolve(run()), hurry() {} });
-    });
+  const round = () => closer.run();
   const user = wantedUser("open", "p", owner("shopXa"));
   const staysOpen = async (after: WantedUser[]) => {
     await sync([user]);

@@ -31,7 +31,7 @@ import { decryptAndDecompress, deriveEncryptionKey } from "../../src/objectstore
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { ARCHIVE_SETTINGS, pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(300_000);
 const signal = AbortSignal.timeout(250_000);
@@ -54,6 +54,7 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
   const archiveOf = (server: Mysqld, history = status) => {
     let reached = 0;
     const archive = new BinlogArchiver({
+      archive: ARCHIVE_SETTINGS,
       ...{ clock, log },
       place: () => {
         if (isAway) return Promise.reject(new Error("the storage is away"));
@@ -186,6 +187,7 @@ t.test("an old log is closed without a new GTID, and archiving continues", async
   const store = new FolderStore(t.testdir({}));
   let skippedMs = 0;
   const archive = new BinlogArchiver({
+    archive: ARCHIVE_SETTINGS,
     log,
     clock: { ...clock, now: () => clock.now() + skippedMs },
     place: () => Promise.resolve({ store, root: "c", intervalMs: 200 }),

@@ -52,6 +52,7 @@ export async function openDumpStage(t: Test, offset: number, size: number) {
       isOnline: true,
       open: dumpSessionsOn(job, stage.server(port)),
     })),
+    isPrimary: () => false,
     openPrimary: dumpSessionsOn(job, primary),
   };
   const progressLines: string[] = [];

@@ -5,25 +5,25 @@ import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
-import { ServerSizer } from "../../src/agent/tasks/sizing/server-sizer.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
 import { PeerAndArchiveGtidTracker } from "../../src/agent/tasks/limits/log-readers.ts";
 import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
 import type { Identity } from "../../src/agent/settings.ts";
+import { VariableReconciler } from "../../src/agent/tasks/variables/reconciler.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
-import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { caughtUp } from "./caught-up.ts";
 import { login as root, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { ARCHIVE_SETTINGS, pollTask } from "../unit/agent/poll-task.ts";
+import { applyGroupSettings } from "./variables.ts";
 
 t.setTimeout(400_000);
 const MIB = 2 ** 20;
@@ -62,7 +62,7 @@ const world = {
   memory: { limit: 1024 * MIB },
   /** What each member's my.cnf sets. */
   options: servers.map(() => "innodb_buffer_pool_size = 64M\nmax_connections = 100"),
-  cluster: { bootstrap, groupReplication, paused: false } as ClusterFacts,
+  cluster: { bootstrap, spec: {}, paused: false } as ClusterFacts,
   atPeerSite: undefined as string | undefined,
 };
 const agents = servers.map(agentOf);
@@ -86,6 +86,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     checkExpulsion: (member) => member,
   });
   const archive = new BinlogArchiver({
+    archive: ARCHIVE_SETTINGS,
     clock: systemClock,
     log,
     place: () =>
@@ -98,12 +99,20 @@ function agentOf(server: Mysqld, ordinal: number) {
     reached: () => {},
   });
   const volume = new DataVolumeFiles(server.directory);
-  const poll = () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES });
-  const resources = { poll, hurry() {}, read: () => Promise.resolve(poll()) };
+  const resources = {
+    get current() {
+      return { memory: world.memory, volumeBytes: CLAIM_BYTES };
+    },
+    run: async () => 0,
+  };
   const readMyCnf = () => Promise.resolve(`[mysqld]\n${world.options[ordinal]}\n`);
-  const parts = { ...base, resources, archive, local, volume, readMyCnf };
-  const sizes = new ServerSizer({ ...parts, runDirectory: server.directory });
-  const rootLogin = () => Promise.resolve(root);
+  const parts = { ...base, resources, archiver: archive, local, volume, readMyCnf };
+  const sizes = new VariableReconciler({
+    ...parts,
+    pending: { current: undefined, run: async () => 0 },
+    slowLogFile: "",
+    runDirectory: server.directory,
+  });
   const purger = new BinaryLogPurger({
     ...parts,
     readers: new PeerAndArchiveGtidTracker(base),
@@ -111,7 +120,7 @@ function agentOf(server: Mysqld, ordinal: number) {
       world.atPeerSite === undefined
         ? Promise.reject(new Error("the peer is away"))
         : Promise.resolve(world.atPeerSite),
-    rootLogin,
+    rootAccount: { login: () => Promise.resolve(root) },
   });
   t.teardown(async () => {
     await archive.close();
@@ -176,7 +185,10 @@ await t.test("caches follow the memory limit, unless the user has set them", asy
   t.equal(await variable(second, "replica_pending_jobs_size_max"), 99 * MIB, "set by hand");
   const { cluster } = world;
   const messageCacheSize = 200_000_000;
-  world.cluster = { ...cluster, groupReplication: { ...groupReplication, messageCacheSize } };
+  world.cluster = {
+    ...cluster,
+    spec: { groupReplication: { ...groupReplication, messageCacheSize } } as never,
+  };
   await becomes(t, first, [CACHE, messageCacheSize]);
   world.cluster = cluster;
   await becomes(t, first, [CACHE, 184 * MIB]);
@@ -274,19 +286,17 @@ await t.test("the user's binary log retention takes precedence, even if set with
 
 await t.test("the transaction size limit follows the spec, and is reset when the field is removed", async (t) => {
   const set = (transactionSizeLimit?: number) =>
-    secondary.local.withSession((session) =>
-      setGroupSettings(session, { ...groupReplication, transactionSizeLimit })
-    );
+    applyGroupSettings(second, { ...groupReplication, transactionSizeLimit });
   await second.query(`SET PERSIST ${LIMIT} = 7000000`);
   await set();
   t.equal(await variable(second, LIMIT), 7_000_000, "without the field the user's value stays");
-  t.strictSame(await set(0), ["transactionSizeLimit"]);
+  t.strictSame(await set(0), ["transaction_size_limit"]);
   await second.query("SET PERSIST group_replication_start_on_boot = OFF");
   await second.stop();
   world.options[1] += "\nmax_binlog_size = 3M";
   await second.start({ options: { "max-binlog-size": "3M" } });
   t.equal(await variable(second, LIMIT), 0, "it outlasts a restart");
-  t.strictSame(await set(), ["transactionSizeLimit"]);
+  t.strictSame(await set(), ["transaction_size_limit"]);
   t.equal(await variable(second, LIMIT), 150_000_000);
   t.strictSame(await set(), []);
 

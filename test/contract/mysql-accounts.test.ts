@@ -28,7 +28,7 @@ import { readAccounts } from "../../src/mysql/accounts/stored-accounts.ts";
 import { waitFor } from "../e2e/wait.ts";
 import * as a from "../unit/agent/builders.ts";
 import { openStage } from "./mysqlsh-stage.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { findingsOf, pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(400_000);
 
@@ -76,9 +76,8 @@ class Member {
       login: () => Promise.resolve(AGENT),
       rootAccount: { login: () => Promise.resolve(ROOT) },
       exporter: { readAppliedPassword: () => Promise.resolve(EXPORTER.password) },
-      rootRotation: { isLockedOut: true },
-      onHealthy: () => this.repairs++,
-      readAccounts,
+      root: { isLockedOut: true },
+      rootConnector: { forgetRefusal: () => this.repairs++ },
     });
   }
 
@@ -87,7 +86,7 @@ class Member {
     const cluster = { ...a.cluster(), paused: this.paused };
     const view = { local: a.up(a.member(0)), cluster, isSteady: true, actsForGroup: false };
     pollTask(this.keeper, view, this.#clock);
-    for (const { message, reason } of this.keeper.findings) {
+    for (const { message, reason } of findingsOf(this.keeper)) {
       this.reported.add(`${reason}: ${message}`);
     }
   }
@@ -122,7 +121,8 @@ t.test("damaged accounts are reported and repaired", async (t) => {
 
   const executed = async (server: Mysqld) =>
     (await sql("SELECT @@gtid_executed executed", server))[0]?.executed;
-  const reasons = () => members.flatMap(({ keeper }) => keeper.findings.map((one) => one.reason));
+  const reasons = () =>
+    members.flatMap(({ keeper }) => findingsOf(keeper).map((one) => one.reason));
   const reported = () => members.flatMap((one) => [...one.reported]).join("\n");
   const replicated = () =>
     waitFor("the same transactions on both", 30_000, async () => {

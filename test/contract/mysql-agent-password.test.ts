@@ -48,7 +48,11 @@ class Pod {
       },
     });
     const adopt = (password: Secret) => Promise.resolve(void (this.adopted = password.reveal()));
-    this.#keeper = new AgentPasswordRotation({ account, openAs, adoptPassword: adopt });
+    this.#keeper = new AgentPasswordRotation({
+      agentConnector: account,
+      openAs,
+      adoptPassword: adopt,
+    });
   }
 
   #login(): Login {

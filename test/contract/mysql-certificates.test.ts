@@ -57,7 +57,7 @@ t.test("a renewed certificate is served without a restart, and both CAs are trus
   const authorities = at("authorities.crt");
   writeFileSync(authorities, readFileSync(at("tls", "ca.crt"))); // as `agent init` does
   const certificates = new CertificateReloader({
-    directory: at("tls"),
+    tlsDirectory: at("tls"),
     caFile: authorities,
     clock,
     log,

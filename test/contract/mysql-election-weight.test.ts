@@ -1,12 +1,12 @@
 // A member whose agent has lowered its weight loses the primary election
 // (src/agent/tasks/election-weight.ts). Also covers the group settings that an agent changes on a
-// running member (src/agent/tasks/settings/group-settings.ts).
+// running member (src/agent/tasks/variables/).
 
 import t from "tap";
-import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { lowerElectionWeight, restoreElectionWeight } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { applyGroupSettings } from "./variables.ts";
 
 t.setTimeout(400_000);
 
@@ -37,8 +37,12 @@ t.test("a member with a lowered election weight is not elected", async (t) => {
   }
 
   const settings = { expelTimeoutSeconds: 3, consistency: "BEFORE", autoRejoinTries: 2 };
-  const set = () => withSession(next.server, (session) => setGroupSettings(session, settings));
-  t.strictSame(await set(), Object.keys(settings), "other settings of spec.groupReplication");
+  const set = () => applyGroupSettings(next.server, settings);
+  t.strictSame(
+    await set(),
+    ["member_expel_timeout", "consistency", "autorejoin_tries"],
+    "other settings of spec.groupReplication",
+  );
   t.strictSame(await set(), [], "a second call changes nothing");
 
   await withSession(next.server, lowerElectionWeight);

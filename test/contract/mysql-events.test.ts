@@ -38,7 +38,7 @@ t.test("scheduled events run only on the new primary after a switchover", async 
   const keeperOf = (server: typeof first) =>
     new ScheduledEventEnabler({
       log,
-      root: { hasStartedRotation: true, openSession: () => openTestSession(server, clock) },
+      root: { openSession: () => openTestSession(server, clock) },
     });
   pollTask(keeperOf(first), { actsForGroup: true }, clock);
   const tags = "mysql_innodb_cluster_metadata.clusters WHERE attributes->'$.tags' LIKE '%app.off%'";

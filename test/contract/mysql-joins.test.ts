@@ -16,7 +16,7 @@ import { readMemberFacts } from "../../src/mysql/queries.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { up } from "../unit/agent/builders.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { findingsOf, pollTask } from "../unit/agent/poll-task.ts";
 import { openTestSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
@@ -137,12 +137,10 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
       return await probesOn(stage, 4102) > 0 || "none";
     }, 20);
     await waitFor("no further round", 60_000, async () => {
-      let isDue = false;
-      task.poll(await view() as never, { hurry() {}, startIfDue: () => isDue = true });
       pollTask(task, await view(), fastClock);
-      return !isDue || "the check is not finished";
+      return !task.isNeeded() || "the check is not finished";
     }, 20);
-    t.strictSame([await record.read(session), task.findings, warnings], ["", [], []]);
+    t.strictSame([await record.read(session), findingsOf(task), warnings], ["", [], []]);
   });
 
   const { beyond, state } = await joins(stage, false, "UPDATE app.rows_ SET n = n + 1");
@@ -169,10 +167,8 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
     t.teardown(() => own.close());
     const input = { isSteady: true, local: up(await readMemberFacts(own)) };
     await waitFor("a conclusive check", 60_000, async () => {
-      let isDue = false;
-      task.poll(input as never, { hurry() {}, startIfDue: () => isDue = true });
       pollTask(task, input, fastClock);
-      return !isDue || "the check is not finished";
+      return !task.isNeeded() || "the check is not finished";
     }, 20);
     t.equal(await record.read(own), "");
   });

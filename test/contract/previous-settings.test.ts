@@ -9,8 +9,10 @@ import { writeMysqldStartupFiles } from "../../src/agent/init/init.ts";
 import { renderVolumeOwnerFile } from "../../src/agent/init/scripts.ts";
 import { parseAgentSettings } from "../../src/agent/settings.ts";
 import { SettingsSaver } from "../../src/agent/tasks/settings/settings-saver.ts";
+import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { identity, member, outside, up } from "../unit/agent/builders.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 const MYSQLD = programCommand(findServerRoot(), "usr/sbin/mysqld").join(" ");
 const shell = (args: string[], bin = "/bin") =>
@@ -55,11 +57,12 @@ for (const [title, changes, expected] of CASES) {
     chmodSync(`${root}/bin/mysqld`, 0o755);
     const volumeDirectory = `${root}/volume`;
     const user = { userText: `[mysqld]\nback_log=${PREVIOUS}\n`, mysqld: before };
-    const pending = { poll: () => ({ names, user, by: "", written: "", wanted: "" }) };
-    let saving: unknown;
-    new SettingsSaver({ pending, volumeDirectory })
-      .poll({ local: up(server) }, { startIfDue: (save) => void (saving = save()), hurry() {} });
-    await saving;
+    const pending = { current: { names, user, by: "", written: "", wanted: "" } };
+    await pollTask(
+      new SettingsSaver({ pending, volumeDirectory }),
+      { local: up(server) },
+      systemClock,
+    ).settle();
     if (damage) writeFileSync(`${volumeDirectory}/settings.json`, damage);
 
     const mysqld = { back_log: CURRENT, ...after };

@@ -16,7 +16,7 @@ import { FolderStore } from "../../src/objectstore/folder.ts";
 import type { EncryptionKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { login, openTestSession } from "./mysql-session.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { ARCHIVE_SETTINGS, pollTask } from "../unit/agent/poll-task.ts";
 
 export const ROOT = "db.main.0a1b2c3d";
 export const EPOCH = "aaaaaaaa-0";
@@ -46,7 +46,7 @@ export async function releasedPrograms(folder: string): Promise<typeof CURRENT> 
   return Object.assign({}, ...modules);
 }
 
-/** Polls an archiver as the primary's agent does. The released one has `look` instead of `poll`. */
+/** Polls an archiver as the primary's agent does. The released one has `look` for that. */
 export function pollArchiver(archiver: LogArchive, history: object): void {
   const released = archiver as unknown as { look?: (role: string, history: object) => void };
   if (released.look !== undefined) released.look("primary", history);
@@ -110,6 +110,7 @@ export class Recovery {
   ): LogArchive {
     const store = new FolderStore(this.place.backupsDirectory);
     return new this.#programs.LogArchive({
+      archive: ARCHIVE_SETTINGS,
       clock,
       log,
       place: () => Promise.resolve({ store, root, intervalMs, key }),

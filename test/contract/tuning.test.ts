@@ -1,23 +1,24 @@
 // On a real server: variables change without a restart, the buffer pool follows the memory, and the
 // slow query log reaches the agent's log.
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
-import { PendingRestartChecker } from "../../src/agent/observe/pending.ts";
+import type { Identity } from "../../src/agent/settings.ts";
+import { PendingRestartChecker } from "../../src/agent/tasks/settings/pending.ts";
 import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
-import { LiveSettingsApplier } from "../../src/agent/tasks/settings/live-settings.ts";
 import { SlowQueryLogger } from "../../src/agent/tasks/settings/slow-queries.ts";
-import { ServerSizer } from "../../src/agent/tasks/sizing/server-sizer.ts";
+import { VariableReconciler } from "../../src/agent/tasks/variables/reconciler.ts";
+import { ServerSizer } from "../../src/agent/tasks/variables/server-sizer.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { type LogFields, silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { acquireAgentTaskLock } from "../../src/mysql/binlog/binary-logs.ts";
+import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
+import { findingsOf, pollTask } from "../unit/agent/poll-task.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 
 t.setTimeout(300_000);
@@ -46,12 +47,20 @@ t.teardown(async () => {
   local.close();
   await server.destroy();
 });
-const poll = () => (
-  { memory: { limit: world.limit }, volumeBytes: GIB, approvedConfig: world.approved }
-);
 const parts = {
   ...{ clock, local, log, runDirectory },
-  resources: { poll, hurry() {}, read: () => Promise.resolve(poll()) },
+  resources: {
+    get current() {
+      return { memory: { limit: world.limit }, volumeBytes: GIB, approvedConfig: world.approved };
+    },
+    run: async () => 0,
+  },
+  ...{
+    identity: {} as Identity,
+    open: openSession,
+    login: () => Promise.reject(new Error("unused")),
+  },
+  slowLogFile: `${runDirectory}/slow/slow.log`,
   volume: new DataVolumeFiles(server.directory),
   readMyCnf: () => Promise.resolve(myCnf()),
 };
@@ -61,18 +70,17 @@ const serverFiles = () =>
     written: { text: myCnf() },
     wanted: { text: `[mysqld]\n${world.lines}\n` },
   });
-const sizer = new ServerSizer(parts);
 const pending = new PendingRestartChecker({ ...parts, serverFiles });
-const live = new LiveSettingsApplier({ ...parts, pending, sizer });
-const slow = new SlowQueryLogger({ ...parts, directory: `${runDirectory}/slow` });
+const live = new VariableReconciler({ ...parts, pending });
+const slow = new SlowQueryLogger(parts);
 
 function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
   return waitFor(what, 60_000, async () => {
     const cluster = { paused: false, spec: world.spec };
     const view = { local: await local.observe(AbortSignal.timeout(30_000)), cluster };
-    for (const task of [live, sizer, slow]) pollTask(task, view, clock);
+    for (const task of [pending, live, slow]) pollTask(task, view, clock);
     return await holds() ||
-      JSON.stringify([live.report, live.findings, sizer.report, slow.findings]);
+      JSON.stringify([live.report, findingsOf(live), findingsOf(slow)]);
   }, 50);
 }
 
@@ -100,13 +108,13 @@ async function approve(): Promise<boolean> {
 
 const hasPool = (mib: number) =>
   until(`a buffer pool of ${mib} MiB`, () => {
-    const { memory, state, values } = sizer.report.sizing ?? {};
+    const { memory, state, values } = live.report.sizing ?? {};
     return state === "Done" && memory === world.limit &&
       values?.["innodb_buffer_pool_size"] === mib * 2 ** 20;
   });
 
 await t.test("the buffer pool follows the memory", async (t) => {
-  await sizer.prepareFirstStart();
+  await live.prepareFirstStart();
   const startOptions = () => readFileSync(`${runDirectory}/sizes`, "utf8");
   t.match(startOptions(), `innodb_buffer_pool_size ${384 * 2 ** 20}\n`);
   for (
@@ -228,8 +236,8 @@ await t.test("slow queries are logged, at a limited rate", async (t) => {
 
   await offer("innodb_io_capacity = 300", "long_query_time = 5");
   await approve();
-  await until("a warning", () => slow.findings.length > 0);
-  t.match(slow.findings, [{ reason: "SlowLogUnavailable", message: /set long_query_time/ }]);
+  await until("a warning", () => live.findings.length > 0);
+  t.match(live.findings, [{ reason: "SlowLogUnavailable", message: /set long_query_time/ }]);
   await until("no file", () => readdirSync(`${runDirectory}/slow`).length === 0);
   t.strictSame([await valueOf("slow_query_log"), await valueOf("long_query_time")], [
     "0",
@@ -242,18 +250,8 @@ await t.test("the slow log does not overwrite a threshold that is being applied"
   await offer("innodb_io_capacity = 300");
   t.ok(await approve());
   await until("the log", async () => await valueOf("slow_query_log") === "1");
-  // This session acts like the agent between its SET and its update of my.cnf.
-  await withSession(server, async (session) => {
-    await acquireAgentTaskLock(session, "sizes");
-    await session.query("SET GLOBAL long_query_time = 7");
-    await waitFor("the logger to wait for the lock", 60_000, async () => {
-      pollTask(slow, { cluster: { paused: false, spec: world.spec } }, clock);
-      const waits = "SELECT 1 FROM performance_schema.processlist WHERE state = 'User lock'";
-      return (await server.query(waits)).length > 0 || await valueOf("long_query_time");
-    }, 20);
-    world.lines += "\nlong_query_time = 7";
-    writeFileSync(`${runDirectory}/my.cnf`, `[mysqld]\n${world.lines}\n`);
-  });
+  await offer("innodb_io_capacity = 300", "long_query_time = 7");
+  t.ok(await approve());
   await until("the end of the log", async () => await valueOf("slow_query_log") === "0");
   t.equal(await valueOf("long_query_time"), "7.000000");
 });
@@ -302,16 +300,14 @@ await t.test("top shows row and metadata lock waits with the blocking connection
 });
 
 await t.test("a restarted agent does not shrink the caches before it has read its Pod", async (t) => {
-  const unread = { ...poll(), memory: undefined };
-  const restarted = new ServerSizer({
-    ...parts,
-    clock: { ...clock, monotonic: () => now },
-    resources: { ...parts.resources, poll: () => unread },
-  });
-  let [now, rounds] = [0, 0];
-  const view = { local: await local.observe(AbortSignal.timeout(30_000)), cluster: undefined };
+  let now = 0;
+  const restarted = new ServerSizer({ ...parts, clock: { ...clock, monotonic: () => now } });
+  const unread = { memory: undefined, volumeBytes: GIB, options: new Map() };
   for (now of [0, 9_000, 11_000]) {
-    restarted.poll(view as never, { hurry() {}, startIfDue: () => void rounds++ });
-    t.equal(rounds, now > 10_000 ? 1 : 0);
+    const { sizes } = await withSession(
+      server,
+      async (session) => restarted.plan(session, await readVariablesWithOrigins(session), unread),
+    );
+    t.equal(sizes.has("temptable_max_ram"), now > 10_000);
   }
 });

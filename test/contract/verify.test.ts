@@ -9,6 +9,7 @@ import { removeChannel } from "../../src/mysql/source/channel.ts";
 import { ProgramPublisher } from "../../src/agent/standby/program-publisher.ts";
 import type { TaskInput } from "../../src/agent/tasks/task.ts";
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { CHANGE_CASES, CREATE_CASES, expectedLines } from "./verify-cases.ts";
@@ -130,14 +131,10 @@ await t.test(
       actsForGroup: true,
       cluster: { spec: { replica: { peer: true } } },
     } as TaskInput;
-    let running: Promise<unknown> = Promise.resolve();
-    const scheduler = {
-      hurry() {},
-      startIfDue: (work: () => unknown) => running = running.then(work),
-    };
-    const loop = setInterval(() => publisher.poll(input, scheduler), 1_000);
+    const runner = pollTask(publisher, input, systemClock);
+    const loop = setInterval(() => runner.poll(input), 1_000);
     const report = await verify([primary], { source: peer }).finally(() => clearInterval(loop));
-    await running.finally(() => session.close());
+    await runner.settle().finally(() => session.close());
     t.strictSame([linesOf(report), report.undecided], [expectedLines("source"), []]);
 
     const unanswered = await verify([primary], { source: peer, patienceMs: 10_000 });

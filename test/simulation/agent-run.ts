@@ -147,6 +147,8 @@ export class AgentRun {
       host === "127.0.0.1" ? home.server : world.at(`${host}:${port}`);
     const dialler = { process, place: home.place, world, find };
     return {
+      // The task "replica" tells the others that the Cluster is no standby.
+      runsTask: ({ name, testedBy }) => testedBy === "simulation" || name === "replica",
       exec: (request) => this.#exec(request),
       open: (options) => openSimulated(dialler, options),
       login: () => Promise.resolve(LOGIN),

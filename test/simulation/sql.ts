@@ -3,13 +3,10 @@
 
 import { COPY_STATEMENTS, type CopyWorld } from "./copy.ts";
 import { type Groups, WRONG_PASSWORDS } from "./group.ts";
-import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { ADD_FENCE_MARKER_SQL } from "../../src/mysql/clients/fencing.ts";
 import { type Answer, Refusal, type Row } from "./answer.ts";
 import type { Mysqld } from "./server.ts";
 import { subtractSets } from "./transactions.ts";
-
-const { groupReplication: GROUP_SETTINGS } = clusterSpecSchema.parse({});
 
 export type SqlWorld = CopyWorld & {
   readonly groups: Groups;
@@ -49,7 +46,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   }],
   [/clone_status/, ({ server }, answer) => answer([{ seconds: server.volume.clonedAt / 1000 }])],
   [/^SET SESSION/, (_, answer) => answer([])],
-  // No client blocks a switchover, and connections never run out.
+  // No client blocks a switchover.
   [/^SELECT THREAD_ID thread|^SELECT 1 FROM \(SELECT 1\) probe/, (_, answer) => answer([])],
   // No client is seen between its transactions, so all are disconnected after the switchover.
   [
@@ -71,14 +68,9 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   ],
   [/^SELECT @@global.gtid_executed committed/, (_, answer) => answer([])],
   [/^SELECT 0 = WAIT_FOR_EXECUTED_GTID_SET/, (_, answer) => answer([{ applied: 1 }])],
-  [
-    /^SELECT @@global.max_connections total/,
-    (_, answer) => answer([{ total: 151, perAccount: 0, connected: 5, refused: 0 }]),
-  ],
   [/^SHOW GLOBAL STATUS WHERE Variable_name REGEXP '\^Com_/, (_, answer) => answer([])],
   [/^SELECT COUNT\(\*\) objects/, (_, answer) => answer([{ objects: 0, digest: 0 }])],
   [/^SELECT VARIABLE_NAME status/, (_, answer) => answer([])],
-  [/^SELECT v\.VARIABLE_NAME name/, (_, answer) => answer([])],
   [
     /@@server_uuid uuid, @@version/,
     ({ server, world }, answer) => answer(memberRows(server, world)),
@@ -195,10 +187,6 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     server.weight = Number(/\d+$/.exec(sql)?.[0] ?? 50);
     answer([]);
   }],
-  [
-    /^SELECT @@global.group_replication_member_expel_timeout/,
-    (_, answer) => answer([{ ...GROUP_SETTINGS, transactionSizeLimit: 150_000_000, maxQuota: 0 }]),
-  ],
   // As before MySQL 8.4, there is no preemptive garbage collection.
   [/^SELECT \(SELECT VARIABLE_VALUE.* preemptive$/s, (_, answer) => answer([])],
   [

@@ -49,6 +49,8 @@ export type ClusterFacts = {
   /** Changes whenever a Database or User changes. Undefined if the Cluster has never had one. */
   readonly applicationsRevision?: string | undefined;
   readonly paused: boolean;
+  /** True if `paused` is set only because the spec is invalid. */
+  readonly isOnlyInvalid?: boolean;
   /** True from the time the operator deliberately stops all members until all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;

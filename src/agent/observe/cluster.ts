@@ -215,6 +215,7 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
       .filter(({ waiting }) => waiting === "DiskFull" || waiting === "DiskStalled")
       .map(({ name }) => name),
     paused: parsed.ok ? parsed.spec.paused : true,
+    isOnlyInvalid: !parsed.ok && cluster.spec?.paused !== true,
     wasStopped: status?.stopped !== undefined,
     deleting: metadata.deletionTimestamp !== undefined,
     bootstrap: status?.bootstrap ?? {},

@@ -36,18 +36,6 @@ export class ConsecutiveFailureCounter {
     if (withoutNumbers(cause) !== withoutNumbers(this.#cause)) this.#cause = cause;
   }
 
-  /** Records whether `work` succeeds or fails, and passes on its result or its error. */
-  async track<T>(work: Promise<T>): Promise<T> {
-    try {
-      const result = await work;
-      this.succeeded();
-      return result;
-    } catch (error) {
-      this.failed(error);
-      throw error;
-    }
-  }
-
   /** Resets the failure count. Also call this when the failing task no longer needs to run. */
   succeeded(): void {
     this.#count = 0;

@@ -1,70 +1,13 @@
-// Reports a problem if the local copy of the InnoDB Cluster metadata has been dropped, or has been
+// Finds out whether the local copy of the InnoDB Cluster metadata has been dropped, or has been
 // replaced by another Cluster's metadata. Group Replication keeps running without valid metadata,
 // but joins, rejoins and switchovers fail.
 
-import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
-import { describeError } from "../../base/errors.ts";
-import type { PeriodicRunner } from "../../base/rounds.ts";
-import {
-  type AdminApiMetadata,
-  type DataFacts,
-  readGtidsAndMetadata,
-} from "../../mysql/queries.ts";
-import type { ContextFields } from "../context.ts";
+import type { AdminApiMetadata, DataFacts } from "../../mysql/queries.ts";
 import { type Facts, stateOf } from "../decide/facts.ts";
 import { addressOfOrdinal, type Identity } from "../settings.ts";
-import type { LocalServerObserver } from "./local.ts";
-
-export type MetadataDamageObserverOptions = ContextFields<"identity" | "clock" | "log"> & {
-  readonly local: Pick<LocalServerObserver, "session" | "invalidateData">;
-};
 
 type MetadataCheckInput = Pick<Facts, "cluster" | "local">;
-
-const RECHECK_INTERVAL_MS = 2_000;
-
-export class MetadataDamageObserver {
-  readonly name = "metadata-check";
-  findings: readonly Finding[] = [];
-  readonly #options: MetadataDamageObserverOptions;
-  #suspected = false;
-
-  constructor(options: MetadataDamageObserverOptions) {
-    this.#options = options;
-  }
-
-  /**
-   * Starts a background check if the metadata looks damaged. The metadata cached by the agent's
-   * main loop may be 30 s old, so damage is reported only after two new reads have confirmed it.
-   */
-  poll(input: MetadataCheckInput, rounds: Pick<PeriodicRunner, "startIfDue">): void {
-    const { local } = input;
-    if (local.server !== "up" || local.data === undefined) return;
-    if (
-      this.#suspected ||
-      describeMetadataDamage(input, local.data, this.#options.identity) !== undefined
-    ) {
-      rounds.startIfDue(() => this.#confirm(input));
-    }
-  }
-
-  async #confirm(input: MetadataCheckInput): Promise<number> {
-    const { identity, local, log } = this.#options;
-    const { session } = local;
-    if (session === undefined) return RECHECK_INTERVAL_MS;
-    try {
-      const message = describeMetadataDamage(input, await readGtidsAndMetadata(session), identity);
-      const isConfirmed = message !== undefined && this.#suspected;
-      this.findings = isConfirmed ? [{ reason: "MetadataDamaged", message }] : [];
-      this.#suspected = message !== undefined;
-      if (message === undefined) local.invalidateData();
-    } catch (error) {
-      log.debug("cannot read the InnoDB Cluster metadata", { err: describeError(error) });
-    }
-    return RECHECK_INTERVAL_MS;
-  }
-}
 
 /** Describes how the metadata is damaged. Undefined if it is intact or need not exist yet. */
 export function describeMetadataDamage(

@@ -6,7 +6,6 @@ import type { Finding } from "../../api/agent/findings.ts";
 import type { InstanceReport, InstanceState } from "../../api/agent/instance-report.ts";
 import { parseTime } from "../../base/clock.ts";
 import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
-import type { RebootAndUpgradeObstacles } from "../observe/obstacles.ts";
 import { diskProblemWaitAction } from "../decide/disk.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
 import {
@@ -21,6 +20,12 @@ import {
 } from "../decide/facts.ts";
 
 const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
+
+/** What would block a reboot from complete outage (`restart`) or a MySQL upgrade (`upgrade`). */
+export type RebootAndUpgradeObstacles = {
+  readonly restart: readonly string[];
+  readonly upgrade: readonly string[];
+};
 
 /** The parts of the instance report that the agent's background tasks provide. */
 export type InstanceReportTaskFields = {

@@ -4,12 +4,13 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
+import { isMysqlAccessError } from "../../mysql/session.ts";
 import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
 import { readMissingDefiners } from "../../mysql/source/definers.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
-import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
 
-type RootLogin = Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
+type RootLogin = Pick<RootPasswordRotation, "openSession">;
 
 const CHECK_INTERVAL_MS = 30_000;
 const TIMEOUT_FINDING: Finding = {
@@ -19,7 +20,15 @@ const TIMEOUT_FINDING: Finding = {
 };
 
 export class MissingDefinerObserver implements Task {
-  readonly name = "missing-definers";
+  static readonly declaration: TaskDeclaration = {
+    name: "missing-definers",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: [],
+    intervalMs: CHECK_INTERVAL_MS,
+    retryMs: 5_000,
+    activity: "listing the definers of replicated objects",
+  };
   readonly #root: RootLogin;
   readonly #clock: Clock;
   /** spec.replica.enabled; undefined while this agent does not check. */
@@ -27,7 +36,7 @@ export class MissingDefinerObserver implements Task {
   #missing: readonly string[] = [];
   #hasTimedOut = false;
 
-  constructor(root: RootLogin, clock: Clock) {
+  constructor({ clock, root }: { clock: Clock; root: RootLogin }) {
     this.#clock = clock;
     this.#root = root;
   }
@@ -42,15 +51,21 @@ export class MissingDefinerObserver implements Task {
     return [{ reason: "DefinersMissing", message }];
   }
 
-  poll({ actsForGroup, cluster }: TaskInput, scheduler: TaskScheduler): void {
-    const mayCheck = actsForGroup && this.#root.hasStartedRotation;
-    const enabled = mayCheck ? cluster?.spec?.replica?.enabled : undefined;
-    if (enabled !== this.#enabled) scheduler.hurry();
-    this.#enabled = enabled;
-    if (enabled !== undefined) scheduler.startIfDue(() => this.#check());
+  readonly isExpected = isMysqlAccessError;
+
+  isNeeded({ spec }: TaskView): boolean {
+    return spec?.replica !== undefined;
   }
 
-  async #check(): Promise<number> {
+  rerunKey({ spec }: TaskView): boolean | undefined {
+    return this.#enabled = spec?.replica?.enabled;
+  }
+
+  standDown(): void {
+    this.#enabled = undefined;
+  }
+
+  async run(): Promise<number> {
     const session = await this.#root.openSession();
     const timer = new ScanTimer(this.#clock);
     try {

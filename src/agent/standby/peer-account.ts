@@ -1,8 +1,7 @@
 // Keeps the account with which the peer site clones, follows and observes this Cluster. The account
 // exists only while `spec.replica.peer` is set, and cannot write.
 
-import type { Finding } from "../../api/agent/findings.ts";
-import { PEER_USER, type ReplicaSpec } from "../../api/cluster/replica-fields.ts";
+import { PEER_USER } from "../../api/cluster/replica-fields.ts";
 import {
   type AccountDefinition,
   createOrResetUserStatements,
@@ -11,15 +10,14 @@ import {
 } from "../../mysql/accounts/accounts.ts";
 import { hashPassword } from "../../mysql/accounts/password-hash.ts";
 import type { ContextFields } from "../context.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
-import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
 import type { SourceCredentials } from "./source-credentials.ts";
 
 type PeerAccountOptions = ContextFields<"clusterUid" | "log"> & {
   readonly local: Pick<LocalServerObserver, "session">;
-  readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
+  readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly credentials: Pick<SourceCredentials, "login">;
 };
 
@@ -42,38 +40,35 @@ const ACCOUNT_SQL = `
 const SYNC_INTERVAL_MS = 10_000;
 
 export class PeerAccountSync implements Task {
-  readonly name = "peer-account";
-  readonly retryMs = 2_000;
+  static readonly declaration: TaskDeclaration = {
+    name: "peer-account",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: ["the peer site's account"],
+    intervalMs: SYNC_INTERVAL_MS,
+    retryMs: 2_000,
+    activity: "updating the peer site's account",
+    remedy: "Check spec.replica.source.credentialsSecret, and that root can log in",
+    testedBy: "integration/long/sites.test.ts",
+  };
   readonly #options: PeerAccountOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "updating the peer site's account",
-    "Check spec.replica.source.credentialsSecret, and that root can log in",
-  );
-  /** Undefined while this agent does not act for the group. */
-  #hasPeer: boolean | undefined;
 
   constructor(options: PeerAccountOptions) {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
+  isNeeded({ spec }: TaskView): boolean {
+    return spec !== undefined;
   }
 
-  poll({ actsForGroup, cluster }: TaskInput, scheduler: TaskScheduler): void {
-    const mayAct = actsForGroup && this.#options.root.hasStartedRotation &&
-      cluster?.paused === false;
-    const spec = cluster?.spec?.replica?.peer ? cluster.spec.replica : undefined;
-    const hasPeer = mayAct ? spec !== undefined : undefined;
-    if (hasPeer !== this.#hasPeer) scheduler.hurry();
-    this.#hasPeer = hasPeer;
-    if (mayAct) scheduler.startIfDue(() => this.#failure.track(this.#sync(spec)));
-    else this.#failure.succeeded();
+  rerunKey({ spec }: TaskView): boolean | undefined {
+    return spec?.replica?.peer;
   }
 
-  async #sync(spec: ReplicaSpec | undefined): Promise<number> {
+  async run(view: TaskView): Promise<number> {
+    const spec = view.spec?.replica?.peer ? view.spec.replica : undefined;
     const { clusterUid, credentials, local: { session }, log, root } = this.#options;
-    if (session === undefined) return this.retryMs;
+    if (session === undefined) return 0;
     const hash = spec &&
       hashPassword((await credentials.login(spec)).password.reveal(), `peer ${clusterUid}`);
     const [found] = await session.query(ACCOUNT_SQL, [hash ?? ""]);
@@ -89,6 +84,6 @@ export class PeerAccountSync implements Task {
       asRoot.close();
     }
     log.info(hash === undefined ? "dropped the peer's account" : "updated the peer's account");
-    return this.retryMs;
+    return 0;
   }
 }

@@ -7,33 +7,38 @@ import {
 } from "../../mysql/source/program-checksums.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
-import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
 
 type ProgramPublisherOptions = {
   readonly local: Pick<LocalServerObserver, "session">;
   readonly root: Pick<RootPasswordRotation, "openSession">;
 };
 
-const CHECK_INTERVAL_MS = 1_000;
-
 export class ProgramPublisher implements Task {
-  readonly name = "program-publisher";
+  static readonly declaration: TaskDeclaration = {
+    name: "program-publisher",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: [],
+    intervalMs: 1_000,
+    retryMs: 5_000,
+    activity: "showing triggers and events to the peer site",
+  };
   readonly #options: ProgramPublisherOptions;
 
   constructor(options: ProgramPublisherOptions) {
     this.#options = options;
   }
 
-  poll({ actsForGroup, cluster }: TaskInput, scheduler: TaskScheduler): void {
-    if (actsForGroup && cluster?.spec?.replica?.peer) scheduler.startIfDue(() => this.#answer());
+  isNeeded({ spec }: TaskView): boolean {
+    return spec?.replica?.peer === true;
   }
 
-  async #answer(): Promise<number> {
+  async run(): Promise<void> {
     const { local: { session }, root } = this.#options;
     if (session !== undefined && await areProgramChecksumsRequested(session)) {
       const asRoot = await root.openSession();
       await publishProgramChecksums(asRoot, session).finally(() => asRoot.close());
     }
-    return CHECK_INTERVAL_MS;
   }
 }

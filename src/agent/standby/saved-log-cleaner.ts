@@ -4,42 +4,46 @@
 import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import { readChannel } from "../../mysql/source/channel.ts";
 import { deleteSavedRelayLogs, listSavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
-import { isOnline } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { isReplayable } from "./decide/facts.ts";
-import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type { ServerView, Task, TaskDeclaration } from "../tasks/task.ts";
 
 type CleanerOptions = {
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly dataDirectory: string;
 };
 
-const CHECK_INTERVAL_MS = 10_000;
-
 export class SavedRelayLogCleaner implements Task {
-  readonly name = "saved-relay-logs";
+  static readonly declaration: TaskDeclaration = {
+    name: "saved-relay-logs",
+    runsOn: "online",
+    whilePaused: "run",
+    writes: ["saved relay logs that are no longer needed"],
+    intervalMs: 10_000,
+    activity: "deleting saved relay logs",
+    testedBy: "integration/agent-replica-faults.test.ts",
+  };
   readonly #options: CleanerOptions;
 
   constructor(options: CleanerOptions) {
     this.#options = options;
   }
 
-  poll({ local }: TaskInput, scheduler: TaskScheduler): void {
-    if (local.server !== "up" || !isOnline(local.member) || local.data === undefined) return;
-    const { executed, groupName, metadata } = local.data;
-    const record = metadata?.site;
-    if (record === undefined) return;
-    scheduler.startIfDue(async () => {
-      let covered = executed;
-      for (const saved of await listSavedRelayLogs(this.#options.dataDirectory)) {
-        const channel = await this.#options.local.withSession(readChannel);
-        const received = channel === undefined || channel.isReplay ? "" : channel.received;
-        const isNeeded = isReplayable(saved, groupName, record) &&
-          subtractGtidSets(saved.gtids, covered, received) !== "";
-        if (isNeeded) covered += `,${saved.gtids}`;
-        else await deleteSavedRelayLogs(saved);
-      }
-      return CHECK_INTERVAL_MS;
-    });
+  isNeeded({ local }: ServerView): boolean {
+    return local.data?.metadata?.site !== undefined;
+  }
+
+  async run({ local: { data } }: ServerView): Promise<void> {
+    const record = data?.metadata?.site;
+    if (data === undefined || record === undefined) return;
+    let covered = data.executed;
+    for (const saved of await listSavedRelayLogs(this.#options.dataDirectory)) {
+      const channel = await this.#options.local.withSession(readChannel);
+      const received = channel === undefined || channel.isReplay ? "" : channel.received;
+      const isNeeded = isReplayable(saved, data.groupName, record) &&
+        subtractGtidSets(saved.gtids, covered, received) !== "";
+      if (isNeeded) covered += `,${saved.gtids}`;
+      else await deleteSavedRelayLogs(saved);
+    }
   }
 }

@@ -7,10 +7,16 @@ import { removeChannel } from "../../mysql/source/channel.ts";
 import { isSiteOpen } from "../../mysql/source/site-record.ts";
 import { type ClusterFacts, isPrimary, ownMemberRow } from "../decide/facts.ts";
 import type { ClusterResourceClient } from "../observe/cluster.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { LocalSiteFacts } from "./decide/facts.ts";
-import type { SiteRole, Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type {
+  RunResult,
+  ServerView,
+  SiteRole,
+  Task,
+  TaskDeclaration,
+  TaskView,
+} from "../tasks/task.ts";
 import {
   type SiteIdentity,
   type SitePass,
@@ -46,15 +52,22 @@ const CLOSED_WITHOUT_SPEC: SiteReport = {
 };
 
 export class SiteTask implements Task {
-  readonly name = "replica";
-  readonly retryMs = 500;
+  static readonly declaration: TaskDeclaration = {
+    name: "replica",
+    runsOn: "server",
+    whilePaused: "run",
+    writes: [
+      "the site record",
+      "a site's write lock, with its clients and events",
+      "the source's channel, its relay logs and skipped transactions",
+    ],
+    intervalMs: 500,
+    activity: "applying spec.replica",
+    testedBy: "integration/agent-replica.test.ts",
+  };
   readonly #options: SiteTaskOptions;
   readonly #reporter: SiteReporter;
   readonly #closed = new AbortController();
-  readonly #failure = new ConsecutiveFailureCounter(
-    "applying spec.replica",
-    "See the agent's log on this member",
-  );
   /** The last Cluster that was read. It stays in use while the API server is down. */
   #cluster: ClusterFacts | undefined;
   /** Set while this member is the primary of a site. */
@@ -70,7 +83,7 @@ export class SiteTask implements Task {
   }
 
   get findings(): readonly Finding[] {
-    return [...this.#failure.findings, ...this.#reporter.findings];
+    return this.#reporter.findings;
   }
 
   get report(): SiteReport {
@@ -93,9 +106,9 @@ export class SiteTask implements Task {
     this.#closed.abort();
   }
 
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
+  observe({ cluster, local }: TaskView): void {
     this.#cluster = cluster ?? this.#cluster;
-    if (local.server !== "up" || local.data === undefined) return this.#standDown();
+    if (local.server !== "up" || local.data === undefined) return this.#leaveRole();
     const { data, member } = local;
     const record = data.metadata?.site;
     this.#isSite = record !== undefined || this.#cluster?.spec?.replica !== undefined;
@@ -109,31 +122,36 @@ export class SiteTask implements Task {
       if (this.#options.clock.monotonic() - this.#confirmedAt > MAX_REPORT_AGE_MS) {
         this.#reporter.clear(this.#role !== "active");
       }
-      return scheduler.startIfDue(() => this.#failure.track(this.#run()));
+      return;
     }
-    this.#standDown();
+    this.#leaveRole();
     this.#role = this.#isSite
       ? deriveRole({ id: data.groupName, record, viewId: member.viewId })
       : "active";
-    if (data.hasSourceChannel && ownMemberRow(member)?.role !== "PRIMARY") {
-      scheduler.startIfDue(() => this.#failure.track(this.#removeLeftoverChannel()));
-    } else this.#failure.succeeded();
   }
 
-  #standDown(): void {
+  isNeeded({ local: { data, member } }: ServerView): boolean {
+    return this.#site !== undefined ||
+      data?.hasSourceChannel === true && ownMemberRow(member)?.role !== "PRIMARY";
+  }
+
+  run(_: TaskView, succeeded: () => void): Promise<RunResult> {
+    return this.#site === undefined ? this.#removeLeftoverChannel() : this.#follow(succeeded);
+  }
+
+  #leaveRole(): void {
     this.#site = undefined;
     this.#reporter.clear();
   }
 
-  async #removeLeftoverChannel(): Promise<number> {
+  async #removeLeftoverChannel(): Promise<void> {
     const { local, log } = this.#options;
     const { unsaved } = await local.withSession(removeChannel);
     if (unsaved !== undefined) log.warn("cannot save the relay log", { err: unsaved });
     local.invalidateData();
-    return this.retryMs;
   }
 
-  async #run(): Promise<number> {
+  async #follow(succeeded: () => void): Promise<number> {
     const { clock, cluster, local } = this.#options;
     const { signal } = this.#closed;
     const session = await local.open();
@@ -154,7 +172,7 @@ export class SiteTask implements Task {
         if (pass.step !== undefined) continue;
         if (pass.facts !== undefined) await this.#reporter.update(session, pass.facts);
         this.#confirmedAt = clock.monotonic();
-        if (!pass.facts?.extra.unchecked) this.#failure.succeeded();
+        if (!pass.facts?.extra.unchecked) succeeded();
         await clock.sleep(pauseAfter(pass), signal).catch(() => {}); // an abort ends the loop
       }
       return 0;

@@ -15,14 +15,20 @@ import { decodeText } from "../../base/text.ts";
 import { passwordFromSecret } from "../../mysql/accounts/accounts.ts";
 import type { Login } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
-import type { Task, TaskInput, TaskScheduler } from "../tasks/task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
 
-const READ_INTERVAL_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 
 export class SourceCredentials implements Task {
-  readonly name = "source-credentials";
-  readonly retryMs = 1_000;
+  static readonly declaration: TaskDeclaration = {
+    name: "source-credentials",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 10_000,
+    retryMs: 1_000,
+    activity: "reading the source's Secret",
+  };
   readonly #options: ContextFields<"client" | "identity">;
   #known: { readonly name: string; readonly data: Record<string, string> | undefined } | undefined;
 
@@ -30,11 +36,17 @@ export class SourceCredentials implements Task {
     this.#options = options;
   }
 
-  poll({ cluster }: TaskInput, scheduler: TaskScheduler): void {
-    const name = cluster?.spec?.replica?.source.credentialsSecret.name;
-    if (name !== undefined) {
-      scheduler.startIfDue(() => this.#read(name).then(() => READ_INTERVAL_MS));
-    }
+  isNeeded({ cluster }: TaskView): boolean {
+    return cluster?.spec?.replica !== undefined;
+  }
+
+  async run({ spec }: TaskView): Promise<void> {
+    if (spec?.replica) await this.#read(spec.replica.source.credentialsSecret.name);
+  }
+
+  /** `login` reports an unusable Secret. */
+  isExpected(): boolean {
+    return true;
   }
 
   /** @throws if the Secret is unusable */

@@ -7,30 +7,24 @@
 // certificates.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
-import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 export type CertificateReloaderOptions = {
-  /**
-   * The directory with the files ca.crt, tls.crt and tls.key. Undefined if mysqld generates its own
-   * certificates.
-   */
-  readonly directory: string | undefined;
+  /** The directory with the files ca.crt, tls.crt and tls.key. */
+  readonly tlsDirectory: string | undefined;
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
   /** Renews the files first, if the agent issues the certificate itself. */
-  readonly renew?: () => Promise<void>;
+  readonly renewCertificate?: () => Promise<void>;
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
-const CHECK_INTERVAL_MS = 5_000;
 /**
  * How long the previous CA stays trusted after a renewal. This is much longer than an updated
  * Secret takes to reach every Pod.
@@ -38,16 +32,22 @@ const CHECK_INTERVAL_MS = 5_000;
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
 const PEM_CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
-export class CertificateReloader implements Task<LocalStateTaskInput> {
-  readonly name = "certificates";
-  readonly retryMs = CHECK_INTERVAL_MS;
+export class CertificateReloader implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "certificates",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: ["the server's TLS certificates"],
+    intervalMs: 5_000,
+    isEarly: true,
+    activity: "reloading the TLS certificates",
+    remedy:
+      "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
+    testedBy: "contract/mysql-certificates.test.ts",
+  };
   readonly #options: CertificateReloaderOptions;
   /** The contents of ca.crt, tls.crt and tls.key at the last successful reload. */
   #loaded: string | undefined;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "reloading the TLS certificates",
-    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
-  );
   /** For each trusted CA certificate, when it was last seen in ca.crt. */
   readonly #trusted = new Map<string, number>();
 
@@ -55,27 +55,19 @@ export class CertificateReloader implements Task<LocalStateTaskInput> {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
+  /** Without the files, mysqld generates its own certificates. */
+  isNeeded(): boolean {
+    return this.#options.tlsDirectory !== undefined;
   }
 
-  poll({ local }: Pick<LocalStateTaskInput, "local">, scheduler: TaskScheduler): void {
-    const { directory } = this.#options;
-    if (directory === undefined) return;
-    scheduler.startIfDue(async () => {
-      await this.#failure.track(this.#reloadIfChanged(directory, local.server === "up"));
-      return CHECK_INTERVAL_MS;
-    });
-  }
-
-  async #reloadIfChanged(directory: string, isUp: boolean): Promise<void> {
-    const { local, log, renew } = this.#options;
-    await renew?.();
+  async run({ local: { server } }: TaskView): Promise<void> {
+    const { local, log, renewCertificate, tlsDirectory: directory } = this.#options;
+    await renewCertificate?.();
     const names = ["ca.crt", "tls.crt", "tls.key"];
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
     await this.#updateCaFile(files[0] ?? "");
     const text = files.join("\n");
-    if (!isUp || text === this.#loaded) return;
+    if (server !== "up" || text === this.#loaded) return;
     // If the server refuses the new files, it keeps using the previous certificates.
     await local.withSession(reloadTls);
     if (this.#loaded !== undefined) log.info("server reloaded the renewed certificates");

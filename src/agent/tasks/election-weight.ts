@@ -4,32 +4,35 @@
 //      space only once a minute.
 //   2. While the member is ONLINE and unfit (see api/agent/fitness.ts).
 
-import type { Finding } from "../../api/agent/findings.ts";
 import { lowerElectionWeight, restoreElectionWeight } from "../../mysql/statements.ts";
 import type { ContextFields } from "../context.ts";
 import { stateOf } from "../decide/facts.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 type ElectionWeightAdjusterOptions = ContextFields<"clock" | "identity"> & {
   readonly local: Pick<LocalServerObserver, "withSession">;
 };
 
-const UPDATE_INTERVAL_MS = 5_000;
 /** The longest time that mysqld takes to resume writing after disk space has been freed. */
 const MAX_DISK_RECOVERY_TIME_MS = 70_000;
 /** The GTID numbering check normally passes sooner, so most joins do not change the weight. */
 const NUMBERING_CHECK_GRACE_MS = 2_000;
 
-export class ElectionWeightAdjuster implements Task<LocalStateTaskInput> {
-  readonly name = "election-weight";
-  readonly retryMs = UPDATE_INTERVAL_MS;
+export class ElectionWeightAdjuster implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "election-weight",
+    runsOn: "server",
+    whilePaused: "run",
+    writes: ["group_replication_member_weight"],
+    intervalMs: 5_000,
+    isEarly: true,
+    activity: "setting the member's election weight",
+    remedy:
+      "This member has a disk problem or unreliable data, but can still be elected primary until its weight is lowered. See the agent's log on this member",
+    testedBy: "simulation",
+  };
   readonly #options: ElectionWeightAdjusterOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "setting the member's election weight",
-    "This member has a disk problem or unreliable data, but can still be elected primary until its weight is lowered. See the agent's log on this member",
-  );
   #diskProblemAt = -Infinity;
   /** Since when the member has been ONLINE without a passed GTID numbering check. */
   #uncheckedSince: number | undefined;
@@ -37,35 +40,39 @@ export class ElectionWeightAdjuster implements Task<LocalStateTaskInput> {
   #mustBeLow = false;
   /** The weight before this agent lowered it. */
   #replaced: number | undefined;
-  /**
-   * True once the configured election weight is known to be in effect. It starts as false, because
-   * a previous agent process may have lowered the weight.
-   */
-  #isRestored = false;
 
   constructor(options: ElectionWeightAdjusterOptions) {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
-  }
-
-  poll(input: LocalStateTaskInput, scheduler: TaskScheduler): void {
-    const isUp = input.local.server === "up";
+  observe(input: TaskView): void {
     const now = this.#options.clock.monotonic();
     if (input.disk !== undefined) this.#diskProblemAt = now;
-    const mustBeLow = this.#isUnfit(input, now) ||
+    this.#mustBeLow = this.#isUnfit(input, now) ||
       now - this.#diskProblemAt < MAX_DISK_RECOVERY_TIME_MS;
-    // Restore the weight of a member that has left at once, because a rejoin could persist it.
-    if (mustBeLow !== this.#mustBeLow) scheduler.hurry();
-    this.#mustBeLow = mustBeLow;
-    if (mustBeLow) this.#isRestored = false;
-    if (!isUp) this.#failure.succeeded();
-    if (isUp && !this.#isRestored) scheduler.startIfDue(() => this.#setWeight(mustBeLow));
   }
 
-  #isUnfit({ cluster, local }: LocalStateTaskInput, now: number): boolean {
+  /** A member that has left gets its weight back at once, because a rejoin could persist it. */
+  rerunKey(): boolean {
+    return this.#mustBeLow;
+  }
+
+  async run(): Promise<number | void> {
+    const { local } = this.#options;
+    if (this.#mustBeLow) {
+      this.#replaced = await local.withSession(lowerElectionWeight) ?? this.#replaced;
+      return;
+    }
+    await local.withSession((session) => restoreElectionWeight(session, this.#replaced));
+    return Infinity;
+  }
+
+  /** MySQL refuses to restore the weight while Group Replication starts, which can take a minute. */
+  isExpected(): boolean {
+    return !this.#mustBeLow;
+  }
+
+  #isUnfit({ cluster, local }: TaskView, now: number): boolean {
     const isOnline = local.server === "up" && stateOf(local.member) === "ONLINE";
     const isUnchecked = isOnline && local.drift?.isNumberingUnchecked;
     this.#uncheckedSince = isUnchecked ? this.#uncheckedSince ?? now : undefined;
@@ -77,22 +84,5 @@ export class ElectionWeightAdjuster implements Task<LocalStateTaskInput> {
     }
     return this.#differs || !!local.drift?.errant || local.data?.isMisnumbered === true ||
       now - (this.#uncheckedSince ?? now) >= NUMBERING_CHECK_GRACE_MS;
-  }
-
-  async #setWeight(mustBeLow: boolean): Promise<number> {
-    try {
-      await this.#options.local.withSession(async (session) => {
-        if (mustBeLow) this.#replaced = await lowerElectionWeight(session) ?? this.#replaced;
-        else await restoreElectionWeight(session, this.#replaced);
-      });
-      this.#isRestored = !mustBeLow;
-      this.#failure.succeeded();
-    } catch (error) {
-      // Warn only if the weight could not be lowered. A failure to restore the weight is normal:
-      // MySQL rejects the change while Group Replication starts, which can take a minute.
-      if (mustBeLow) this.#failure.failed(error);
-      throw error;
-    }
-    return UPDATE_INTERVAL_MS;
   }
 }

@@ -17,14 +17,12 @@ import {
   unreadySidecars,
   whyToExcludeUnreadyPods,
 } from "../../api/cluster/sidecars.ts";
-import type { Finding } from "../../api/agent/findings.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
 import { ApiError, isConflict, isForbidden, isTooManyRequests } from "../../kube/api-error.ts";
 import type { ContextFields } from "../context.ts";
 import { isPrimary, MAX_OBSERVATION_AGE_MS, rejectsClients } from "../decide/facts.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
-import type { Task, TaskInput, TaskScheduler } from "./task.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 /**
  * How often the agent polls when it must react quickly to a change in Pod readiness. This applies
@@ -42,12 +40,19 @@ export type PrimaryServiceReadinessTaskOptions = ContextFields<
 >;
 
 export class PrimaryServiceReadinessTask implements Task {
-  readonly name = "primary-endpoint";
+  static readonly declaration: TaskDeclaration = {
+    name: "primary-endpoint",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: ["the primary Service's readiness override"],
+    intervalMs: POLL_INTERVAL_WITHOUT_SIDECARS_MS,
+    retryMs: FAST_POLL_INTERVAL_MS,
+    activity: "keeping the primary reachable through its Service while a sidecar is unready",
+    remedy:
+      "Apply the manifests of this operator version, which include the agents' admission policies",
+    testedBy: "simulation",
+  };
   readonly #options: PrimaryServiceReadinessTaskOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "keeping the primary reachable through its Service while a sidecar is unready",
-    "Apply the manifests of this operator version, which include the agents' admission policies",
-  );
   #isWritablePrimary = false;
   #members = 0;
   /**
@@ -63,38 +68,30 @@ export class PrimaryServiceReadinessTask implements Task {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
-  }
-
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
-    const { clock } = this.#options;
+  observe({ cluster, local }: TaskView): void {
     this.#isWritablePrimary = local.server === "up" &&
-      clock.monotonic() - local.at <= MAX_OBSERVATION_AGE_MS &&
+      this.#options.clock.monotonic() - local.at <= MAX_OBSERVATION_AGE_MS &&
       isPrimary(local.member) && !rejectsClients(local.member);
     this.#members = cluster?.members ?? this.#members;
-    if (this.#members === 0) return;
-    scheduler.startIfDue(async () => {
-      const deadline = startDeadline(clock, CHECK_TIMEOUT_MS);
-      try {
-        await this.#check(deadline.signal);
-        this.#failure.succeeded();
-      } catch (error) {
-        // Warn only if the API server has rejected the request. Conflicts and rate limiting are
-        // temporary, so the next check just retries. The agent's main loop already reports an
-        // unreachable API server.
-        const isRefused = error instanceof ApiError && error.httpStatus < 500;
-        if (isRefused && !isConflict(error) && !isTooManyRequests(error)) {
-          this.#failure.failed(error);
-        }
-      } finally {
-        deadline.clear();
-      }
-      if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) {
-        return FAST_POLL_INTERVAL_MS;
-      }
-      return this.#hasSidecars ? POLL_INTERVAL_WITH_SIDECARS_MS : POLL_INTERVAL_WITHOUT_SIDECARS_MS;
-    });
+  }
+
+  isNeeded(): boolean {
+    return this.#members > 0;
+  }
+
+  async run(): Promise<number> {
+    const deadline = startDeadline(this.#options.clock, CHECK_TIMEOUT_MS);
+    await this.#check(deadline.signal).finally(() => deadline.clear());
+    if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) {
+      return FAST_POLL_INTERVAL_MS;
+    }
+    return this.#hasSidecars ? POLL_INTERVAL_WITH_SIDECARS_MS : POLL_INTERVAL_WITHOUT_SIDECARS_MS;
+  }
+
+  /** Only a refusal counts. The main loop reports an unreachable API server. */
+  isExpected(error: unknown): boolean {
+    const isRefused = error instanceof ApiError && error.httpStatus < 500;
+    return !isRefused || isConflict(error) || isTooManyRequests(error);
   }
 
   async #check(signal: AbortSignal): Promise<void> {

@@ -5,77 +5,45 @@
 //
 // This task logs in as root, because the agents' account cannot see events.
 
-import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
-import type { Session } from "../../mysql/session.ts";
 import { reenableScheduledEventsOnPrimary } from "../../mysql/scheduled-events.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import { isMysqlAccessError } from "./accounts/account-keeper.ts";
+import { isMysqlAccessError } from "../../mysql/session.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import {
-  siteRoleOf,
-  type SiteRoleOption,
-  type Task,
-  type TaskInput,
-  type TaskScheduler,
-} from "./task.ts";
+import { siteRoleOf, type SiteRoleOption, type Task, type TaskDeclaration } from "./task.ts";
 
 type ScheduledEventOptions = SiteRoleOption & {
-  readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
+  readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly log: Logger;
 };
 
-const SYNC_INTERVAL_MS = 15_000;
-
 export class ScheduledEventEnabler implements Task {
-  readonly name = "scheduled-events";
-  readonly retryMs = SYNC_INTERVAL_MS;
+  static readonly declaration: TaskDeclaration = {
+    name: "scheduled-events",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: ["the status of scheduled events"],
+    intervalMs: 15_000,
+    activity: "enabling scheduled events on the primary",
+    remedy: "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event",
+    testedBy: "contract/mysql-events.test.ts",
+  };
   readonly #options: ScheduledEventOptions;
-  #wasPrimary = false;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "enabling scheduled events on the primary",
-    "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event",
-  );
 
   constructor(options: ScheduledEventOptions) {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
+  /** accounts/account-keeper.ts reports a refused root login. */
+  readonly isExpected = isMysqlAccessError;
+
+  isNeeded(): boolean {
+    return siteRoleOf(this.#options) === "active";
   }
 
-  poll(input: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
-    const actsForGroup = input.actsForGroup && siteRoleOf(this.#options) === "active";
-    // Wait until the task that rotates root's password has started on this primary. Before that
-    // rotation, the server may not accept the password in root's Secret.
-    if (actsForGroup && !this.#options.root.hasStartedRotation) return;
-    if (actsForGroup && !this.#wasPrimary) scheduler.hurry();
-    this.#wasPrimary = actsForGroup;
-    scheduler.startIfDue(async () => {
-      if (actsForGroup) await this.#enableEvents();
-      else this.#failure.succeeded();
-      return SYNC_INTERVAL_MS;
-    });
-  }
-
-  async #enableEvents(): Promise<void> {
+  async run(): Promise<void> {
     const { log, root } = this.#options;
-    let session: Session | undefined;
-    try {
-      session = await root.openSession();
-      const enabled = await reenableScheduledEventsOnPrimary(session);
-      if (enabled.length > 0) {
-        log.info("enabled the scheduled events on the new primary", { events: enabled });
-      }
-      this.#failure.succeeded();
-    } catch (error) {
-      // Do not warn about a refused root login here, because account-keeper.ts already does.
-      if (isMysqlAccessError(error)) this.#failure.succeeded();
-      else this.#failure.failed(error);
-      throw error;
-    } finally {
-      session?.close();
-    }
+    const session = await root.openSession();
+    const events = await reenableScheduledEventsOnPrimary(session).finally(() => session.close());
+    if (events.length > 0) log.info("enabled the scheduled events on the new primary", { events });
   }
 }

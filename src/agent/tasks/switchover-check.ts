@@ -15,7 +15,6 @@ import {
   type RunningServer,
 } from "../decide/facts.ts";
 import { isSwitchoverForced, switchoverTarget } from "../decide/steady.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { ObservationCollector } from "../observe/observer.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { ActionRunner } from "../act/actor.ts";
@@ -29,7 +28,7 @@ import {
   describeMissingTarget,
   switchoverCandidates,
 } from "../act/switchover/target.ts";
-import type { Task, TaskInput, TaskScheduler } from "./task.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 export type SwitchoverBlockerCheckOptions =
   & SwitchoverBlockerKillerOptions
@@ -49,12 +48,18 @@ const SCHEMAS_DIFFER_MESSAGE =
   `it, set the annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
 
 export class SwitchoverBlockerCheck implements Task {
-  readonly name = "switchover-check";
+  static readonly declaration: TaskDeclaration = {
+    name: "switchover-check",
+    runsOn: "server",
+    whilePaused: "skip",
+    writes: [],
+    intervalMs: CHECK_INTERVAL_MS,
+    retryMs: BLOCKED_CHECK_INTERVAL_MS,
+    activity: "checking what would block the switchover",
+    remedy: "Check that the agents can log in to every member",
+    testedBy: "simulation",
+  };
   readonly #options: SwitchoverBlockerCheckOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "checking what would block the switchover",
-    "Check that the agents can log in to every member",
-  );
   /**
    * The primary that is being checked for connections that would block the pending switchover.
    * `key` is its server UUID, and `blockers` finds those connections. If this field changes during
@@ -62,6 +67,7 @@ export class SwitchoverBlockerCheck implements Task {
    */
   #wanted: { readonly key: string; readonly blockers: SwitchoverBlockerKiller } | undefined;
   #blockingReason: string | undefined;
+  #targets: readonly ViewMember[] = [];
   #isClear = false;
   #isRestartNext = false;
 
@@ -71,9 +77,7 @@ export class SwitchoverBlockerCheck implements Task {
 
   get findings(): readonly Finding[] {
     const message = this.#blockingReason;
-    return message === undefined
-      ? this.#failure.findings
-      : [{ reason: "SwitchoverBlocked", message }];
+    return message === undefined ? [] : [{ reason: "SwitchoverBlocked", message }];
   }
 
   /**
@@ -88,10 +92,10 @@ export class SwitchoverBlockerCheck implements Task {
     return { switchover: this.switchover };
   }
 
-  poll({ findings, local }: TaskInput, scheduler: TaskScheduler): void {
+  observe({ findings, local }: TaskView): void {
     const { actor, drainer, observer } = this.#options;
-    // Skip the check once the switchover has started, because the switchover then checks for
-    // blockers itself.
+    this.#targets = [];
+    // A switchover that has started checks for blockers itself.
     if (drainer.draining || actor.running?.type === "set-primary") return;
     const facts = observer.localFacts(local, actor.history);
     const { paused, switchover } = facts.cluster ?? {};
@@ -102,8 +106,34 @@ export class SwitchoverBlockerCheck implements Task {
     const targets = local.server === "up" && !paused ? this.#targetsOf(facts, local) : [];
     if (primary === undefined || targets.length === 0) this.#reset(undefined);
     else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER_MESSAGE);
-    else this.#check(primary, targets, scheduler);
+    else this.#watch(primary, targets);
     actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
+  }
+
+  isNeeded(): boolean {
+    return this.#targets.length > 0;
+  }
+
+  async run(): Promise<number> {
+    const wanted = this.#wanted;
+    if (wanted === undefined) return 0;
+    const result = await this.#findBlockingReason(wanted.blockers, this.#targets)
+      .then((hold) => ({ hold }), (error: unknown) => ({ error }));
+    if (wanted !== this.#wanted) return 0;
+    this.#blockingReason = "hold" in result ? result.hold : undefined;
+    this.#isClear = "hold" in result && result.hold === undefined;
+    if ("error" in result) throw result.error;
+    return this.#isClear ? CHECK_INTERVAL_MS : BLOCKED_CHECK_INTERVAL_MS;
+  }
+
+  #watch(primary: ViewMember, targets: readonly ViewMember[]): void {
+    this.#targets = targets;
+    if (this.#wanted?.key === primary.uuid) return;
+    this.#reset(undefined);
+    this.#wanted = {
+      key: primary.uuid,
+      blockers: new SwitchoverBlockerKiller(this.#options, primary),
+    };
   }
 
   #targetsOf(facts: Facts, local: RunningServer): readonly ViewMember[] {
@@ -120,28 +150,6 @@ export class SwitchoverBlockerCheck implements Task {
     this.#wanted = undefined;
     this.#blockingReason = hold;
     this.#isClear = false;
-    this.#failure.succeeded();
-  }
-
-  #check(primary: ViewMember, targets: readonly ViewMember[], scheduler: TaskScheduler): void {
-    if (this.#wanted?.key !== primary.uuid) {
-      this.#reset(undefined);
-      this.#wanted = {
-        key: primary.uuid,
-        blockers: new SwitchoverBlockerKiller(this.#options, primary),
-      };
-    }
-    const wanted = this.#wanted;
-    scheduler.startIfDue(async () => {
-      const result = await this.#findBlockingReason(wanted.blockers, targets)
-        .then((hold) => ({ hold }), (error: unknown) => ({ error }));
-      if (wanted !== this.#wanted) return 0;
-      this.#blockingReason = "hold" in result ? result.hold : undefined;
-      this.#isClear = "hold" in result && result.hold === undefined;
-      if ("hold" in result) this.#failure.succeeded();
-      else this.#failure.failed(result.error);
-      return this.#isClear ? CHECK_INTERVAL_MS : BLOCKED_CHECK_INTERVAL_MS;
-    });
   }
 
   async #findBlockingReason(

@@ -1,91 +1,154 @@
-// Runs the agent's background tasks and collects their results for the instance report. Each task
-// has its own schedule, and two runs of one task never overlap. An error that repeats is logged
-// only once.
+// Runs the background tasks as they are declared, reports their repeated failures, and collects
+// their results for the instance report. Two runs of one task never overlap.
 
 import type { Finding } from "../../api/agent/findings.ts";
+import type { ClusterSpec } from "../../api/cluster/cluster.ts";
 import { describeError } from "../../base/errors.ts";
-import { PeriodicRunner } from "../../base/rounds.ts";
 import type { ContextFields } from "../context.ts";
+import { isOnline } from "../decide/facts.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
-import type { LocalStateTaskInput, Task, TaskInput, TaskScheduler } from "./task.ts";
+import type { Task, TaskClass, TaskDeclaration, TaskInput, TaskView } from "./task.ts";
 
-export type TaskList = {
-  /** Work that must be done before mysqld starts. It never throws. */
-  readonly prepare?: (() => Promise<void>) | undefined;
-  /** Stops the tasks that run their own loop. */
-  readonly close?: () => void;
-  /**
-   * Tasks that are polled before the agent contacts its peers, so that an unreachable peer cannot
-   * delay them.
-   */
-  readonly early: readonly Task<LocalStateTaskInput>[];
-  /** Tasks that are polled after the agent's main loop has chosen its next action. */
-  readonly regular: readonly Task[];
-};
+type RunnerOptions = ContextFields<"clock" | "log">;
 
-type ScheduledTask<Input> = { readonly task: Task<Input>; readonly scheduler: TaskScheduler };
+const NO_FINDINGS: readonly Finding[] = [];
 
-const DEFAULT_RETRY_DELAY_MS = 5_000;
+/** Pure: whether a task may run now. */
+export function decideEligibility(
+  { runsOn, whilePaused }: Pick<TaskDeclaration, "runsOn" | "whilePaused">,
+  { actsForGroup, local, mayWrite }: Pick<TaskView, "actsForGroup" | "local" | "mayWrite">,
+): boolean {
+  if (whilePaused === "skip" && !mayWrite) return false;
+  if (runsOn === "any") return true;
+  if (runsOn === "primary") return actsForGroup;
+  return local.server === "up" && (runsOn === "server" || isOnline(local.member));
+}
 
 export class TaskRunner {
-  readonly #early: readonly ScheduledTask<LocalStateTaskInput>[];
-  readonly #regular: readonly ScheduledTask<TaskInput>[];
-  readonly #all: readonly Pick<Task, "findings" | "report">[];
+  readonly #all: readonly ScheduledTask[];
+  readonly #early: readonly ScheduledTask[];
+  readonly #regular: readonly ScheduledTask[];
+  #spec: ClusterSpec | undefined;
+  #isPaused = false;
 
-  constructor({ early, regular }: TaskList, context: ContextFields<"clock" | "log">) {
-    this.#early = early.map((task) => ({ task, scheduler: createTaskScheduler(task, context) }));
-    this.#regular = regular.map((task) => ({
-      task,
-      scheduler: createTaskScheduler(task, context),
-    }));
-    this.#all = [...regular, ...early];
-  }
-
-  pollEarly(input: LocalStateTaskInput): void {
-    for (const { scheduler, task } of this.#early) task.poll(input, scheduler);
-  }
-
-  poll(facts: Omit<TaskInput, "findings">): void {
-    const input = { ...facts, findings: this.findings };
-    for (const { scheduler, task } of this.#regular) task.poll(input, scheduler);
+  /** Each task must be an instance of a TaskClass. */
+  constructor(tasks: readonly Task[], options: RunnerOptions) {
+    this.#all = tasks.map((task) => new ScheduledTask(task, options));
+    this.#early = this.#all.filter(({ declaration }) => declaration.isEarly);
+    this.#regular = this.#all.filter(({ declaration }) => !declaration.isEarly);
   }
 
   /** The warnings of all tasks. Those with the generic reason "ActionFailing" come last. */
   get findings(): Finding[] {
     const rank = ({ reason }: Finding): number => reason === "ActionFailing" ? 1 : 0;
-    return this.#all.flatMap(({ findings = [] }) => findings).sort((a, b) => rank(a) - rank(b));
+    return this.#all.flatMap(({ findings }) => findings).sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The instance report fields that the tasks provide, apart from warnings. */
   get report(): InstanceReportTaskFields {
-    return Object.assign({}, ...this.#all.map(({ report }) => report));
+    return Object.assign({}, ...this.#all.map(({ task }) => task.report));
+  }
+
+  pollEarly(input: Pick<TaskInput, "cluster" | "disk" | "local">): void {
+    this.#poll(this.#early, { ...input, isSteady: false, actsForGroup: false }, NO_FINDINGS);
+  }
+
+  poll(input: TaskInput): void {
+    this.#poll(this.#regular, input, this.findings);
+  }
+
+  /** Resolves when the current runs have ended. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#all.map(({ running }) => running));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#all.map(({ task }) => task.close?.()));
+  }
+
+  #poll(tasks: readonly ScheduledTask[], input: TaskInput, findings: readonly Finding[]): void {
+    const { cluster } = input;
+    this.#spec = cluster?.spec ?? this.#spec;
+    // A mistake in the spec must not stop the log purge.
+    if (cluster !== undefined) this.#isPaused = cluster.paused && !cluster.isOnlyInvalid;
+    const full = { ...input, spec: this.#spec, mayWrite: true, findings };
+    const limited = this.#isPaused ? { ...full, mayWrite: false } : full;
+    const viewOf = ({ declaration }: ScheduledTask): TaskView =>
+      declaration.whilePaused === "run" ? full : limited;
+    for (const one of tasks) one.task.observe?.(viewOf(one));
+    for (const one of tasks) one.poll(viewOf(one));
   }
 }
 
-/**
- * Creates the scheduler for one task. The scheduler logs the error of a failed run, unless the
- * previous run failed with the same error.
- */
-export function createTaskScheduler(
-  { name, retryMs = DEFAULT_RETRY_DELAY_MS }: Pick<Task, "name" | "retryMs">,
-  { clock, log }: ContextFields<"clock" | "log">,
-): TaskScheduler {
-  const runner = new PeriodicRunner(clock);
-  let lastError: string | undefined;
-  const runAndLog = async (run: () => Promise<number>): Promise<number> => {
+class ScheduledTask {
+  readonly task: Task;
+  readonly declaration: TaskDeclaration;
+  running: Promise<void> | undefined;
+  readonly #options: RunnerOptions;
+  readonly #failures: ConsecutiveFailureCounter;
+  #isEligible = false;
+  #key: unknown;
+  #dueAt = -Infinity;
+  #lastError: string | undefined;
+
+  constructor(task: Task, options: RunnerOptions) {
+    this.task = task;
+    this.declaration = (task.constructor as TaskClass).declaration;
+    this.#options = options;
+    const { activity, remedy = "See the agent's log on this member" } = this.declaration;
+    this.#failures = new ConsecutiveFailureCounter(activity, remedy);
+  }
+
+  get findings(): readonly Finding[] {
+    const own = this.task.findings ?? NO_FINDINGS;
+    return this.#lastError === undefined ? own : [...own, ...this.#failures.findings];
+  }
+
+  poll(view: TaskView): void {
+    const { declaration, task } = this;
+    const wasEligible = this.#isEligible;
+    this.#isEligible = decideEligibility(declaration, view) && (task.isNeeded?.(view) ?? true);
+    if (!this.#isEligible) {
+      if (wasEligible) task.standDown?.();
+      return this.#succeeded();
+    }
+    const key = task.rerunKey?.(view);
+    if (!wasEligible || key !== this.#key) this.#dueAt = -Infinity;
+    this.#key = key;
+    const { clock } = this.#options;
+    if (this.running !== undefined || clock.monotonic() < this.#dueAt) return;
+    this.#dueAt = Infinity;
+    this.running = this.#run(view).then((delayMs) => {
+      this.running = undefined;
+      // A run that became due meanwhile stays due.
+      this.#dueAt = Math.min(this.#dueAt, clock.monotonic() + delayMs);
+    });
+  }
+
+  async #run(view: TaskView): Promise<number> {
+    const { intervalMs, name, retryMs = intervalMs } = this.declaration;
     try {
-      const delayMs = await run();
-      lastError = undefined;
-      return delayMs;
+      const delayMs = await this.task.run(view, () => this.#succeeded());
+      if (delayMs === "skipped") return intervalMs;
+      this.#succeeded();
+      return delayMs ?? intervalMs;
     } catch (error) {
       const err = describeError(error);
-      if (err !== lastError) log.warn("background task failed", { task: name, err });
-      lastError = err;
+      const isExpected = this.task.isExpected?.(error, view) === true;
+      if (!isExpected) this.#failures.failed(error);
+      if (err !== this.#lastError) {
+        this.#options.log[isExpected ? "debug" : "warn"]("background task failed", {
+          task: name,
+          err,
+        });
+      }
+      this.#lastError = err;
       return retryMs;
     }
-  };
-  return {
-    startIfDue: (run) => runner.startIfDue(() => runAndLog(run)),
-    hurry: () => runner.hurry(),
-  };
+  }
+
+  #succeeded(): void {
+    this.#failures.succeeded();
+    this.#lastError = undefined;
+  }
 }

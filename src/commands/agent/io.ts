@@ -26,8 +26,9 @@ import {
 import { isServerRunning } from "../../agent/init/running-marker.ts";
 import { dataDirectoryPath } from "../../agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "../../agent/observe/disk.ts";
-import type { MyCnfFilesReader } from "../../agent/observe/pending.ts";
+import type { MyCnfFilesReader } from "../../agent/tasks/settings/pending.ts";
 import type { AgentSettings, Identity } from "../../agent/settings.ts";
+import type { TaskDeclaration } from "../../agent/tasks/task.ts";
 import { readMyCnfInputs } from "./inputs.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
@@ -43,7 +44,6 @@ import { createExec, type Exec, withLogFileSizeLimit } from "../../mysql/exec.ts
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { renderMyCnfWithoutUserSettings } from "../../mysql/config/my-cnf.ts";
 import { type Login, openSession } from "../../mysql/session.ts";
-import { readAccounts } from "../../mysql/accounts/stored-accounts.ts";
 
 type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
@@ -84,8 +84,8 @@ export type AgentIo = {
    */
   readonly misnumbering?: GtidMisnumberingMarkerFile;
   readonly serverFiles: MyCnfFilesReader;
-  /** Reads accounts from the grant tables. Absent in the simulation, which has no such tables. */
-  readonly readAccounts?: typeof readAccounts;
+  /** The simulation runs only some of the tasks. */
+  readonly runsTask?: (task: TaskDeclaration) => boolean;
 };
 
 export function createAgentIo(
@@ -132,7 +132,6 @@ export function createAgentIo(
   return {
     exec: withLogFileSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
-    readAccounts,
     login: async () => {
       const [login, history] = await Promise.all([
         agentAccount.login(),

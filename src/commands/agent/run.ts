@@ -5,7 +5,6 @@
 // SHUTDOWN_TIMEOUT_MS, the agent interrupts MySQL Shell. The agent's main loop stops last.
 
 import { ActionRunner } from "../../agent/act/actor.ts";
-import { BinlogArchiver } from "../../agent/tasks/archive/archive.ts";
 import { SwitchoverBlockerKiller } from "../../agent/act/switchover/blockers.ts";
 import { IdleConnectionCloser } from "../../agent/act/switchover/idle-closer.ts";
 import { ClientRedirect } from "../../agent/act/switchover/redirect.ts";
@@ -14,9 +13,7 @@ import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
 import { decide } from "../../agent/decide/decide.ts";
 import { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
 import { isPrimary } from "../../agent/decide/facts.ts";
-import { agentDirectoryOf, caBundlePath, clientOptionFilePath } from "../../agent/init/init.ts";
-import { dataDirectoryPath } from "../../agent/init/scripts.ts";
-import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
+import { agentDirectoryOf, clientOptionFilePath } from "../../agent/init/init.ts";
 import { AgentLoop } from "../../agent/loop.ts";
 import { AgentMetrics } from "../../agent/publish/metrics.ts";
 import { ClusterResourceClient } from "../../agent/observe/cluster.ts";
@@ -35,8 +32,6 @@ import { RoleLabelWriter } from "../../agent/publish/roles.ts";
 import { AutoRejoinNoOpWriter } from "../../agent/act/join-heartbeat.ts";
 import { type AgentSettings, type Identity, instanceIdentityOf } from "../../agent/settings.ts";
 import { createRoutes } from "./routes.ts";
-import { createBackgroundTasks } from "../../agent/task-list.ts";
-import { TaskRunner } from "../../agent/tasks/task-runner.ts";
 import { readAgentSettings } from "./inputs.ts";
 import { type AgentIo, createAgentIo } from "./io.ts";
 import { AGENT_USER } from "../../api/names.ts";
@@ -53,6 +48,7 @@ import { createExec } from "../../mysql/exec.ts";
 import { killClientConnections, prepareForShutdown } from "../../mysql/statements.ts";
 import { startHealthServer } from "../../runtime/health-server.ts";
 import { LeaseLock } from "../../runtime/lease.ts";
+import { type AgentTasks, createTasks } from "./tasks.ts";
 
 export type AgentOptions = AgentConfig & { readonly env: Record<string, string | undefined> };
 export type AgentDeps = { readonly log: Logger; readonly clock: Clock };
@@ -100,7 +96,7 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
   const lifetime = new AbortController();
   const agent = assembleAgent(parts, createAgentIo(parts));
   // The kubelet starts mysqld as soon as the agent answers its startup probe.
-  await agent.prepare?.();
+  await agent.tasks.variables.prepareFirstStart();
   const server = await startHealthServer({
     address: config.healthAddress,
     port: config.healthPort,
@@ -123,8 +119,7 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
   deadline.clear();
   lifetime.abort();
   await looping;
-  agent.closeTasks?.();
-  await agent.archive.close();
+  await agent.tasks.runner.close();
   agent.local.close();
   agent.peers.close();
   agent.expulsion.close();
@@ -224,7 +219,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     observe: (signal) => local.observe(signal),
     blockersOf: (primary) => new SwitchoverBlockerKiller({ ...context, rootAccount }, primary),
     redirectOf: (primary, target) => new ClientRedirect({ ...context, roles }, primary, target),
-    channelSessions: () => tasks.mayHaveChannel() ? new MemberSessions(context) : undefined,
+    channelSessions: () => tasks.site.mayHaveChannel ? new MemberSessions(context) : undefined,
     closerOf: (member) => new IdleConnectionCloser(context, member),
     endClients: async () => local.session && await killClientConnections(local.session, AGENT_USER),
     close: async () => local.session && await prepareForShutdown(local.session),
@@ -253,41 +248,11 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     ended: () => local.invalidateData(),
   });
 
-  // Background tasks.
-  const archive = new BinlogArchiver({
-    ...context,
-    place: io.openArchive,
-    openSession: () => local.open(),
-    openRootSession: () => local.open(rootAccount.login),
-    isRunning: io.isRunning,
-    dataDirectory: dataDirectoryPath(config),
-    reached: (until) => metrics.setArchivedUntil(until),
-  });
-  const tasks = createBackgroundTasks(context, {
-    local,
-    observer,
-    actor,
-    drainer,
-    roles,
-    archive,
-    cluster,
-    metrics,
-    openSource: io.open,
-    volumeDirectory: config.volumeDirectory,
-    dataDirectory: dataDirectoryPath(config),
-    runDirectory: config.runDirectory,
-    tlsDirectory: settings.tls ? config.tlsDirectory : issuedTlsDirectory(config),
-    renewCertificate: () => renewServerCertificate({ ...config, ...context }, context.clock.now()),
-    caFile: caBundlePath(agentDirectory),
-    serverFiles: io.serverFiles,
-    rootAccount,
-    agentAccount: io.agentAccount,
-    adoptPassword: io.adoptPassword,
-    readExporterPassword: io.readExporterPassword,
-    volume: io.disk.volume,
-    misnumbering: io.misnumbering,
-    readAccounts: io.readAccounts,
-  });
+  const tasks: AgentTasks = createTasks(
+    { ...context, actor, cluster, drainer, local, metrics, observer, roles },
+    config,
+    io,
+  );
 
   const loop = new AgentLoop({
     ...context,
@@ -301,24 +266,10 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     actor,
     drainer,
     heartbeat: new AutoRejoinNoOpWriter(context),
-    tasks: new TaskRunner(tasks, context),
+    tasks: tasks.runner,
     publisher,
     roles,
     metrics,
   });
-  const { close: closeTasks, prepare } = tasks;
-  return {
-    actor,
-    archive,
-    clock,
-    closeTasks,
-    cluster,
-    drainer,
-    expulsion,
-    local,
-    loop,
-    metrics,
-    peers,
-    prepare,
-  };
+  return { actor, clock, cluster, drainer, expulsion, local, loop, metrics, peers, tasks };
 }

@@ -9,7 +9,7 @@
 //     connections that are opened after it is set.
 
 import type { Session } from "../session.ts";
-import { parseSizeWithSuffix } from "./variable-value.ts";
+import type { VariableWithOrigin } from "./variable-origins.ts";
 
 export type ConnectionLimits = {
   /** The value of max_connections. */
@@ -45,15 +45,24 @@ export function raisedConnectionLimits({ perAccount, total }: ConnectionLimits):
   };
 }
 
-/** True if the variable is a connection limit, and has the temporary value for this configured one. */
-export function isRaisedConnectionLimit(
-  { name, value }: { readonly name: string; readonly value: string },
-  configured: string,
-): boolean {
-  const limit = Number(parseSizeWithSuffix(configured));
-  const { perAccount, total } = raisedConnectionLimits({ total: limit, perAccount: limit });
-  return name === "max_connections" && Number(value) === total ||
-    name === "max_user_connections" && Number(value) === perAccount;
+export const CONNECTION_LIMITS: Readonly<Record<string, keyof ConnectionLimits>> = {
+  max_connections: "total",
+  max_user_connections: "perAccount",
+};
+
+/** Shows the connection limits as they were before the agent raised them from `original`. */
+export function withoutReserve(
+  variables: readonly VariableWithOrigin[],
+  original: ConnectionLimits | undefined,
+): readonly VariableWithOrigin[] {
+  if (original === undefined) return variables;
+  const raised = raisedConnectionLimits(original);
+  return variables.map((one) => {
+    const limit = CONNECTION_LIMITS[one.name];
+    return limit && Number(one.value) === raised[limit]
+      ? { ...one, value: String(original[limit]) }
+      : one;
+  });
 }
 
 const CONNECTION_USE_SQL = `

@@ -6,11 +6,11 @@
 
 import type { Session } from "../session.ts";
 
-const VARIABLE = "group_replication_preemptive_garbage_collection";
+export const COLLECTION_VARIABLE = "group_replication_preemptive_garbage_collection";
 
 /** An SQL expression: 'ON', 'OFF', or NULL before MySQL 8.4. */
 export const PREEMPTIVE_COLLECTION_SQL = `(SELECT VARIABLE_VALUE
-  FROM performance_schema.global_variables WHERE VARIABLE_NAME = '${VARIABLE}')`;
+  FROM performance_schema.global_variables WHERE VARIABLE_NAME = '${COLLECTION_VARIABLE}')`;
 
 export type CollectionSpec = {
   readonly consistency: string;
@@ -42,5 +42,5 @@ export function parsePreemptiveCollection(value: unknown): boolean | undefined {
  * @throws SqlError, also while Group Replication runs
  */
 export async function persistPreemptiveCollection(session: Session, isOn: boolean): Promise<void> {
-  await session.query(`SET PERSIST ${VARIABLE} = ${isOn ? "ON" : "OFF"}`);
+  await session.query(`SET PERSIST ${COLLECTION_VARIABLE} = ${isOn ? "ON" : "OFF"}`);
 }

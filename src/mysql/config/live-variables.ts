@@ -2,7 +2,6 @@
 // effect as a restart, apart from the sessions that are already open.
 
 import { type Session, sqlErrno, SqlError, type SqlValue } from "../session.ts";
-import { isRaisedConnectionLimit } from "./connection-limits.ts";
 import { canonicalVariableName, normalizeOptionName } from "./enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 import { roundingStepOf } from "./overrides.ts";
@@ -150,9 +149,7 @@ export function findUnappliedVariables(
     const variable = variables.find((one) => one.name === name);
     if (variable === undefined || value === undefined) return variable === undefined;
     const type = { ...variable, step: roundingStepOf(variable, variables) };
-    // The agent raises the connection limits at once if the new ones are already used up.
-    return !isRaisedConnectionLimit(variable, value) &&
-      !isEquivalentVariableValue(type, value, variable.value);
+    return !isEquivalentVariableValue(type, value, variable.value);
   }).map(({ name }) => name);
 }
 

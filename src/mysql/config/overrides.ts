@@ -3,7 +3,6 @@
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
 // adjusts some configured values in undocumented ways. The exception is a misspelt boolean.
 
-import { isRaisedConnectionLimit } from "./connection-limits.ts";
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../clients/fencing.ts";
 import { withoutHold } from "../clients/hold.ts";
@@ -100,7 +99,7 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
       !isEquivalentVariableValue(type, withoutFenceMarker(from), withoutAgentSql(value));
     const { persisted, setBy, source, value } = variable;
     const isSetByAgent = source === "DYNAMIC" && setBy === agentUser &&
-      (AGENT_TUNED_VARIABLES.has(key) || isConnectionReserve(variable, wanted) ||
+      (AGENT_TUNED_VARIABLES.has(key) ||
         mayBootstrap && key === "group_replication_bootstrap_group");
     const isSet = (source === "PERSISTED" || source === "DYNAMIC") && !isSetByAgent;
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
@@ -126,15 +125,6 @@ function isUnrecognizedBoolean({ value }: VariableWithOrigin, expected: Expected
   return value === "OFF" && expected.by === "the spec says" &&
     expected.started === expected.value &&
     !/^(on|off|true|false|no?|disabled?|\d*)$/i.test(expected.value);
-}
-
-/**
- * True for a connection limit that the agent has temporarily derived from the expected value.
- * SET_USER alone is not enough: it also names the agent after the agent has restored an override.
- */
-function isConnectionReserve(variable: VariableWithOrigin, wanted: ExpectedValue): boolean {
-  return [wanted.value, wanted.started ?? ""]
-    .some((expected) => isRaisedConnectionLimit(variable, expected));
 }
 
 function expectedValues(

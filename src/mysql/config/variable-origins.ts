@@ -22,7 +22,7 @@ export type VariableWithOrigin = {
 // The three performance_schema tables are read separately. They have no usable index, so a join
 // would scan one table for every row of another.
 const VALUES_SQL = `
-  SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.global_variables v`;
+  SELECT JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) byName FROM performance_schema.global_variables`;
 const ORIGINS_SQL = `
   SELECT v.VARIABLE_NAME name, VARIABLE_SOURCE source, SET_USER setBy, MIN_VALUE min, MAX_VALUE max
     FROM performance_schema.variables_info v WHERE VARIABLE_SOURCE IN ('PERSISTED', 'DYNAMIC')
@@ -36,10 +36,10 @@ export async function readVariablesWithOrigins(session: Session): Promise<Variab
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
   // Read the values first, and then the accounts that set them. In the opposite order, a SET that
   // ran between the two queries would pair the new value with the account that set the old value.
-  const values = await byName(VALUES_SQL);
+  const [values] = await session.query(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);
-  return [...values].map(([name, { value }]) => {
+  return Object.entries(values?.byName ?? {}).map(([name, value]) => {
     const origin = origins.get(name);
     return {
       name,

@@ -1,8 +1,9 @@
-// Reads and sets the global variables that the agent tunes. A value set by the user takes priority.
+// Tells whether the user has set a global variable. Such a value takes priority over the agent's.
 
 import type { Session } from "../session.ts";
 import { canonicalVariableName } from "./enforced-settings.ts";
 import { parseOptionValues } from "./live-variables.ts";
+import { readVariablesWithOrigins, type VariableWithOrigin } from "./variable-origins.ts";
 
 export type GlobalVariable = {
   readonly value: string;
@@ -19,50 +20,25 @@ export type GlobalVariable = {
  */
 export const IS_SET_BY_CURRENT_USER_SQL = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
 
-/** Reads the named variables. Those that the server does not have are left out. @throws SqlError */
-export async function readGlobalVariables(
-  session: Session,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, GlobalVariable>> {
-  const rows = await session.query(
-    `SELECT VARIABLE_NAME name, g.VARIABLE_VALUE value, p.VARIABLE_VALUE persisted,
-        VARIABLE_SOURCE source, ${IS_SET_BY_CURRENT_USER_SQL} isOwn
-      FROM performance_schema.global_variables g
-      JOIN performance_schema.variables_info USING (VARIABLE_NAME)
-      LEFT JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME)
-      WHERE VARIABLE_NAME IN (${names.map(() => "?").join(", ")})`,
-    names,
-  );
-  return new Map(rows.map(({ isOwn, name, persisted, source, value }) => {
-    const isSetBySql = persisted !== null || source === "PERSISTED" ||
-      source === "DYNAMIC" && Number(isOwn) !== 1;
-    return [String(name), { value: String(value), isSetBySql }];
-  }));
+/** Pure. */
+export function classifyVariable(
+  { persisted, setBy, source, value }: VariableWithOrigin,
+  agentUser: string,
+): GlobalVariable {
+  const isPersisted = persisted !== undefined || source === "PERSISTED";
+  return { value, isSetBySql: isPersisted || source === "DYNAMIC" && setBy !== agentUser };
 }
 
-/** The values of those named variables that `myCnf` or the user's SQL sets. @throws SqlError */
+/** The values of the variables that `myCnf` or the user's SQL sets. @throws SqlError */
 export async function readExplicitVariables(
   session: Session,
-  names: readonly string[],
   myCnf: string,
+  agentUser: string,
 ): Promise<Map<string, string>> {
   const options = new Set([...parseOptionValues(myCnf).keys()].map(canonicalVariableName));
-  const variables = [...await readGlobalVariables(session, names)];
   return new Map(
-    variables.filter(([name, { isSetBySql }]) => isSetBySql || options.has(name))
-      .map(([name, { value }]) => [name, value]),
+    (await readVariablesWithOrigins(session))
+      .filter((one) => options.has(one.name) || classifyVariable(one, agentUser).isSetBySql)
+      .map(({ name, value }) => [name, value]),
   );
-}
-
-/**
- * Sets a global variable until the server restarts. It avoids SET PERSIST, because a persisted
- * value would override a later change to the user's option file.
- * @throws SqlError
- */
-export async function setGlobalUntilRestart(
-  session: Session,
-  name: string,
-  value: number,
-): Promise<void> {
-  await session.query(`SET GLOBAL ${name} = ?`, [value]);
 }

@@ -4,6 +4,7 @@ import { AgentLoop, type AgentLoopOptions } from "../../../src/agent/loop.ts";
 import { TaskRunner } from "../../../src/agent/tasks/task-runner.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
+import { declareTask } from "./poll-task.ts";
 import * as a from "./builders.ts";
 
 /** A loop whose parts only record their calls. `peers` is what each poll finds. */
@@ -20,10 +21,9 @@ function looping(local: LocalServerState, peers: Facts["peers"]) {
     a.facts(1, { now: clock.monotonic(), local: world.local, peers: world.peers });
   const nothing = () => {};
   const loop = new AgentLoop({
-    tasks: new TaskRunner({
-      early: [],
-      regular: [{ name: "spy", poll: ({ actsForGroup }) => told.speaks.push(actsForGroup) }],
-    }, { clock, log: silentLogger }),
+    tasks: new TaskRunner([
+      declareTask({ observe: ({ actsForGroup }) => told.speaks.push(actsForGroup) }),
+    ], { clock, log: silentLogger }),
     clock,
     log: silentLogger,
     identity: a.identity(1),
@@ -37,6 +37,7 @@ function looping(local: LocalServerState, peers: Facts["peers"]) {
     },
     actor: {
       startIfIdle: nothing,
+      findings: [],
       history: a.facts(1).history,
       noteAutoRejoin: (returns: boolean) => told.returning.push(returns),
     },
@@ -47,7 +48,7 @@ function looping(local: LocalServerState, peers: Facts["peers"]) {
     roles: { want: nothing },
     publisher: { publish: nothing },
     metrics: { observed: nothing },
-    drainer: { draining: false, noteStopped: () => told.stopped++ },
+    drainer: { refusals: { findings: [] }, draining: false, noteStopped: () => told.stopped++ },
     countRestarts: () => 0,
   } as unknown as AgentLoopOptions);
   const stop = new AbortController();

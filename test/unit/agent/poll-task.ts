@@ -1,15 +1,39 @@
-// Polls one background task as the agent's loop does, with the schedule that the runner gives it.
+// Gives one background task a runner of its own.
 
-import { createTaskScheduler } from "../../../src/agent/tasks/task-runner.ts";
-import type { Task, TaskScheduler } from "../../../src/agent/tasks/task.ts";
+import { TaskRunner } from "../../../src/agent/tasks/task-runner.ts";
+import type { Task, TaskDeclaration } from "../../../src/agent/tasks/task.ts";
 import type { Clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 
-const roundsByTask = new WeakMap<object, TaskScheduler>();
+const runners = new WeakMap<Task, TaskRunner>();
 
-/** `view` needs only the fields that the task reads. */
-export function pollTask(task: Task<never>, view: object, clock: Clock): void {
-  const rounds = roundsByTask.get(task) ?? createTaskScheduler(task, { clock, log });
-  roundsByTask.set(task, rounds);
-  task.poll(view as never, rounds);
+/** `view` needs only the fields that the task and its gate read. */
+export function pollTask(task: Task, view: object, clock: Clock): TaskRunner {
+  const runner = runners.get(task) ?? new TaskRunner([task], { clock, log });
+  runners.set(task, runner);
+  runner.pollEarly(view as never);
+  runner.poll(view as never);
+  return runner;
+}
+
+/** The task's warnings, and the runner's about its failures. */
+export const findingsOf = (task: Task) => runners.get(task)?.findings ?? [];
+
+/** Turns the archiver on. Tests give it its storage directly. */
+export const ARCHIVE_SETTINGS = {
+  storageProvider: { volume: { claimName: "archive" } },
+  intervalSeconds: 1,
+} as never;
+
+export function declareTask(body: Partial<Task>, declared: Partial<TaskDeclaration> = {}): Task {
+  const declaration = {
+    name: "test",
+    activity: "testing",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 0,
+    ...declared,
+  };
+  return Object.assign({ constructor: { declaration }, run: async () => {} }, body);
 }

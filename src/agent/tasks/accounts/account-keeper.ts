@@ -7,15 +7,22 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
-import { describeError } from "../../../base/errors.ts";
 import { agentAccount, quoteAccount, ROOT_ACCOUNT } from "../../../mysql/accounts/accounts.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
-import { type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+import {
+  ACCESS_ERRORS,
+  isConnectionLimitError,
+  isMysqlAccessError,
+  type Login,
+  type Session,
+  sqlErrno,
+} from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
 import {
   grantPrivileges,
   isLoggedInAs,
+  readAccounts,
   repairAccount,
   repairRootAccount,
 } from "../../../mysql/accounts/stored-accounts.ts";
@@ -33,18 +40,17 @@ import {
   AccountProblemFinder,
   type AccountProblemFinderOptions,
 } from "./damaged-accounts.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import { podNameOfMember } from "../../settings.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
+import type { PasswordRotatingConnector } from "./secret-login.ts";
 
 export type AccountRepairTaskOptions =
   & ContextFields<"clock" | "identity" | "log" | "open">
   & AccountProblemFinderOptions
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
-    readonly rootRotation: { readonly isLockedOut: boolean };
-    /** Called when the accounts become healthy: at the first check that finds no problem. */
-    readonly onHealthy: () => void;
+    readonly root: { readonly isLockedOut: boolean };
+    readonly rootConnector: Pick<PasswordRotatingConnector, "forgetRefusal">;
   };
 
 const CHECK_INTERVAL_MS = 20_000;
@@ -57,16 +63,8 @@ const ROOT_RETRY_DELAY_MS = 10 * 60_000;
 const URGENT_RETRY_DELAY_MS = 30_000;
 const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
-/** MySQL error numbers for access denied, password expired, offline mode and account locked. */
-const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
-/** "Unknown column" and "unknown table": the grant tables are from another MySQL version. */
-const GRANT_TABLE_ERRORS = [1054, 1146];
-
-export const isMysqlAccessError = (error: unknown): boolean =>
-  ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
-
 /** The state of one account check: the task's input, and the sessions to close afterwards. */
-type CheckRun = { readonly view: TaskInput; readonly sessions: Session[] };
+type CheckRun = { readonly view: TaskView; readonly sessions: Session[] };
 
 type Observation = {
   readonly session: Session;
@@ -75,15 +73,22 @@ type Observation = {
 };
 
 export class AccountRepairTask implements Task {
-  readonly name = "account-repair";
+  static readonly declaration: TaskDeclaration = {
+    name: "account-repair",
+    runsOn: "any",
+    whilePaused: "observe",
+    writes: ["damaged accounts of root, the agents and distributed recovery"],
+    intervalMs: CHECK_INTERVAL_MS,
+    retryMs: RECHECK_DELAY_MS,
+    activity: "checking or repairing the Cluster's accounts",
+    remedy:
+      "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
+      "dump from another MySQL version, restore a backup",
+    testedBy: "contract/mysql-accounts.test.ts",
+  };
   readonly #options: AccountRepairTaskOptions;
   readonly #observer: AccountProblemFinder;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "checking or repairing the Cluster's accounts",
-    "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
-      "dump from another MySQL version, restore a backup",
-  );
-  #findings: readonly Finding[] = [];
+  findings: readonly Finding[] = [];
   /** The account problems that the previous check found, as JSON. */
   #previousState = "";
   #repaired = { state: "", at: -Infinity };
@@ -94,32 +99,28 @@ export class AccountRepairTask implements Task {
     this.#observer = new AccountProblemFinder(options);
   }
 
-  get findings(): readonly Finding[] {
-    return [...this.#findings, ...this.#failure.findings];
-  }
-
-  poll(view: TaskInput, scheduler: TaskScheduler): void {
-    const { local } = view;
-    if (local.server === "up" ? isOnline(local.member) : ACCESS_ERRORS.includes(local.errno ?? 0)) {
-      return scheduler.startIfDue(() => this.#run({ view, sessions: [] }));
-    }
+  observe(view: TaskView): void {
     // Keep the warnings while the server is briefly unresponsive: its accounts have not changed.
-    if (local.server === "unusable") return;
-    this.#findings = [];
+    if (this.isNeeded(view) || view.local.server === "unusable") return;
+    this.findings = [];
     this.#previousState = "";
-    this.#failure.succeeded();
   }
 
-  async #run(round: CheckRun): Promise<number> {
-    try {
-      return await this.#checkAndRepair(round);
-    } catch (error) {
-      if (GRANT_TABLE_ERRORS.includes(sqlErrno(error) ?? 0)) this.#failure.failed(error);
-      this.#options.log.debug("cannot check the accounts", { err: describeError(error) });
-      return CHECK_INTERVAL_MS;
-    } finally {
-      for (const session of round.sessions) session.close();
-    }
+  isNeeded({ local }: TaskView): boolean {
+    return local.server === "up"
+      ? isOnline(local.member)
+      : ACCESS_ERRORS.includes(local.errno ?? 0);
+  }
+
+  async run(view: TaskView): Promise<number> {
+    const sessions: Session[] = [];
+    return await this.#checkAndRepair({ view, sessions }).finally(() =>
+      sessions.forEach((one) => one.close())
+    );
+  }
+
+  isExpected(error: unknown): boolean {
+    return isLostConnection(error) || isConnectionLimitError(sqlErrno(error));
   }
 
   async #checkAndRepair(round: CheckRun): Promise<number> {
@@ -129,18 +130,17 @@ export class AccountRepairTask implements Task {
       damaged.map(({ account, damage }) => [account.user, damage]).concat(root ? [[root]] : []),
     );
     const isConfirmed = state === this.#previousState;
-    if (state === "[]" && !isConfirmed) this.#options.onHealthy();
+    if (state === "[]" && !isConfirmed) this.#options.rootConnector.forgetRefusal();
     this.#previousState = state;
     if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return RECHECK_DELAY_MS;
-    const isPaused = round.view.cluster?.paused === true;
+    const isPaused = !round.view.mayWrite;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
-    this.#findings = [
+    this.findings = [
       ...reported.length > 0 ? [damagedAccountsWarning(reported, isPaused)] : [],
       ...root === undefined ? [] : [rootAccountProblemWarning(root)],
     ];
     if (damaged.length === 0) this.#repaired = { state: "", at: -Infinity };
-    if (damaged.length === 0 || isPaused) this.#failure.succeeded();
-    else if (seen !== undefined) {
+    else if (!isPaused && seen !== undefined) {
       const problems = seen.problems.filter((problem) => damaged.includes(problem));
       await this.#repairOnce(round, { ...seen, problems }, state);
     }
@@ -203,7 +203,7 @@ export class AccountRepairTask implements Task {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
       return { damaged: isOverwritten ? [...seen.problems] : without(root) };
     }
-    const isRotating = root.damage === "password" && !this.#options.rootRotation.isLockedOut;
+    const isRotating = root.damage === "password" && !this.#options.root.isLockedOut;
     return { damaged: without(root), ...(!isRotating && { root: root.damage }) };
   }
 
@@ -212,24 +212,18 @@ export class AccountRepairTask implements Task {
     const now = clock.monotonic();
     if (state === this.#repaired.state && now - this.#repaired.at < REPAIR_RETRY_DELAY_MS) return;
     if (!isOnline(seen.member)) return;
-    try {
-      const repaired = isCoordinatingPrimary(seen.member)
-        ? await this.#repairLocally(round, seen)
-        : await this.#repairThroughPrimary(round, seen);
-      this.#failure.succeeded();
-      if (repaired.length === 0) return;
-      this.#repaired = { state, at: now };
-      const accounts = repaired.map(({ account, damage }) => `${quoteAccount(account)} ${damage}`);
-      log.info("ran the account repair; the next check verifies the result", { accounts });
-    } catch (error) {
-      this.#failure.failed(error);
-      log.warn("cannot repair the accounts", { err: describeError(error) });
-    }
+    const repaired = isCoordinatingPrimary(seen.member)
+      ? await this.#repairLocally(round, seen)
+      : await this.#repairThroughPrimary(round, seen);
+    if (repaired.length === 0) return;
+    this.#repaired = { state, at: now };
+    const accounts = repaired.map(({ account, damage }) => `${quoteAccount(account)} ${damage}`);
+    log.info("ran the account repair; the next check verifies the result", { accounts });
   }
 
   /** Repairs the primary's accounts. Root comes last, as repairing it needs the agent's account. */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
-    const { identity, login, readAccounts } = this.#options;
+    const { identity, login } = this.#options;
     // Log in as root first. If the grant tables were overwritten, a failed repair statement makes
     // the server reload them, and root's password may then stop working.
     const needsRoot = seen.problems.some(({ damage, role }) =>

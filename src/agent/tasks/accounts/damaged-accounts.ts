@@ -15,7 +15,7 @@ import { exporterAccount } from "../../../mysql/accounts/exporter-account.ts";
 import { passwordMatchesHash } from "../../../mysql/accounts/password-hash.ts";
 import { type MemberFacts, readRecoveryChannelCredentials } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
-import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
+import { readAccounts, type StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import {
   type AccountProblemKind,
@@ -44,7 +44,6 @@ export type AccountProblemFinderOptions = {
    * exporter, or the exporter's account is not set up yet.
    */
   readonly exporter: { readAppliedPassword(): Promise<Secret | undefined> };
-  readonly readAccounts: typeof readAccounts;
 };
 
 const MEMBERS_BEFORE_8_3_SQL = "SELECT MEMBER_VERSION version FROM " +
@@ -100,7 +99,7 @@ export class AccountProblemFinder {
     session: Session,
     checks: readonly ExpectedAccount[],
   ): Promise<AccountProblem[]> {
-    const all = await this.#options.readAccounts(
+    const all = await readAccounts(
       session,
       checks.map(({ account }) => account.user),
     );

@@ -2,7 +2,6 @@
 // password in the exporter's Secret, and drops it when the exporter is removed. The account can
 // read the server's status but no user tables.
 
-import type { Finding } from "../../../api/agent/findings.ts";
 import { EXPORTER_USER } from "../../../api/names.ts";
 import type { Logger } from "../../../base/log.ts";
 import type { Secret } from "../../../base/secret.ts";
@@ -11,9 +10,8 @@ import {
   ensureExporterAccount,
 } from "../../../mysql/accounts/exporter-account.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../../mysql/session.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration } from "../task.ts";
 
 type ExporterAccountSyncOptions = {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
@@ -22,26 +20,26 @@ type ExporterAccountSyncOptions = {
   readonly log: Logger;
 };
 
-const SYNC_INTERVAL_MS = 10_000;
 const drop = (session: Session) => dropExporterAccount(session, EXPORTER_USER);
 
 export class ExporterAccountSync implements Task {
-  readonly name = "exporter-account";
-  readonly retryMs = SYNC_INTERVAL_MS;
+  static readonly declaration: TaskDeclaration = {
+    name: "exporter-account",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: ["the exporter's account"],
+    intervalMs: 10_000,
+    activity: "setting up the metrics exporter's account",
+    remedy:
+      "If the password policy rejects the password, put a compliant password into the exporter's Secret",
+    testedBy: "contract/mysql-exporter.test.ts",
+  };
   readonly #options: ExporterAccountSyncOptions;
   /** The password that the account is known to have; "" once the account has been dropped. */
   #appliedPassword: string | undefined;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "setting up the metrics exporter's account",
-    "If the password policy rejects the password, put a compliant password into the exporter's Secret",
-  );
 
   constructor(options: ExporterAccountSyncOptions) {
     this.#options = options;
-  }
-
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
   }
 
   /**
@@ -53,15 +51,7 @@ export class ExporterAccountSync implements Task {
     return password?.reveal() === this.#appliedPassword ? password : undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
-    if (!actsForGroup) return this.#failure.succeeded();
-    scheduler.startIfDue(async () => {
-      await this.#failure.track(this.#syncAccount());
-      return SYNC_INTERVAL_MS;
-    });
-  }
-
-  async #syncAccount(): Promise<void> {
+  async run(): Promise<void> {
     const { local, log, readExporterPassword } = this.#options;
     const password = await readExporterPassword();
     const state = password?.reveal() ?? "";

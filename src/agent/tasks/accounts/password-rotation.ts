@@ -5,25 +5,35 @@
 //
 // secret-login.ts implements the rotation for both root and the agents' account.
 
-import { describeError } from "../../../base/errors.ts";
-import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { ContextFields } from "../../context.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import {
+  ACCESS_DENIED,
+  isMysqlAccessError,
+  type Login,
+  type Session,
+  sqlErrno,
+} from "../../../mysql/session.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
 import type { PasswordRotatingConnector } from "./secret-login.ts";
 
-type RotationOptions = ContextFields<"log"> & {
-  readonly root: Pick<PasswordRotatingConnector, "open" | "recordPassword">;
+type RotationOptions = {
+  readonly rootConnector: Pick<PasswordRotatingConnector, "open" | "recordPassword">;
   /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
 };
 
-const CHECK_INTERVAL_MS = 15_000;
-
 export class RootPasswordRotation implements Task {
-  readonly name = "root-password-rotation";
-  readonly retryMs = CHECK_INTERVAL_MS;
+  static readonly declaration: TaskDeclaration = {
+    name: "root-password-rotation",
+    runsOn: "any",
+    whilePaused: "observe",
+    writes: ["the rotation of root's password"],
+    intervalMs: 15_000,
+    activity: "rotating root's password",
+    testedBy: "contract/mysql-root-password.test.ts",
+  };
   readonly #options: RotationOptions;
-  #wasPrimary = false;
+  #mayRotate = false;
+  #rotation: Promise<Login> | undefined;
   #isLockedOut = false;
   /**
    * The result of the latest root password check on the primary. The promise resolves to the
@@ -40,19 +50,29 @@ export class RootPasswordRotation implements Task {
     return this.#isLockedOut;
   }
 
-  /** True once this task has started to check root's password since the member became primary. */
-  get hasStartedRotation(): boolean {
-    return this.#verifiedLogin !== undefined;
+  observe({ actsForGroup, mayWrite }: TaskView): void {
+    this.#mayRotate = actsForGroup && mayWrite;
+    if (!this.#mayRotate) this.#verifiedLogin = undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
-    if (actsForGroup && !this.#wasPrimary) scheduler.hurry();
-    this.#wasPrimary = actsForGroup;
-    scheduler.startIfDue(async () => {
-      this.#verifiedLogin = actsForGroup ? this.#rotate() : undefined;
-      await (this.#verifiedLogin ?? this.#recordPassword());
-      return CHECK_INTERVAL_MS;
-    });
+  rerunKey(): boolean {
+    return this.#mayRotate;
+  }
+
+  async run(): Promise<void> {
+    if (this.#mayRotate) return void await this.#verify();
+    this.#isLockedOut = false;
+    await this.#options.rootConnector.recordPassword();
+  }
+
+  /** account-keeper.ts reports a refused login. */
+  isExpected(error: unknown): boolean {
+    return isMysqlAccessError(error) || isLostConnection(error);
+  }
+
+  #verify(): Promise<Login> {
+    this.#rotation ??= this.#rotate().finally(() => this.#rotation = undefined);
+    return this.#verifiedLogin = this.#rotation;
   }
 
   /**
@@ -62,14 +82,17 @@ export class RootPasswordRotation implements Task {
    * @throws SqlError
    */
   async openSession(): Promise<Session> {
-    const { openAs, root } = this.#options;
-    return await openAs(await (this.#verifiedLogin ?? root.recordPassword()));
+    const { openAs, rootConnector } = this.#options;
+    const login = this.#mayRotate
+      ? this.#verifiedLogin ?? this.#verify()
+      : rootConnector.recordPassword();
+    return await openAs(await login);
   }
 
   async #rotate(): Promise<Login> {
     try {
       // `open` changes root's password on the server if it differs from the password in the Secret.
-      const { login, session } = await this.#options.root.open();
+      const { login, session } = await this.#options.rootConnector.open();
       session.close();
       this.#isLockedOut = false;
       return login;
@@ -77,13 +100,5 @@ export class RootPasswordRotation implements Task {
       this.#isLockedOut = sqlErrno(error) === ACCESS_DENIED;
       throw error;
     }
-  }
-
-  async #recordPassword(): Promise<void> {
-    const { log, root } = this.#options;
-    this.#isLockedOut = false;
-    await root.recordPassword().catch((error: unknown) => {
-      log.debug("cannot read root's password", { err: describeError(error) });
-    });
   }
 }

@@ -6,18 +6,15 @@ import type {
   ApplicationsReport,
   WantedApplications,
 } from "../../../api/agent/applications.ts";
-import type { Finding } from "../../../api/agent/findings.ts";
 import { formatTime } from "../../../base/clock.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { RootPasswordRotation } from "../accounts/password-rotation.ts";
 import {
-  type SiteRole,
   siteRoleOf,
   type SiteRoleOption,
   type Task,
-  type TaskInput,
-  type TaskScheduler,
+  type TaskDeclaration,
+  type TaskView,
 } from "../task.ts";
 import { applyApplications, type PassResult } from "./apply-applications.ts";
 import { type InitSqlOptions, InitSqlRunner } from "./init-sql.ts";
@@ -25,7 +22,7 @@ import { OVERLAP_END } from "./plan-account.ts";
 import type { ApplicationReferences } from "./references.ts";
 
 type ApplicationSyncOptions = Omit<InitSqlOptions, "references"> & SiteRoleOption & {
-  readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
+  readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly references: Pick<ApplicationReferences, keyof ApplicationReferences>;
 };
 
@@ -39,19 +36,26 @@ const MAX_MESSAGE_LENGTH = 500;
 const MAX_REPAIRS = 10;
 
 export class ApplicationSync implements Task {
-  readonly name = "applications";
-  readonly retryMs = 2_000;
+  static readonly declaration: TaskDeclaration = {
+    name: "applications",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: [
+      "the databases of Databases, which it can drop",
+      "the accounts of Users",
+      "whatever a User's initSql changes",
+    ],
+    intervalMs: SYNC_INTERVAL_MS,
+    retryMs: 2_000,
+    activity: "applying Databases and Users",
+    remedy: "Check that the operator is running and that root can log in",
+    testedBy: "contract/applications.test.ts",
+  };
   readonly #options: ApplicationSyncOptions;
   readonly #initSql: InitSqlRunner;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "applying Databases and Users",
-    "Check that the operator is running and that root can log in",
-  );
-  /** The revision to apply. Undefined while this agent has nothing to apply. */
-  #announced: string | undefined;
   /** Counts the times that this agent stopped acting, so that a late result can be ignored. */
   #term = 0;
-  #role: SiteRole | undefined;
+  #key = "";
   #quickRetries = 0;
   #verified: ApplicationsReport | undefined;
 
@@ -60,54 +64,44 @@ export class ApplicationSync implements Task {
     this.#initSql = new InitSqlRunner(options);
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
-  }
-
   get report(): InstanceReportTaskFields {
     return { applications: this.#verified };
   }
 
-  poll(input: Pick<TaskInput, "actsForGroup" | "cluster">, scheduler: TaskScheduler): void {
-    const { actsForGroup, cluster } = input;
-    const mayAct = actsForGroup && this.#options.root.hasStartedRotation &&
-      cluster?.paused === false && !cluster.deleting;
-    const announced = mayAct ? cluster.applicationsRevision : undefined;
-    const role = siteRoleOf(this.#options);
-    if (announced !== this.#announced || role !== this.#role) {
-      scheduler.hurry();
-      this.#quickRetries = QUICK_RETRIES;
-    }
-    this.#announced = announced;
-    this.#role = role;
-    if (announced !== undefined && cluster !== undefined) {
-      return scheduler.startIfDue(() => this.#round(cluster.uid));
-    }
-    this.#term++;
-    this.#verified = undefined;
-    this.#failure.succeeded();
+  isNeeded({ cluster }: TaskView): boolean {
+    return cluster?.applicationsRevision !== undefined;
   }
 
-  async #round(clusterUid: string): Promise<number> {
+  rerunKey({ cluster }: TaskView): string {
+    const key = `${cluster?.applicationsRevision} ${siteRoleOf(this.#options)} ${this.#term}`;
+    if (key !== this.#key) this.#quickRetries = QUICK_RETRIES;
+    return this.#key = key;
+  }
+
+  standDown(): void {
+    this.#term++;
+    this.#verified = undefined;
+  }
+
+  async run({ cluster }: TaskView): Promise<number> {
     const [term, before] = [this.#term, this.#verified];
+    let result: PassResult;
     try {
-      const wanted = await this.#options.references.readWanted(clusterUid);
-      const result = await this.#apply(wanted);
+      const wanted = await this.#options.references.readWanted(cluster?.uid ?? "");
+      result = await this.#apply(wanted);
       if (term !== this.#term) return 0;
       this.#verified = buildReport(wanted, result, {
         before,
         time: formatTime(this.#options.clock.now()),
       });
-      if (result.lockFailure === undefined) this.#failure.succeeded();
-      else this.#failure.failed(new Error(result.lockFailure));
-      const isPending = this.#verified.problems.some(({ reason }) => reason === "Pending");
-      return isPending && this.#quickRetries-- > 0 ? QUICK_RETRY_MS : SYNC_INTERVAL_MS;
     } catch (error) {
       this.#verified = undefined;
       if (this.#quickRetries-- > 0) return QUICK_RETRY_MS;
-      this.#failure.failed(error);
       throw error;
     }
+    if (result.lockFailure !== undefined) throw new Error(result.lockFailure);
+    const isPending = this.#verified.problems.some(({ reason }) => reason === "Pending");
+    return isPending && this.#quickRetries-- > 0 ? QUICK_RETRY_MS : SYNC_INTERVAL_MS;
   }
 
   async #apply(wanted: WantedApplications): Promise<PassResult> {

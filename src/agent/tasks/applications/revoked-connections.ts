@@ -2,7 +2,6 @@
 // MySQL lets an open connection keep working in all three cases. Connections are local to a member,
 // so every agent runs this task.
 
-import type { Finding } from "../../../api/agent/findings.ts";
 import {
   type FoundAccount,
   readApplicationAccounts,
@@ -10,14 +9,12 @@ import {
 import { killConnection } from "../../../mysql/clients/activity.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type Accounts = ReadonlyMap<string, Pick<FoundAccount, "isLocked" | "privileges" | "record">>;
 type Options = ContextFields<"log"> & { readonly local: Pick<LocalServerObserver, "withSession"> };
 
-const CHECK_INTERVAL_MS = 5_000;
 const CONNECTIONS_SQL = `
   SELECT PROCESSLIST_ID id, PROCESSLIST_USER user FROM performance_schema.threads
    WHERE CONNECTION_TYPE IS NOT NULL AND CONNECTION_TYPE <> 'Socket'`;
@@ -36,31 +33,29 @@ export function decideRevokedAccounts(before: Accounts, now: Accounts): Set<stri
 }
 
 export class RevokedConnectionCloser implements Task {
-  readonly name = "revoked-connections";
+  static readonly declaration: TaskDeclaration = {
+    name: "revoked-connections",
+    runsOn: "online",
+    whilePaused: "skip",
+    writes: ["the connections of locked or restricted accounts"],
+    intervalMs: 5_000,
+    activity: "closing the connections of accounts that lost privileges",
+    remedy: "Close them with KILL CONNECTION",
+    testedBy: "contract/applications.test.ts",
+  };
   readonly #options: Options;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "closing the connections of accounts that lost privileges",
-    "Close them with KILL CONNECTION",
-  );
   #accounts: Accounts = new Map();
 
   constructor(options: Options) {
     this.#options = options;
   }
 
-  get findings(): readonly Finding[] {
-    return this.#failure.findings;
+  isNeeded({ cluster, isSteady }: TaskView): boolean {
+    return isSteady && cluster?.applicationsRevision !== undefined;
   }
 
-  poll(
-    { cluster, isSteady }: Pick<TaskInput, "cluster" | "isSteady">,
-    scheduler: TaskScheduler,
-  ): void {
-    if (!isSteady || cluster?.applicationsRevision === undefined) return this.#failure.succeeded();
-    scheduler.startIfDue(async () => {
-      await this.#failure.track(this.#options.local.withSession((one) => this.#close(one)));
-      return CHECK_INTERVAL_MS;
-    });
+  run(): Promise<void> {
+    return this.#options.local.withSession((session) => this.#close(session));
   }
 
   async #close(session: Session): Promise<void> {

@@ -30,7 +30,7 @@ import {
   BinlogArchiveWriter,
   type BinlogPositionSample,
 } from "./archive-writer.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 export type { BinlogArchiveLocation } from "./archive-writer.ts";
 
@@ -70,7 +70,16 @@ const MISNUMBERED_MESSAGE = "the primary assigns other GTIDs than its peers, so 
   "not archived. Switch over to another member, which archives the missing transactions";
 
 export class BinlogArchiver implements Task {
-  readonly name = "binary-log-archive";
+  static readonly declaration: TaskDeclaration = {
+    name: "binary-log-archive",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: ["the binary log archive", "the rotation of an old binary log"],
+    intervalMs: IDLE_POLL_INTERVAL_MS,
+    retryMs: RETRY_DELAY_MS,
+    activity: "archiving binary logs",
+    testedBy: "contract/binary-logs.test.ts",
+  };
   readonly #options: ArchiveOptions;
   readonly #stop = new AbortController();
   readonly #backups = new OldestUsableBackupFinder();
@@ -152,21 +161,21 @@ export class BinlogArchiver implements Task {
     return { archive: this.failure, lacksBackup: this.lacksBackup, archived: this.window };
   }
 
-  poll(
-    { archiveRole: role, cluster, local }: Pick<TaskInput, "archiveRole" | "cluster" | "local">,
-    scheduler: TaskScheduler,
-  ): void {
+  observe({ archiveRole: role, cluster }: TaskView): void {
     if (role === "primary" && !this.#isPrimary) this.#resetStatus();
     this.#isPrimary = role === "primary";
     this.#isWriterStale ||= !this.#isPrimary;
     this.#closedMarker.poll(cluster);
-    scheduler.startIfDue(() => {
-      // If this member has become a secondary, just stop archiving. The new primary has all of this
-      // member's transactions and archives them.
-      if (role === "primary") this.#lastRun = this.#round(cluster, numberingOf(local));
-      else this.#lastRun = role === undefined ? this.#finalUpload() : this.#release();
-      return this.#lastRun;
-    });
+  }
+
+  isNeeded(): boolean {
+    return this.#options.archive !== undefined;
+  }
+
+  run({ archiveRole: role, cluster, local }: TaskView): Promise<number> {
+    if (role === "primary") return this.#lastRun = this.#round(cluster, numberingOf(local));
+    // A secondary just stops. The new primary has all of its transactions and archives them.
+    return this.#lastRun = role === undefined ? this.#finalUpload() : this.#release();
   }
 
   /** Uploads the rest of the binary log if mysqld has exited, then stops archiving. */
@@ -332,7 +341,7 @@ export class BinlogArchiver implements Task {
 type Numbering = "right" | "wrong" | "unchecked";
 
 /** The result of this member's GTID numbering check (drift/gtid-numbering.ts). */
-function numberingOf(local: TaskInput["local"] | undefined): Numbering {
+function numberingOf(local: TaskView["local"] | undefined): Numbering {
   if (local?.server !== "up") return "right";
   if (local.data?.isMisnumbered) return "wrong";
   return local.drift?.isNumberingUnchecked ? "unchecked" : "right";

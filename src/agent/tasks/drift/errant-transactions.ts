@@ -5,24 +5,21 @@
 // compared with its peers instead, so that the promotion does not hide its errant transactions.
 
 import type { Finding } from "../../../api/agent/findings.ts";
-import { describeError } from "../../../base/errors.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { hasStalledCommit, readGtidsUnknownToServer } from "../../../mysql/replication/applier.ts";
 import { readMemberFacts, subtractGtids } from "../../../mysql/queries.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import {
-  addressOf,
-  isCoordinatingPrimary,
-  isOnline,
-  primariesOf,
-  stateOf,
-} from "../../decide/facts.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import { addressOf, isCoordinatingPrimary, primariesOf, stateOf } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import {
+  isLostConnection,
+  type ServerView,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "../task.ts";
 
 export type ErrantTransactionObserverOptions =
   & PeerConnectionOptions
@@ -45,69 +42,67 @@ const RECHECK_DELAY_MS = 10_000;
 const STALLED_COMMIT_SECONDS = 5;
 
 export class ErrantTransactionObserver implements Task {
-  readonly name = "errant-transactions";
+  static readonly declaration: TaskDeclaration = {
+    name: "errant-transactions",
+    runsOn: "online",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: CHECK_INTERVAL_MS,
+    activity: "comparing the GTID set with the primary's",
+    remedy: "Errant transactions are not detected until the comparison succeeds",
+    testedBy: "simulation",
+  };
   readonly #options: ErrantTransactionObserverOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "comparing the GTID set with the primary's",
-    "Errant transactions are not detected until the comparison succeeds",
-  );
   /** The local transactions that were unknown to the other server at two consecutive checks. */
   #errant = "";
   /** The local transactions that were unknown to the other server at the previous check. */
   #suspects = "";
+  #checkedAt = -Infinity;
 
   constructor(options: ErrantTransactionObserverOptions) {
     this.#options = options;
   }
 
   get findings(): readonly Finding[] {
-    return [...this.#errant === "" ? [] : [ERRANT_FINDING], ...this.#failure.findings];
+    return this.#errant === "" ? [] : [ERRANT_FINDING];
   }
 
-  poll({ local }: TaskInput, scheduler: TaskScheduler): void {
-    // A member outside the group needs no check here, because the agent's main loop already reports
-    // its errant transactions as "Diverged". A server that does not answer may still be a member.
-    if (local.server !== "up" || stateOf(local.member) !== "ONLINE") {
-      this.#failure.succeeded();
-      if (local.server !== "unusable") this.#remember("", "");
-      return;
-    }
-    const { member } = local;
-    const { session } = this.#options.local;
+  readonly isExpected = isLostConnection;
+
+  /**
+   * The main loop reports the errant transactions of a member outside the group as "Diverged". A
+   * server that does not answer may still be a member.
+   */
+  observe({ local }: TaskView): void {
+    const isMember = local.server === "up"
+      ? stateOf(local.member) === "ONLINE"
+      : local.server === "unusable";
+    if (!isMember) this.#remember("", "");
+  }
+
+  async run({ local: { member } }: ServerView): Promise<number> {
+    const { clock, local: { session }, log } = this.#options;
     const isPromoted = isCoordinatingPrimary(member);
     const others = isPromoted
       ? member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid)
       : primariesOf(member).slice(0, 1);
-    if (!isOnline(member) || others.length === 0 || isPromoted && this.#suspects === "") {
-      this.#failure.succeeded();
-    } else if (session !== undefined) {
-      scheduler.startIfDue(() => this.#compare(session, others.map(addressOf), isPromoted));
+    if (!session || others.length === 0 || isPromoted && this.#suspects === "") return 0;
+    // A run can come early after an interruption, and must not confirm a suspicion then.
+    if (this.#suspects !== "" && clock.monotonic() - this.#checkedAt < RECHECK_DELAY_MS) return 0;
+    const gtids = isPromoted ? this.#suspects : await readExecutedGtids(session);
+    const sets = await Promise.all(
+      others.map((one) => this.#readUnknown(addressOf(one), gtids, isPromoted)),
+    );
+    if (!sets.every((set) => set !== undefined)) return RECHECK_DELAY_MS;
+    const unknown = unionGtidSets(...sets);
+    const arrived = await subtractGtids(session, this.#suspects, unknown);
+    const errant = await subtractGtids(session, this.#suspects, arrived);
+    if (errant !== "" && errant !== this.#errant) {
+      log.warn("the member has errant transactions", { gtids: errant });
     }
-  }
-
-  async #compare(session: Session, others: string[], isPromoted: boolean): Promise<number> {
-    const { log } = this.#options;
-    try {
-      const gtids = isPromoted ? this.#suspects : await readExecutedGtids(session);
-      const sets = await Promise.all(
-        others.map((one) => this.#readUnknown(one, gtids, isPromoted)),
-      );
-      if (!sets.every((set) => set !== undefined)) return RECHECK_DELAY_MS;
-      const unknown = unionGtidSets(...sets);
-      const arrived = await subtractGtids(session, this.#suspects, unknown);
-      const errant = await subtractGtids(session, this.#suspects, arrived);
-      if (errant !== "" && errant !== this.#errant) {
-        log.warn("the member has errant transactions", { gtids: errant });
-      }
-      this.#failure.succeeded();
-      this.#remember(errant, unknown);
-      return unknown === "" ? CHECK_INTERVAL_MS : RECHECK_DELAY_MS;
-    } catch (error) {
-      // A lost connection does not count as a failed comparison.
-      if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      log.debug("cannot compare the GTID set with the primary's", { err: describeError(error) });
-      return CHECK_INTERVAL_MS;
-    }
+    this.#checkedAt = clock.monotonic();
+    this.#remember(errant, unknown);
+    return unknown === "" ? CHECK_INTERVAL_MS : RECHECK_DELAY_MS;
   }
 
   /** The part of `gtids` that the server at `address` lacks, or undefined if it cannot tell now. */

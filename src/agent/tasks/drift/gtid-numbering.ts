@@ -16,13 +16,12 @@
 // transactions are numbered from a block of their own, so the probe is written on every primary.
 
 import type { Finding } from "../../../api/agent/findings.ts";
-import { describeError } from "../../../base/errors.ts";
 import { readBinlogPosition, readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { commitProbeTransaction, findProbeTransactionGtid } from "../../../mysql/binlog/probe.ts";
 import { type MemberFacts, readMemberFacts, type ViewMember } from "../../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import {
   addressOf,
@@ -32,12 +31,11 @@ import {
   type RunningServer,
   stateOf,
 } from "../../decide/facts.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { GtidMisnumberingMarkerFile } from "../../observe/misnumbering.ts";
-import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
+import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
 
 export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<"log"> & {
   readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData" | "noteDrift">;
@@ -67,26 +65,30 @@ const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
 
 export class GtidMismatchDetector implements Task {
-  readonly name = "gtid-numbering";
+  static readonly declaration: TaskDeclaration = {
+    name: "gtid-numbering",
+    runsOn: "online",
+    whilePaused: "observe",
+    writes: ["probe transactions on the primary", "the record of shifted GTIDs on the volume"],
+    intervalMs: CHECK_INTERVAL_MS,
+    retryMs: FIRST_CHECK_INTERVAL_MS,
+    activity: "checking that this member and its peers assign the same GTIDs",
+    remedy:
+      "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
+    testedBy: "contract/mysql-joins.test.ts",
+  };
   readonly #options: GtidMismatchDetectorOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "checking that this member and its peers assign the same GTIDs",
-    "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
-  );
   /** The current Group Replication view, and the comparisons in which a probe has agreed. */
   #view = { id: "", checked: new Set<string>() };
   /** Replaced at every join, so that a check that is still running cannot pass the new one. */
   #join = { hasPassed: false };
+  #due: readonly Comparison[] = [];
   #isMisnumbered = false;
-  #findings: readonly Finding[] = [];
+  findings: readonly Finding[] = [];
 
   constructor(options: GtidMismatchDetectorOptions) {
     this.#options = options;
     options.local.noteDrift({ isNumberingUnchecked: true });
-  }
-
-  get findings(): readonly Finding[] {
-    return [...this.#findings, ...this.#failure.findings];
   }
 
   get report(): InstanceReportTaskFields {
@@ -94,68 +96,73 @@ export class GtidMismatchDetector implements Task {
     return { gtidNumbering: this.#join.hasPassed ? "passed" : "unchecked" };
   }
 
-  poll({ isSteady, local }: TaskInput, scheduler: TaskScheduler): void {
+  readonly isExpected = isLostConnection;
+
+  observe({ local }: TaskView): void {
     // A server that is only slow to answer is still the same member.
     if (local.server === "unusable") return;
     if (local.server !== "up" || stateOf(local.member) !== "ONLINE") {
       this.#join = { hasPassed: false };
     }
-    if (local.server === "up") this.#pollServer(local, isSteady, scheduler);
+    if (local.server === "up") this.#observeServer(local);
     this.#options.local.noteDrift({ isNumberingUnchecked: !this.#join.hasPassed });
   }
 
-  #pollServer({ data, member }: RunningServer, isSteady: boolean, scheduler: TaskScheduler): void {
+  isNeeded(): boolean {
+    return !this.#isMisnumbered && this.#due.length > 0;
+  }
+
+  rerunKey(): string {
+    return this.#view.id;
+  }
+
+  #observeServer({ data, member }: RunningServer): void {
     this.#isMisnumbered = data?.isMisnumbered === true;
     // A misnumbered secondary leaves the group, and is then reported as "Diverged" instead.
     const isReported = data?.isMisnumbered === true && isPrimary(member);
-    this.#findings = isReported ? [misnumberedPrimaryFinding(data.conflict)] : [];
-    if (this.#isMisnumbered || !isOnline(member)) return this.#failure.succeeded();
+    this.findings = isReported ? [misnumberedPrimaryFinding(data.conflict)] : [];
+    if (this.#isMisnumbered || !isOnline(member)) return;
     const comparisons = listComparisons(member);
-    const keyOf = ({ isLocalPrimary, peer }: Comparison): string =>
-      `${peer.uuid} ${isLocalPrimary}`;
     // The numbering of the only ONLINE member is the group's numbering.
     if (isPrimary(member) && comparisons.length === 0) this.#join.hasPassed = true;
     // GTID numbering can go wrong only during a join, and every join starts a new Group Replication
     // view. So one successful check per view and peer is enough.
     const id = `${member.viewId} ${comparisons.map(keyOf)}`;
-    if (id !== this.#view.id) {
-      this.#view = { id, checked: new Set() };
-      scheduler.hurry();
+    if (id !== this.#view.id) this.#view = { id, checked: new Set() };
+    this.#due = comparisons.filter((one) => !this.#view.checked.has(keyOf(one)));
+  }
+
+  async run({ isSteady, mayWrite }: TaskView): Promise<number> {
+    const [{ checked }, join, due] = [this.#view, this.#join, this.#due];
+    const errors: unknown[] = [];
+    const results: CheckResult[] = [];
+    for (const comparison of due) {
+      const result = await this.#check(comparison, isSteady && mayWrite)
+        .catch((error) => void errors.push(error));
+      if (result === "agreed") checked.add(keyOf(comparison));
+      results.push(result);
+      if (result === "higher") break;
     }
-    const [{ checked }, join] = [this.#view, this.#join];
-    const due = comparisons.filter((one) => !checked.has(keyOf(one)));
-    if (due.length === 0) return this.#failure.succeeded();
-    scheduler.startIfDue(async () => {
-      const results: CheckResult[] = [];
-      for (const comparison of due) {
-        const result = await this.#check(comparison, isSteady);
-        if (result === "agreed") checked.add(keyOf(comparison));
-        results.push(result);
-        if (result === "higher") break;
-      }
-      // A lagging peer must not keep this member unfit, so one answer to a local probe is enough.
-      const isAnswered = (index: number): boolean => results[index] !== undefined;
-      const isOpen = due.some(({ isLocalPrimary }, index) => !isLocalPrimary && !isAnswered(index));
-      if (results.includes("higher")) join.hasPassed = false;
-      else if (!isOpen && (checked.size > 0 || results.includes("idle"))) join.hasPassed = true;
-      return join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
-    });
+    // A lagging peer must not keep this member unfit, so one answer to a local probe is enough.
+    const isAnswered = (index: number): boolean => results[index] !== undefined;
+    const isOpen = due.some(({ isLocalPrimary }, index) => !isLocalPrimary && !isAnswered(index));
+    if (results.includes("higher")) join.hasPassed = false;
+    else if (!isOpen && (checked.size > 0 || results.includes("idle"))) join.hasPassed = true;
+    if (errors.length > 0) throw errors[0];
+    return join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
   }
 
   async #check(
     { isLocalPrimary, peer: row }: Comparison,
     mayWrite: boolean,
   ): Promise<CheckResult> {
-    const { local, log } = this.#options;
-    let opened: Session | undefined;
-    try {
-      const peer = opened = await openPeerSession(addressOf(row), this.#options);
+    const { local } = this.#options;
+    return await withPeerSession<CheckResult>(addressOf(row), this.#options, async (peer) => {
       const gtids = await local.withSession(async (own) => {
         const [primary, replica] = isLocalPrimary ? [own, peer] : [peer, own];
         if (await this.#areIdleAndEqual(primary, replica)) return "idle";
         return mayWrite ? await this.#probe(primary, replica) : undefined;
       });
-      this.#failure.succeeded();
       if (gtids === undefined || gtids === "idle") return gtids;
       const { onPrimary, onReplica } = gtids;
       const [own, other] = isLocalPrimary ? [onPrimary, onReplica] : [onReplica, onPrimary];
@@ -164,14 +171,7 @@ export class GtidMismatchDetector implements Task {
       if (own.number <= other.number) return "agreed";
       await this.#mark(own, other);
       return "higher";
-    } catch (error) {
-      // A lost connection does not count as a failed comparison.
-      if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      log.debug("cannot compare this member's GTIDs with a peer's", { err: describeError(error) });
-      return undefined;
-    } finally {
-      opened?.close();
-    }
+    });
   }
 
   // A member that applied a transaction twice has one GTID more than its peer once it has caught
@@ -238,3 +238,5 @@ function misnumberedPrimaryFinding(evidence: string): Finding {
       "primary then leaves the group and offers a recovery plan",
   };
 }
+
+const keyOf = ({ isLocalPrimary, peer }: Comparison): string => `${peer.uuid} ${isLocalPrimary}`;

@@ -2,7 +2,6 @@
 // after DDL, after a membership change, and otherwise every few minutes. It opens separate MySQL
 // sessions for the comparison, and reads one slice of the dictionary at a time.
 
-import { describeError } from "../../../base/errors.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
 import { derivePauseMs, readPostponementMs, ScanTimer } from "../../../mysql/dictionary/pace.ts";
@@ -20,7 +19,6 @@ import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline } from "../../decide/facts.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { podNameOfMember } from "../../settings.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import {
@@ -31,7 +29,7 @@ import {
   mergeSchemaDifferences,
   type SchemaDifference,
 } from "./schema-difference.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { RunResult, ServerView, Task, TaskDeclaration, TaskView } from "../task.ts";
 
 export type SchemaDriftDetectorOptions =
   & PeerConnectionOptions
@@ -72,12 +70,17 @@ const TIMEOUT_FINDING: Finding = {
 };
 
 export class SchemaDriftDetector implements Task {
-  readonly name = "schema-comparison";
+  static readonly declaration: TaskDeclaration = {
+    name: "schema-comparison",
+    runsOn: "online",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: DDL_POLL_INTERVAL_MS,
+    activity: "comparing the members' schemas",
+    remedy: "Schema differences between members are not detected until the comparison succeeds",
+    testedBy: "simulation",
+  };
   readonly #options: SchemaDriftDetectorOptions;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "comparing the members' schemas",
-    "Schema differences between members are not detected until the comparison succeeds",
-  );
   /**
    * For each peer (by Pod name), how its schemas differ from this member's. The entry of a peer
    * that has left the group is kept until the peer returns and is compared again.
@@ -92,6 +95,8 @@ export class SchemaDriftDetector implements Task {
   #canClearWarning = false;
   #primarySince: number | undefined;
   #hasTimedOut = false;
+  /** The end of the pause after a long comparison. Nothing shortens it. */
+  #restUntil = -Infinity;
 
   constructor(options: SchemaDriftDetectorOptions) {
     this.#options = options;
@@ -99,7 +104,7 @@ export class SchemaDriftDetector implements Task {
 
   get findings(): readonly Finding[] {
     const message = describeSchemaDifferences(this.#options.identity.podName, this.#differences);
-    const failures = this.#hasTimedOut ? [TIMEOUT_FINDING] : this.#failure.findings;
+    const failures = this.#hasTimedOut ? [TIMEOUT_FINDING] : [];
     return message === undefined ? failures : [{ reason: "SchemasDiffer", message }, ...failures];
   }
 
@@ -115,7 +120,7 @@ export class SchemaDriftDetector implements Task {
     return { schemasEqual: this.schemasEqual };
   }
 
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
+  observe({ cluster, local }: TaskView): void {
     this.#canClearWarning = false;
     if (local.server !== "up" || !isOnline(local.member)) return;
     const { member } = local;
@@ -124,10 +129,10 @@ export class SchemaDriftDetector implements Task {
       this.#compared.state = "";
       this.#comparedView = undefined;
       this.#primarySince = undefined;
-      this.#succeeded();
+      this.#hasTimedOut = false;
       return;
     }
-    const primarySince = this.#primarySince ??= this.#options.clock.monotonic();
+    this.#primarySince ??= this.#options.clock.monotonic();
     for (const pod of this.#differences.keys()) {
       const isRemoved = (ordinalOf(pod) ?? 0) >= (cluster?.members ?? Infinity);
       if (isRemoved && !this.#peersOf(member).some((peer) => peer.pod === pod)) {
@@ -137,7 +142,15 @@ export class SchemaDriftDetector implements Task {
     const peers = this.#peersOf(member).length;
     this.#canClearWarning = cluster?.switchover?.schemasDiffer === true &&
       peers + 1 >= cluster.members && (peers === 0 || this.#comparedView === member.viewId);
-    scheduler.startIfDue(() => this.#round(member, primarySince));
+  }
+
+  isNeeded(): boolean {
+    return this.#primarySince !== undefined;
+  }
+
+  /** Replication lag, a lost connection and a member that leaves the group are temporary. */
+  isExpected(error: unknown): boolean {
+    return this.#hasTimedOut || sqlErrno(error) === undefined;
   }
 
   #peersOf(member: MemberFacts): Peer[] {
@@ -148,15 +161,11 @@ export class SchemaDriftDetector implements Task {
     });
   }
 
-  #succeeded(): void {
-    this.#failure.succeeded();
-    this.#hasTimedOut = false;
-  }
-
-  async #round(member: MemberFacts, primarySince: number): Promise<number> {
+  async run({ local: { member } }: ServerView): Promise<RunResult> {
     const { clock, local } = this.#options;
+    if (clock.monotonic() < this.#restUntil) return "skipped";
     const peers = this.#peersOf(member);
-    if (peers.length === 0) this.#succeeded();
+    if (peers.length === 0) this.#hasTimedOut = false;
     if (local.session === undefined || peers.length === 0) return DDL_POLL_INTERVAL_MS;
     const timers = { own: new ScanTimer(clock), peers: new ScanTimer(clock) };
     let hasFailed = false;
@@ -164,9 +173,9 @@ export class SchemaDriftDetector implements Task {
       const state = [await readDdlStatementCount(local.session), member.viewId, peers.length]
         .join();
       if (state === this.#compared.state && clock.monotonic() < this.#compared.until) {
-        return DDL_POLL_INTERVAL_MS;
+        return "skipped";
       }
-      const primaryForMs = clock.monotonic() - primarySince;
+      const primaryForMs = clock.monotonic() - (this.#primarySince ?? 0);
       const postponedMs = await local.withSession((one) => readPostponementMs(one, primaryForMs));
       if (postponedMs > 0) return postponedMs;
       this.#compared = { state, until: clock.monotonic() + SHORT_COMPARE_INTERVAL_MS };
@@ -179,22 +188,22 @@ export class SchemaDriftDetector implements Task {
       if (errors.length > 0) throw errors[0];
       const isEveryMember = peers.length + 1 === member.members.length;
       this.#comparedView = isEveryMember ? member.viewId : undefined;
-      this.#succeeded();
+      this.#hasTimedOut = false;
       const writers = member.members.filter(({ role }) => role === "PRIMARY").length;
       const isQuiet = writers === 1 && this.findings.length === 0;
       this.#compared.until = clock.monotonic() +
         (isQuiet ? LONG_COMPARE_INTERVAL_MS : SHORT_COMPARE_INTERVAL_MS);
     } catch (error) {
-      // Warn only about SQL errors and unfinished reads. Replication lag, a lost connection and a
-      // member that leaves the group are temporary, and the comparison is retried later.
       hasFailed = true;
       this.#hasTimedOut ||= timers.own.hasTimedOut || timers.peers.hasTimedOut;
-      if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      this.#options.log.debug("cannot compare the members' schemas", { err: describeError(error) });
+      this.#comparedView = undefined;
+      throw error;
+    } finally {
+      // The peers' time counts only once, because a peer that hangs says nothing about the scan's cost.
+      const minMs = Math.max(DDL_POLL_INTERVAL_MS, timers.peers.readMs);
+      this.#restUntil = clock.monotonic() +
+        derivePauseMs({ readMs: timers.own.readMs, hasFailed }, minMs);
     }
-    // The peers' time counts only once, because a peer that hangs says nothing about the scan's cost.
-    const minMs = Math.max(DDL_POLL_INTERVAL_MS, timers.peers.readMs);
-    return derivePauseMs({ readMs: timers.own.readMs, hasFailed }, minMs);
   }
 
   /**

@@ -7,12 +7,15 @@ import { persistentVolumeClaims, type Pod, pods } from "../../../api/kinds.ts";
 import { APPLY_SETTINGS_ANNOTATION, MEMORY_TARGET_ANNOTATION } from "../../../api/labels.ts";
 import { dataClaimName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
-import { describeError } from "../../../base/errors.ts";
-import { PeriodicRunner } from "../../../base/rounds.ts";
+import { isForbidden } from "../../../kube/api-error.ts";
 import type { ContainerMemory } from "../../../mysql/config/sizing.ts";
 import type { ContextFields } from "../../context.ts";
+import { EAGER_INTERVAL_MS, type PendingRestartChecker } from "../settings/pending.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
-type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
+type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock"> & {
+  readonly pending: Pick<PendingRestartChecker, "current" | "hasChangedRecently">;
+};
 
 export type MemoryAndVolumeLimits = {
   /** Undefined until the Pod has been read. */
@@ -36,61 +39,59 @@ const RETRY_DELAY_MS = 10_000;
  */
 const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
 
-export class MemoryAndVolumeLimitsObserver {
+export class MemoryAndVolumeLimitsObserver implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "granted-resources",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: READ_INTERVAL_MS,
+    retryMs: RETRY_DELAY_MS,
+    activity: "reading the member's Pod and volume claim",
+  };
+
   readonly #options: GrantedResourcesOptions;
-  readonly #rounds: PeriodicRunner;
-  #granted: MemoryAndVolumeLimits = { memory: undefined, volumeBytes: Infinity };
-  #readAt = -Infinity;
+  /** The last known values. */
+  current: MemoryAndVolumeLimits = { memory: undefined, volumeBytes: Infinity };
   #resize = { step: "", since: 0 };
 
   constructor(options: GrantedResourcesOptions) {
     this.#options = options;
-    this.#rounds = new PeriodicRunner(options.clock);
   }
 
-  /** Returns the last known values. Starts a background refresh if one is due. */
-  poll(): MemoryAndVolumeLimits {
-    this.#rounds.startIfDue(() => this.#refresh());
-    return this.#granted;
+  /** Each step of a resize or of a change of settings changes the Cluster's status. */
+  rerunKey({ cluster }: TaskView): string {
+    return `${cluster?.resourceVersion} ${this.#options.pending.current?.by}`;
   }
 
-  /** Makes a refresh due if the last one began at least `maxAgeMs` ago. */
-  hurry(maxAgeMs = 0): void {
-    if (this.#options.clock.monotonic() - this.#readAt >= maxAgeMs) this.#rounds.hurry();
+  async run(): Promise<number> {
+    const { client, identity: { namespace, podName: name }, pending } = this.#options;
+    // This signal is never aborted, because the API client applies its own timeout.
+    const { signal } = new AbortController();
+    const pod = await client.of(pods).get({ namespace, name }, signal);
+    if (pod === undefined) return RETRY_DELAY_MS;
+    const { annotations = {} } = pod.metadata;
+    const growth = pendingMemoryGrowth(pod);
+    const target = annotations[MEMORY_TARGET_ANNOTATION];
+    const isResizing = this.#isResizeRecent(growth === 0 && !target ? "" : `${target} ${growth}`);
+    this.current = {
+      memory: memoryToSizeFor(pod),
+      volumeBytes: await this.#volumeBytes(signal),
+      isShrinking: isResizing && growth <= 0,
+      approvedConfig: annotations[APPLY_SETTINGS_ANNOTATION],
+    };
+    const awaitsApproval = !!pending.current?.names.length;
+    if (awaitsApproval && pending.hasChangedRecently) return EAGER_INTERVAL_MS;
+    return isResizing
+      ? RESIZE_READ_INTERVAL_MS
+      : awaitsApproval
+      ? RETRY_DELAY_MS
+      : READ_INTERVAL_MS;
   }
 
-  /** Reads the values now. If the API server does not answer, returns the last known values. */
-  async read(): Promise<MemoryAndVolumeLimits> {
-    await this.#refresh();
-    return this.#granted;
-  }
-
-  async #refresh(): Promise<number> {
-    const { client, clock, identity: { namespace, podName: name }, log } = this.#options;
-    this.#readAt = clock.monotonic();
-    try {
-      // This signal is never aborted, because the API client applies its own timeout.
-      const { signal } = new AbortController();
-      const pod = await client.of(pods).get({ namespace, name }, signal);
-      if (pod === undefined) return RETRY_DELAY_MS;
-      const { annotations = {} } = pod.metadata;
-      const growth = pendingMemoryGrowth(pod);
-      const target = annotations[MEMORY_TARGET_ANNOTATION];
-      const isResizing = this.#isResizeRecent(growth === 0 && !target ? "" : `${target} ${growth}`);
-      const isShrinking = isResizing && growth <= 0;
-      this.#granted = {
-        memory: memoryToSizeFor(pod),
-        volumeBytes: await this.#volumeBytes(signal),
-        isShrinking,
-        approvedConfig: annotations[APPLY_SETTINGS_ANNOTATION],
-      };
-      return isResizing ? RESIZE_READ_INTERVAL_MS : READ_INTERVAL_MS;
-    } catch (error) {
-      log.debug("cannot read mysqld's memory limit and the size of the PersistentVolumeClaim", {
-        err: describeError(error),
-      });
-      return RETRY_DELAY_MS;
-    }
+  /** The main loop reports an unreachable API server. */
+  isExpected(error: unknown): boolean {
+    return !isForbidden(error);
   }
 
   /** `step` identifies the current step of a resize, and is empty if there is none. */

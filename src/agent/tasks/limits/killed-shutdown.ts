@@ -5,9 +5,8 @@ import { stat } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { KILLED_SHUTDOWN_FILE } from "../../init/stop-signal.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration } from "../task.ts";
 
-const CHECK_INTERVAL_MS = 15_000;
 const WARNING_DURATION_MS = 3_600_000;
 const WARNING: Finding = {
   reason: "ShutdownKilled",
@@ -17,21 +16,25 @@ const WARNING: Finding = {
 };
 
 export class KilledShutdownObserver implements Task {
-  readonly name = "killed-shutdown";
+  static readonly declaration: TaskDeclaration = {
+    name: "killed-shutdown",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 15_000,
+    activity: "checking how mysqld last shut down",
+  };
   findings: readonly Finding[] = [];
   readonly #file: string;
   readonly #clock: Pick<Clock, "now">;
 
-  constructor(runDirectory: string, clock: Pick<Clock, "now">) {
+  constructor({ clock, runDirectory }: { clock: Pick<Clock, "now">; runDirectory: string }) {
     this.#file = `${runDirectory}/${KILLED_SHUTDOWN_FILE}`;
     this.#clock = clock;
   }
 
-  poll(_: TaskInput, scheduler: TaskScheduler): void {
-    scheduler.startIfDue(async () => {
-      const startedAt = await stat(this.#file).then(({ mtimeMs }) => mtimeMs, () => -Infinity);
-      this.findings = this.#clock.now() - startedAt < WARNING_DURATION_MS ? [WARNING] : [];
-      return CHECK_INTERVAL_MS;
-    });
+  async run(): Promise<void> {
+    const startedAt = await stat(this.#file).then(({ mtimeMs }) => mtimeMs, () => -Infinity);
+    this.findings = this.#clock.now() - startedAt < WARNING_DURATION_MS ? [WARNING] : [];
   }
 }

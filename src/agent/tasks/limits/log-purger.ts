@@ -8,6 +8,7 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import type { ReplicaSpec } from "../../../api/cluster/replica-fields.ts";
+import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
 import {
   acquireAgentTaskLock,
@@ -23,7 +24,7 @@ import {
   isVolumeSpaceLow,
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
-import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+import { ACCESS_DENIED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { readExplicitVariables } from "../../../mysql/config/variables.ts";
 import type { ContextFields } from "../../context.ts";
 import {
@@ -33,6 +34,7 @@ import {
   type RunningServer,
   stateOf,
 } from "../../decide/facts.ts";
+import type { SecretBackedAccount } from "../accounts/secret-login.ts";
 import type { MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
@@ -46,19 +48,19 @@ import {
   VOLUME_SPACE_LOW_WARNING,
 } from "./log-findings.ts";
 import type { BinlogArchiver } from "../archive/archive.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { ServerView, Task, TaskDeclaration } from "../task.ts";
 
 type PurgerOptions = ContextFields<"clock" | "log"> & {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
-  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "poll">;
+  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "current">;
   readonly volume: Pick<
     DataVolumeFiles,
     "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog"
   >;
   readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
-  readonly archive: Pick<BinlogArchiver, "readArchived"> | undefined;
+  readonly archiver: Pick<BinlogArchiver, "isNeeded" | "readArchived">;
   readonly readPeerSite?: (spec: ReplicaSpec) => Promise<string>;
-  readonly rootLogin: () => Promise<Login>;
+  readonly rootAccount: Pick<SecretBackedAccount, "login">;
   /** Reads the my.cnf of this Pod. */
   readonly readMyCnf: () => Promise<string>;
 };
@@ -86,7 +88,18 @@ const ROOT_LOGIN_RETRY_DELAY_MS = 600_000;
 const MISSING_PRIVILEGE_ERRNO = 1227;
 
 export class BinaryLogPurger implements Task {
-  readonly name = "binary-log-purge";
+  static readonly declaration: TaskDeclaration = {
+    name: "binary-log-purge",
+    runsOn: "server",
+    whilePaused: "run",
+    writes: [
+      "old binary logs, on a full volume even those that a member or the archive needs",
+      "the rotation of the relay log",
+    ],
+    intervalMs: IDLE_CHECK_INTERVAL_MS,
+    activity: "purging binary logs",
+    testedBy: "contract/limits.test.ts",
+  };
   readonly #options: PurgerOptions;
   #newest: BinlogFile | undefined;
   /**
@@ -120,12 +133,8 @@ export class BinaryLogPurger implements Task {
     ];
   }
 
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
-    if (cluster?.spec !== undefined) this.#replica = cluster.spec.replica;
-    if (local.server === "up") scheduler.startIfDue(() => this.#round(local, cluster));
-  }
-
-  async #round(local: RunningServer, cluster: ClusterFacts | undefined): Promise<number> {
+  async run({ cluster, local, spec }: ServerView): Promise<number> {
+    this.#replica = spec?.replica;
     const { clock, log } = this.#options;
     const before = this.#newest;
     const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
@@ -152,7 +161,7 @@ export class BinaryLogPurger implements Task {
     view: RunningServer,
     cluster: ClusterFacts | undefined,
   ): Promise<Finding[]> {
-    const { archive, clock, local, readers, readPeerSite } = this.#options;
+    const { archiver, clock, local, readers, readPeerSite } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
     if (isVolumeSpaceLow(facts)) this.#spaceLowSince ??= clock.monotonic();
@@ -167,7 +176,7 @@ export class BinaryLogPurger implements Task {
     const positions = await readers.read(
       view,
       cluster?.members ?? 0,
-      archive && (() => archive.readArchived(cluster)),
+      archiver.isNeeded() ? () => archiver.readArchived(cluster) : undefined,
       this.#hasPeerSite(view)
         ? async () => this.#replica && await readPeerSite?.(this.#replica)
         : undefined,
@@ -193,7 +202,7 @@ export class BinaryLogPurger implements Task {
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
       logs,
-      capacity: Math.min(total, resources.poll().volumeBytes),
+      capacity: Math.min(total, resources.current.volumeBytes),
       free,
       readers: [],
       isInGroup: isOnline(member) || stateOf(member) === "RECOVERING" ||
@@ -236,14 +245,14 @@ export class BinaryLogPurger implements Task {
    * cannot run while the disk is full.
    */
   async #purgeBefore(session: Session, number: number): Promise<void> {
-    const { clock, local, rootLogin } = this.#options;
+    const { clock, local, rootAccount } = this.#options;
     try {
       return await purgeBinlogsBefore(session, number);
     } catch (error) {
       const mayTryRoot = clock.monotonic() - this.#rootRefusedAt >= ROOT_LOGIN_RETRY_DELAY_MS;
       if (sqlErrno(error) !== MISSING_PRIVILEGE_ERRNO || !mayTryRoot) throw error;
     }
-    const root = await local.open(rootLogin).catch((error: unknown) => {
+    const root = await local.open(rootAccount.login).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) this.#rootRefusedAt = clock.monotonic();
       throw error;
     });
@@ -260,8 +269,8 @@ export class BinaryLogPurger implements Task {
     if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "relay-log");
-      const set = await readExplicitVariables(session, ["max_relay_log_size"], await readMyCnf());
-      if (set.size === 0) await rotateRelayLog(session);
+      const set = await readExplicitVariables(session, await readMyCnf(), AGENT_USER);
+      if (!set.has("max_relay_log_size")) await rotateRelayLog(session);
     });
   }
 }
@@ -298,7 +307,7 @@ async function readUserRetentionSetting(
   myCnf: string,
 ): Promise<string | undefined> {
   const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE_VARIABLE];
-  const set = await readExplicitVariables(session, names, myCnf);
+  const set = await readExplicitVariables(session, myCnf, AGENT_USER);
   return names.find((name) =>
     name === AUTO_PURGE_VARIABLE ? set.get(name) === "OFF" : set.has(name)
   );

@@ -2,33 +2,37 @@
 // wrapper script mysqld.sh (see init/wrapper-script.ts) records these kills in a file. A kill of
 // the entire container is not reported here, because the Pod's status already shows it.
 
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
 import { OOM_RESTART_CAUSE } from "../../init/wrapper-script.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration } from "../task.ts";
 
-const CHECK_INTERVAL_MS = 5_000;
 const WARNING_DURATION_MS = 3_600_000;
 
 export class OutOfMemoryObserver implements Task {
-  readonly name = "out-of-memory";
+  static readonly declaration: TaskDeclaration = {
+    name: "out-of-memory",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 5_000,
+    activity: "checking why mysqld was restarted",
+  };
   findings: readonly Finding[] = [];
   readonly #file: string;
   readonly #clock: Clock;
 
-  constructor(runDirectory: string, clock: Clock) {
+  constructor({ clock, runDirectory }: { clock: Clock; runDirectory: string }) {
     this.#file = `${runDirectory}/restarts`;
     this.#clock = clock;
   }
 
-  poll(_: TaskInput, scheduler: TaskScheduler): void {
-    scheduler.startIfDue(async () => {
-      // The file "restarts" does not exist until mysqld has been restarted once.
-      const restarts = await readFile(this.#file, "utf8").catch(() => "");
-      this.findings = outOfMemoryWarnings(restarts, this.#clock.now());
-      return CHECK_INTERVAL_MS;
-    });
+  async run(): Promise<void> {
+    // The file "restarts" does not exist until mysqld has been restarted once.
+    const restarts = existsSync(this.#file) ? await readFile(this.#file, "utf8") : "";
+    this.findings = outOfMemoryWarnings(restarts, this.#clock.now());
   }
 }
 

@@ -7,7 +7,13 @@ import type { ContextFields } from "../../context.ts";
 import { addressOf } from "../../decide/facts.ts";
 import { withPeerSession } from "../../observe/peers.ts";
 import { podNameOfMember } from "../../settings.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import {
+  isLostConnection,
+  type ServerView,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "../task.ts";
 
 type ArchitectureOptions = ContextFields<"identity" | "login" | "open" | "clock">;
 type MemberArchitecture = { readonly name: string; readonly architecture: string };
@@ -26,33 +32,38 @@ export function mixedArchitectureWarnings(members: readonly MemberArchitecture[]
 }
 
 export class ArchitectureObserver implements Task {
-  readonly name = "architectures";
-  readonly retryMs = 60_000;
+  static readonly declaration: TaskDeclaration = {
+    name: "architectures",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: [],
+    intervalMs: Infinity,
+    retryMs: 60_000,
+    activity: "comparing the members' processor architectures",
+  };
   findings: readonly Finding[] = [];
   readonly #options: ArchitectureOptions;
-  #checkedView: string | undefined;
 
   constructor(options: ArchitectureOptions) {
     this.#options = options;
   }
 
-  poll({ actsForGroup, local }: TaskInput, scheduler: TaskScheduler): void {
-    if (!actsForGroup || local.server !== "up") {
-      this.findings = [];
-      this.#checkedView = undefined;
-      return;
-    }
-    const { members, viewId } = local.member;
-    if (viewId === this.#checkedView) return;
-    scheduler.startIfDue(async () => {
-      const found = await Promise.all(members.map(async (member) => ({
-        name: podNameOfMember(this.#options.identity, member) ?? member.host,
-        architecture: await withPeerSession(addressOf(member), this.#options, readArchitecture),
-      })));
-      this.findings = mixedArchitectureWarnings(found);
-      this.#checkedView = viewId;
-      return 0;
-    });
+  readonly isExpected = isLostConnection;
+
+  rerunKey({ local }: ServerView): string {
+    return local.member.viewId;
+  }
+
+  async run({ local }: ServerView): Promise<void> {
+    const found = await Promise.all(local.member.members.map(async (member) => ({
+      name: podNameOfMember(this.#options.identity, member) ?? member.host,
+      architecture: await withPeerSession(addressOf(member), this.#options, readArchitecture),
+    })));
+    this.findings = mixedArchitectureWarnings(found);
+  }
+
+  observe({ actsForGroup }: TaskView): void {
+    if (!actsForGroup) this.findings = [];
   }
 }
 

@@ -6,34 +6,18 @@
 
 import { existsSync } from "node:fs";
 import { open, rename, rm, stat, truncate } from "node:fs/promises";
-import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
-import { acquireAgentTaskLock } from "../../../mysql/binlog/binary-logs.ts";
-import { parseOptionValues } from "../../../mysql/config/live-variables.ts";
-import type { Session } from "../../../mysql/session.ts";
-import {
-  parseSlowLog,
-  readSlowLogState,
-  reopenSlowLog,
-  SLOW_LOG_VARIABLES,
-  startSlowLog,
-  stopSlowLog,
-} from "../../../mysql/slow-log.ts";
+import { isSlowLogWrittenTo, parseSlowLog, reopenSlowLog } from "../../../mysql/slow-log.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import type { ContextFields } from "../../context.ts";
-import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type SlowQueryLoggerOptions = ContextFields<"log"> & {
-  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
-  /** The mount point of the log's volume. */
-  readonly directory: string;
-  /** Reads the my.cnf of this Pod. */
-  readonly readMyCnf: () => Promise<string>;
+  readonly local: Pick<LocalServerObserver, "session">;
+  readonly slowLogFile: string;
 };
 
-const INTERVAL_MS = 2_000;
 const MAX_ENTRIES_PER_ROUND = 40;
 const MAX_BYTES_PER_ROUND = 2 ** 20;
 const MAX_STATEMENT_LENGTH = 2_000;
@@ -41,79 +25,43 @@ const MAX_STATEMENT_LENGTH = 2_000;
 const OWN_ACCOUNT = new RegExp(`^(${AGENT_USER}$|mysql_innodb_cluster_|mysql\\.session$)`);
 
 export class SlowQueryLogger implements Task {
-  readonly name = "slow-queries";
+  static readonly declaration: TaskDeclaration = {
+    name: "slow-queries",
+    runsOn: "server",
+    whilePaused: "run",
+    writes: ["the slow query log's file"],
+    intervalMs: 2_000,
+    activity: "logging slow queries",
+    remedy: "See the agent's log on this member, or remove spec.logs.slowQueries",
+    testedBy: "contract/tuning.test.ts",
+  };
   readonly #options: SlowQueryLoggerOptions;
   readonly #file: string;
   readonly #oldFile: string;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "logging slow queries",
-    "See the agent's log on this member, or remove spec.logs.slowQueries",
-  );
-  #threshold: number | undefined;
-  #obstacle: string | undefined;
+  #mayHaveFiles = true;
   #database: string | undefined;
 
   constructor(options: SlowQueryLoggerOptions) {
     this.#options = options;
-    this.#file = `${options.directory}/slow.log`;
+    this.#file = options.slowLogFile;
     this.#oldFile = `${this.#file}.old`;
   }
 
-  get findings(): readonly Finding[] {
-    if (this.#obstacle === undefined) return this.#failure.findings;
-    const message = `spec.logs.slowQueries has no effect, because ${this.#obstacle}`;
-    return [{ reason: "SlowLogUnavailable", message }];
+  isNeeded({ spec }: TaskView): boolean {
+    return spec?.logs?.slowQueries !== undefined || this.#mayHaveFiles;
   }
 
-  poll({ cluster }: TaskInput, scheduler: TaskScheduler): void {
+  async run(): Promise<void> {
     const { session } = this.#options.local;
-    if (cluster?.spec !== undefined && !cluster.paused) {
-      this.#threshold = cluster.spec.logs?.slowQueries?.thresholdSeconds;
-    } else if (this.#threshold === undefined) return;
-    if (session === undefined) return;
-    scheduler.startIfDue(() => this.#failure.track(this.#round(session, this.#threshold)));
-  }
-
-  async #round(session: Session, thresholdSeconds: number | undefined): Promise<number> {
     // An old file is left if the agent died during a round. It may be filling the volume.
     await this.#printOldFile();
-    if (thresholdSeconds === undefined) this.#obstacle = undefined;
-    if (thresholdSeconds === undefined && !existsSync(this.#file)) return INTERVAL_MS;
-    const myCnf = await this.#options.readMyCnf();
-    const options = parseOptionValues(myCnf);
-    const conflicts = SLOW_LOG_VARIABLES.filter((name) => options.has(name));
-    const state = await readSlowLogState(session);
-    if (thresholdSeconds !== undefined) {
-      this.#obstacle = this.#findObstacle(state.writesFiles ? conflicts : ["log_output"]);
-    }
-    const isOwn = state.file === this.#file;
-    if (thresholdSeconds === undefined || this.#obstacle !== undefined) {
-      if (isOwn) await this.#change(myCnf, (locked) => stopSlowLog(locked, conflicts));
-      await this.#rotate(() => Promise.resolve());
-    } else if (
-      !isOwn || !state.isOn || Math.abs(state.thresholdSeconds - thresholdSeconds) > 1e-6
-    ) {
-      await this.#change(myCnf, (locked) =>
-        this.#rotate(async () => {
-          await startSlowLog(locked, { file: this.#file, thresholdSeconds });
-          await reopenSlowLog(locked);
-        }));
-    } else if ((await readStart(this.#file))?.includes("# Time: ") !== false) {
+    if (session === undefined) return;
+    const isInUse = await isSlowLogWrittenTo(session, this.#file);
+    if (!isInUse) await this.#rotate(() => Promise.resolve());
+    else if ((await readStart(this.#file))?.includes("# Time: ") !== false) {
       await this.#rotate(() => reopenSlowLog(session));
     }
-    return INTERVAL_MS;
-  }
-
-  /**
-   * Runs `change` unless my.cnf has changed. The agent applies a user's setting to mysqld before it
-   * writes my.cnf, and holds the lock for both, so `change` cannot overwrite that setting.
-   */
-  async #change(myCnf: string, change: (session: Session) => Promise<void>): Promise<void> {
-    const { local, readMyCnf } = this.#options;
-    await local.withSession(async (session) => {
-      await acquireAgentTaskLock(session, "sizes");
-      if (await readMyCnf() === myCnf) await change(session);
-    });
+    this.#mayHaveFiles = isInUse;
   }
 
   /** Moves the file aside, lets `reopen` make mysqld start a new one, and prints the old one. */
@@ -123,15 +71,6 @@ export class SlowQueryLogger implements Task {
     const { size = 0 } = await stat(this.#oldFile).catch(ignoreNotFound) ?? {};
     if (size > MAX_BYTES_PER_ROUND) await truncate(this.#oldFile, MAX_BYTES_PER_ROUND);
     await reopen().finally(() => this.#printOldFile(size));
-  }
-
-  #findObstacle(conflicts: readonly string[]): string | undefined {
-    if (!existsSync(this.#options.directory)) {
-      return "an older operator created this Pod without the log's volume. " +
-        "Request a rolling restart";
-    }
-    if (conflicts.length === 0) return undefined;
-    return `you have set ${conflicts.join(", ")}. Remove that setting`;
   }
 
   /** Prints and deletes the old file. `size` is the file's size before it was truncated. */

@@ -18,7 +18,7 @@ t.test("a standby whose spec.replica was removed is never reported as writable",
       { clock: { monotonic: () => 0 }, metrics: { setReplica() {} } } as never,
     );
     const input = { cluster: { spec: {} }, local: { server: "up", member, data: dataWith(site) } };
-    task.poll(input as never, { startIfDue() {}, hurry() {} });
+    task.observe(input as never);
     return task.report.replica?.role;
   };
   t.equal(roleFor(CLOSED_RECORD), "Standby");
@@ -51,7 +51,7 @@ t.test("a switchover knows about the channel after the cached Cluster has expire
     );
     for (const cluster of clusters) {
       const input = { cluster, local: { server: "up", member, data } };
-      task.poll(input as never, { startIfDue() {}, hurry() {} });
+      task.observe(input as never);
     }
     return task.mayHaveChannel;
   };

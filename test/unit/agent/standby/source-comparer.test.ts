@@ -52,7 +52,7 @@ t.test("a comparison that times out is shown at once, and is followed by a long 
 
 t.test("definers that cannot be listed in time are reported as unknown", async (t) => {
   const { clock, openSession, repeat, scans } = slowServer();
-  const task = new MissingDefinerObserver({ openSession, hasStartedRotation: true }, clock);
+  const task = new MissingDefinerObserver({ root: { openSession }, clock });
   const input = { actsForGroup: true, cluster: { spec: { replica: { enabled: true } } } };
   await repeat(215, () => pollTask(task, input, clock));
   t.match(task.findings, [{ reason: "ActionFailing", message: /unknown whether all exist/ }]);

@@ -3,7 +3,7 @@
 import t from "tap";
 import { MemberRestrictedMysqlShell } from "../../../../src/agent/observe/confine.ts";
 import { ErrantTransactionObserver } from "../../../../src/agent/tasks/drift/errant-transactions.ts";
-import { MetadataDamageObserver } from "../../../../src/agent/observe/metadata.ts";
+import { MetadataDamageObserver } from "../../../../src/agent/tasks/drift/metadata.ts";
 import { SchemaDriftDetector } from "../../../../src/agent/tasks/drift/schemas.ts";
 import type { Task } from "../../../../src/agent/tasks/task.ts";
 import { AgentMetrics } from "../../../../src/agent/publish/metrics.ts";
@@ -30,7 +30,7 @@ import {
   up,
   uuidOf,
 } from "../builders.ts";
-import { pollTask } from "../poll-task.ts";
+import { findingsOf, pollTask } from "../poll-task.ts";
 
 type Server = {
   version?: string;
@@ -126,7 +126,7 @@ function world(...servers: Server[]) {
       pollTask(task, { local, cluster: facts }, clock);
       await clock.advance(1_000);
     }
-    return (task.findings ?? []).map(({ reason }) => reason);
+    return findingsOf(task).map(({ reason }) => reason);
   };
   return { after, noted, parts, statements };
 }

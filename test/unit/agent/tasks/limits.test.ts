@@ -19,6 +19,7 @@ import { silentLogger as log } from "../../../../src/base/log.ts";
 import { Secret } from "../../../../src/base/secret.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
+import { pollTask } from "../poll-task.ts";
 import * as a from "../builders.ts";
 
 const MIB = 2 ** 20;
@@ -58,13 +59,13 @@ t.test("the observed limits follow the Pod and the claim, and survive an API ser
     clock,
     dataClaim: "data",
     identity,
-    log,
+    pending: { current: undefined, hasChangedRecently: false },
   });
   const later = async () => {
     await clock.advance(60_000);
-    observer.poll();
+    pollTask(observer, {}, clock);
     await settle();
-    return observer.poll();
+    return observer.current;
   };
   t.strictSame(await later(), { memory: undefined, volumeBytes: Infinity }, "not known yet");
   objects.set("main-0", pod("1Gi"));

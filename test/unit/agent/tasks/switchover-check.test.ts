@@ -8,13 +8,14 @@ import {
 import { describeBlockers, findBlockers } from "../../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../../src/agent/decide/facts.ts";
 import { shouldRaiseMaxConnections } from "../../../../src/agent/decide/reserve.ts";
+import { TaskRunner } from "../../../../src/agent/tasks/task-runner.ts";
 import type { Finding } from "../../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import type { Client } from "../../../../src/mysql/clients/activity.ts";
 import { raisedConnectionLimits } from "../../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
+import { declareTask } from "../poll-task.ts";
 import * as a from "../builders.ts";
-import { pollTask } from "../poll-task.ts";
 
 const UPDATE = { statement: "UPDATE", writes: true };
 const CLIENTS: readonly [string, Partial<Client>, string | undefined, string | undefined][] = [
@@ -107,14 +108,19 @@ function world(ordinal = 0) {
       }),
     },
   } as unknown as SwitchoverBlockerCheckOptions);
+  const other = declareTask({});
+  const runner = new TaskRunner([check, other], { clock, log: silentLogger });
   const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
     cluster = a.cluster(changes);
     for (let n = 0; n < 3; n++) {
-      pollTask(check, { local: a.facts(ordinal).local, findings }, clock);
+      Object.assign(other, { findings });
+      runner.poll({ local: a.facts(ordinal).local } as never);
       await settle();
       await clock.advance(1_000);
     }
-    return check.findings.map(({ message, reason }) => `${reason}: ${message}`).join();
+    return runner.findings.filter((one) => !findings.includes(one)).map(({ message, reason }) =>
+      `${reason}: ${message}`
+    ).join();
   };
   return { check, look, server };
 }

@@ -5,16 +5,17 @@ import { TaskRunner } from "../../../../src/agent/tasks/task-runner.ts";
 import type { Task, TaskInput } from "../../../../src/agent/tasks/task.ts";
 import { type Logger, silentLogger } from "../../../../src/base/log.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
+import { declareTask } from "../poll-task.ts";
 
-function start(...regular: Task[]) {
+function start(...tasks: Task[]) {
   const clock = new FakeClock();
   const logged: unknown[] = [];
   const warn = (_message: string, fields: unknown) => logged.push(fields);
   const log = { ...silentLogger, warn } as unknown as Logger;
-  const runner = new TaskRunner({ early: [], regular }, { clock, log });
-  const tick = async (seconds: number): Promise<void> => {
+  const runner = new TaskRunner(tasks, { clock, log });
+  const tick = async (seconds: number, input = {}): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
-      runner.poll({} as TaskInput);
+      runner.poll(input as TaskInput);
       await settle();
       await clock.advance(1_000);
     }
@@ -25,14 +26,12 @@ function start(...regular: Task[]) {
 t.test("a run that is requested during another starts when that one has ended", async (t) => {
   const started: ((delayMs: number) => void)[] = [];
   let isUrgent = false;
-  const { tick } = start({
-    name: "slow",
-    poll(_view, rounds) {
-      if (isUrgent) rounds.hurry();
-      isUrgent = false;
-      rounds.startIfDue(() => new Promise((resolve) => started.push(resolve)));
-    },
-  });
+  const { tick } = start(
+    declareTask({
+      rerunKey: () => isUrgent,
+      run: () => new Promise((resolve) => started.push(resolve)),
+    }),
+  );
   await tick(1);
   isUrgent = true;
   await tick(3);
@@ -53,11 +52,7 @@ t.test("an error is logged once, and again after another error or a success", as
     const message = outcomes.shift();
     return message ? Promise.reject(new Error(message)) : Promise.resolve(2_000);
   };
-  const { logged, tick } = start({
-    name: "flaky",
-    retryMs: 2_000,
-    poll: (_view, rounds) => rounds.startIfDue(round),
-  });
+  const { logged, tick } = start(declareTask({ run: round }, { name: "flaky", retryMs: 2_000 }));
   await tick(4);
   t.equal(outcomes.length, 4, "it waits for retryMs");
   await tick(8);
@@ -65,13 +60,54 @@ t.test("an error is logged once, and again after another error or a success", as
 });
 
 t.test("the findings and report fields of all tasks are merged", async (t) => {
-  const poll = (): void => {};
   const { runner } = start(
-    { name: "a", poll, findings: [{ reason: "ActionFailing", message: "" }] },
-    { name: "b", poll, findings: [{ reason: "OutOfMemory", message: "" }] },
-    { name: "c", poll, report: { schemasEqual: true } },
-    { name: "d", poll, report: { archive: "late" } },
+    declareTask({ findings: [{ reason: "ActionFailing", message: "" }] }),
+    declareTask({ findings: [{ reason: "OutOfMemory", message: "" }] }),
+    declareTask({ report: { schemasEqual: true } }),
+    declareTask({ report: { archive: "late" } }),
   );
   t.strictSame(runner.findings.map(({ reason }) => reason), ["OutOfMemory", "ActionFailing"]);
   t.strictSame(runner.report, { schemasEqual: true, archive: "late" });
+});
+
+t.test("the third failure in a row is reported, until the task succeeds or is not needed", async (t) => {
+  let [error, isNeeded] = ["normal", true];
+  const { runner, tick } = start(
+    declareTask({
+      run: () => error ? Promise.reject(new Error(error)) : Promise.resolve(),
+      isExpected: () => error === "normal",
+      isNeeded: () => isNeeded,
+    }, { remedy: "Mend it" }),
+  );
+  const after = (seconds: number) =>
+    tick(seconds).then(() => runner.findings.map(({ message }) => message));
+  t.strictSame(await after(5), []);
+  for (const end of [() => error = "", () => isNeeded = false]) {
+    error = "broken";
+    t.strictSame(await after(2), []);
+    t.strictSame(await after(1), ["testing keeps failing: broken. Mend it"]);
+    end();
+    t.strictSame(await after(1), []);
+  }
+});
+
+t.test("the pause outlasts the API server, and an invalid spec is no pause", async (t) => {
+  const seen: string[] = [];
+  const { tick } = start(
+    ...(["run", "observe", "skip"] as const).map((whilePaused) =>
+      declareTask({ run: async ({ mayWrite }) => void seen.push(`${whilePaused} ${mayWrite}`) }, {
+        whilePaused,
+      })
+    ),
+  );
+  const [all, paused] = [["run true", "observe true", "skip true"], ["run true", "observe false"]];
+  for (
+    const [cluster, expected] of [[{ paused: false }, all], [{ paused: true }, paused], [
+      undefined,
+      paused,
+    ], [{ paused: true, isOnlyInvalid: true }, all]]
+  ) {
+    await tick(1, { cluster });
+    t.strictSame(seen.splice(0), expected);
+  }
 });

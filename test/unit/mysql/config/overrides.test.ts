@@ -1,4 +1,5 @@
 import t from "tap";
+import { withoutReserve } from "../../../../src/mysql/config/connection-limits.ts";
 import { describeOverriddenVariables } from "../../../../src/mysql/config/overrides.ts";
 import {
   isEquivalentVariableValue,
@@ -200,7 +201,7 @@ t.test("only a value that conflicts with the spec or an enforced setting is repo
   ) {
     const lines = Object.entries(spec).map(([name, value]) => `${name} = ${value}`).join("\n");
     const found = describeOverriddenVariables({
-      variables: [{
+      variables: withoutReserve([{
         name: "max_connections",
         value: "40",
         source: "DYNAMIC",
@@ -209,7 +210,7 @@ t.test("only a value that conflicts with the spec or an enforced setting is repo
         max: "0",
         persisted: undefined,
         ...variable,
-      }],
+      }], { total: 500, perAccount: 100 }),
       written: `[mysqld]\n${written ?? lines}\n${ours}`,
       wanted: `[mysqld]\n${lines}\n${ours}`,
       user: { mysqld: spec },

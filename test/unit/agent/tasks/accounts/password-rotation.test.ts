@@ -40,8 +40,8 @@ function start(retryMs?: number) {
       write: (passwords) => Promise.resolve(void (history = passwords)),
     },
   });
-  const rotation = new RootPasswordRotation({ log, root, openAs });
-  const poll = (actsForGroup: boolean): void => pollTask(rotation, { actsForGroup }, clock);
+  const rotation = new RootPasswordRotation({ rootConnector: root, openAs });
+  const poll = (actsForGroup: boolean) => pollTask(rotation, { actsForGroup }, clock);
   return { clock, poll, root, rotation, world };
 }
 
@@ -61,10 +61,6 @@ t.test("the events task waits for a rotation that a secondary's round has delaye
   const { clock, poll, rotation, world } = start();
   const events = new ScheduledEventEnabler({ log, root: rotation });
   poll(false);
-  poll(true);
-  pollTask(events, { actsForGroup: true }, clock);
-  await settle();
-  t.equal(world.logins, 0);
   poll(true);
   pollTask(events, { actsForGroup: true }, clock);
   await settle();

@@ -4,15 +4,15 @@ import { utimesSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { KILLED_SHUTDOWN_FILE } from "../../../../../src/agent/init/stop-signal.ts";
 import { KilledShutdownObserver } from "../../../../../src/agent/tasks/limits/killed-shutdown.ts";
-import type { TaskInput } from "../../../../../src/agent/tasks/task.ts";
 
 t.test("a killed shutdown is reported for an hour after the next start", async (t) => {
   const directory = t.testdir();
   const reasonsAt = async (seconds: number) => {
-    const task = new KilledShutdownObserver(directory, { now: () => seconds * 1000 });
-    await new Promise((resolve) =>
-      task.poll({} as TaskInput, { startIfDue: (run) => resolve(run()), hurry: () => {} })
-    );
+    const task = new KilledShutdownObserver({
+      runDirectory: directory,
+      clock: { now: () => seconds * 1000 },
+    });
+    await task.run();
     return task.findings.map(({ reason }) => reason);
   };
   t.strictSame(await reasonsAt(1000), []);

@@ -5,9 +5,10 @@ import {
   planSizes,
   planStartOptions,
   type ServerSizingFacts,
-} from "../../../../../src/agent/tasks/sizing/plan-sizes.ts";
-import { decideVolumeSize } from "../../../../../src/agent/tasks/sizing/volume-growth.ts";
+} from "../../../../../src/agent/tasks/variables/plan-sizes.ts";
+import { decideVolumeSize } from "../../../../../src/agent/tasks/limits/volume-growth.ts";
 import { parseBufferPoolActivity } from "../../../../../src/mysql/buffer-pool.ts";
+import { withoutReserve } from "../../../../../src/mysql/config/connection-limits.ts";
 import {
   type ContainerMemory,
   decideServerSizes,
@@ -111,6 +112,13 @@ type Row = Partial<ServerSizingFacts> & {
   readonly reason?: string;
   readonly needsRestart?: boolean;
 };
+/** What the planner sees of 151 connections with an open reserve. */
+const RAISED = Number(
+  withoutReserve([{ name: "max_connections", value: "351" } as never], {
+    total: 151,
+    perAccount: 0,
+  })[0]?.value,
+);
 const none = undefined;
 const memory = { limit: 4 * GIB };
 const rows: Row[] = [
@@ -159,13 +167,13 @@ const rows: Row[] = [
   },
   {
     name: "temporarily raised connections",
-    has: { max_connections: 351 },
+    has: { max_connections: RAISED },
     expected: [none, none, none],
   },
   {
     name: "a resize while the connections are raised",
     memory,
-    has: { max_connections: 351 },
+    has: { max_connections: RAISED },
     expected: [1664, 1536, 208],
   },
   {

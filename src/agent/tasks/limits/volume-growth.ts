@@ -8,11 +8,11 @@ import type { ContextFields } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { DataVolumeFiles } from "../../observe/volume.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
-import type { MemoryAndVolumeLimitsObserver } from "../limits/granted-resources.ts";
-import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type VolumeGrowthOptions = ContextFields<"clock"> & {
-  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "poll">;
+  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "current">;
   readonly volume: Pick<DataVolumeFiles, "usage">;
 };
 
@@ -43,7 +43,15 @@ export function decideVolumeSize(facts: VolumeGrowthFacts): number | undefined {
 }
 
 export class VolumeGrowthObserver implements Task {
-  readonly name = "volume-growth";
+  static readonly declaration: TaskDeclaration = {
+    name: "volume-growth",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: CHECK_INTERVAL_MS,
+    retryMs: 5_000,
+    activity: "measuring the data volume",
+  };
   readonly #options: VolumeGrowthOptions;
   #samples: { readonly at: number; readonly data: number }[] = [];
   #request: { readonly capacity: number; readonly size: number } | undefined;
@@ -66,17 +74,20 @@ export class VolumeGrowthObserver implements Task {
     return [{ reason: "VolumeAtMaximum", message }];
   }
 
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
-    if (cluster !== undefined) this.#maxSize = cluster.spec?.volumeAutoExpansion?.maxSize;
+  observe({ local, spec }: TaskView): void {
+    this.#maxSize = spec?.volumeAutoExpansion?.maxSize;
     // A clone fills the volume quickly, but says nothing about how fast the data grows.
     if (local.server !== "up" || !isOnline(local.member)) this.#samples = [];
     if (this.#maxSize === undefined) this.#request = undefined;
-    else scheduler.startIfDue(() => this.#measure());
   }
 
-  async #measure(): Promise<number> {
+  isNeeded(): boolean {
+    return this.#maxSize !== undefined;
+  }
+
+  async run(): Promise<number> {
     const { clock, resources, volume } = this.#options;
-    const capacity = resources.poll().volumeBytes;
+    const capacity = resources.current.volumeBytes;
     if (capacity === Infinity) return CHECK_INTERVAL_MS;
     const at = clock.monotonic();
     const { data, used } = await volume.usage(capacity);

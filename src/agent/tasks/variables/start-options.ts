@@ -27,8 +27,7 @@ export class StartOptionFiles {
 
   async write(options: ReadonlyMap<string, number>): Promise<void> {
     const text = [...options].map(([name, value]) => `${name} ${value}\n`).join("");
-    if (existsSync(this.#file) && readFileSync(this.#file, "utf8") === text) return;
-    await replaceFile(this.#file, text, 0o644);
+    await writeIfChanged(this.#file, text);
   }
 
   /** The values of max_connections that the agent may have given to the running server. */
@@ -40,7 +39,7 @@ export class StartOptionFiles {
 
   /** Call before a change, with the old and the new value, because the agent may die in between. */
   async recordOwnConnections(values: readonly number[]): Promise<void> {
-    await replaceFile(this.#connections, JSON.stringify(values), 0o644);
+    await writeIfChanged(this.#connections, JSON.stringify(values));
   }
 
   /** Asks mysqld.sh to keep releasing the page cache of mysqld's files, or to stop doing so. */
@@ -48,4 +47,9 @@ export class StartOptionFiles {
     if (isWanted) writeFileSync(this.#dropRequest, "");
     else rmSync(this.#dropRequest, { force: true });
   }
+}
+
+async function writeIfChanged(file: string, text: string): Promise<void> {
+  if (existsSync(file) && readFileSync(file, "utf8") === text) return;
+  await replaceFile(file, text, 0o644);
 }

@@ -3,7 +3,6 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { memoryBytes } from "../../../api/agent/sizing.ts";
 import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
-import { raisedConnectionLimits } from "../../../mysql/config/connection-limits.ts";
 import {
   type BufferPoolLayout,
   type ContainerMemory,
@@ -142,7 +141,7 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
 }
 
 /**
- * The value that the agent or MySQL chose for max_connections, without the agent's temporary raise.
+ * The value that the agent or MySQL chose for max_connections.
  * Undefined if the user has set another. The account that last set the variable does not tell,
  * because the agent also restores an administrator's value after it has raised the limit.
  */
@@ -151,8 +150,7 @@ export function findAutomaticConnections(
 ): number | undefined {
   const value = Number(variables.get(CONNECTIONS)?.value);
   const chosen = [...ownConnections, MYSQL_DEFAULT_SIZES[CONNECTIONS]];
-  const raised = (total: number): number => raisedConnectionLimits({ total, perAccount: 0 }).total;
-  return chosen.includes(value) ? value : chosen.find((one) => raised(one) === value);
+  return chosen.includes(value) ? value : undefined;
 }
 
 function isSetByOptions(name: string, options: ReadonlyMap<string, string>): boolean {

@@ -1,11 +1,11 @@
 // Which Group Replication settings the agent changes on a running server.
 
-import t from "tap";
 import {
   type GroupReplicationSettings,
-  planGroupSettings,
-  type RunningGroupSettings,
-} from "../../../../src/mysql/config/group-settings.ts";
+  planVariables,
+} from "../../../../../src/agent/tasks/variables/plan-variables.ts";
+
+import t from "tap";
 
 const MIB = 2 ** 20;
 const SPEC = { expelTimeoutSeconds: 0, consistency: "BEFORE", autoRejoinTries: 0 };
@@ -15,7 +15,7 @@ const PREEMPTIVE = { isPreemptive: true };
 const rows: [
   name: string,
   spec: Partial<GroupReplicationSettings>,
-  server: Partial<RunningGroupSettings>,
+  server: { values?: object; setByUser?: string[]; isPreemptive?: boolean },
   changes: object,
 ][] = [
   ["nothing differs", {}, {}, {}],
@@ -54,10 +54,41 @@ const rows: [
   ],
 ];
 
-for (const [name, spec, server, changes] of rows) {
-  t.test(`planGroupSettings(): ${name}`, async (t) => {
-    const values = { ...VALUES, ...server.values };
-    const running = { isPreemptive: false, setByUser: [], ...server, values };
-    t.strictSame(Object.fromEntries(planGroupSettings({ ...SPEC, ...spec }, running)), changes);
+const VARIABLES: Record<string, string> = {
+  expelTimeoutSeconds: "member_expel_timeout",
+  consistency: "consistency",
+  autoRejoinTries: "autorejoin_tries",
+  transactionSizeLimit: "transaction_size_limit",
+  maxQuota: "flow_control_max_quota",
+  preemptive: "preemptive_garbage_collection",
+};
+const variableOf = (field: string) => `group_replication_${VARIABLES[field]}`;
+
+for (const [name, spec, server, expected] of rows) {
+  t.test(`planVariables(): ${name}`, async (t) => {
+    const values = { ...VALUES, ...server.values, preemptive: server.isPreemptive ? "ON" : "OFF" };
+    const variables = new Map(
+      Object.entries(values).map((
+        [field, value],
+      ) => [variableOf(field), {
+        value: String(value),
+        setBy: server.setByUser?.includes(field) ? "root" : "mysqlagent",
+      }]),
+    );
+    const { changes } = planVariables({
+      variables,
+      group: { ...SPEC, ...spec },
+      options: new Map(),
+      sizes: new Map(),
+      slowLog: undefined,
+    });
+    t.strictSame(
+      changes,
+      Object.entries(expected).map(([field, value]) => ({
+        name: variableOf(field),
+        value,
+        source: "spec.groupReplication",
+      })),
+    );
   });
 }

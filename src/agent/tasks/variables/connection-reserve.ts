@@ -4,28 +4,26 @@
 // memory-backed volume, so that a restarted agent can restore them.
 
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import type { Finding } from "../../api/agent/findings.ts";
+import type { Finding } from "../../../api/agent/findings.ts";
 import {
   changeConnectionLimits,
+  CONNECTION_LIMITS,
   type ConnectionLimits,
   raisedConnectionLimits,
   readConnectionUsage,
-} from "../../mysql/config/connection-limits.ts";
-import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
-import type { ContextFields } from "../context.ts";
-import { shouldRaiseMaxConnections } from "../decide/reserve.ts";
-import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import type { LocalServerObserver } from "../observe/local.ts";
-import type { Task, TaskInput, TaskScheduler } from "./task.ts";
+} from "../../../mysql/config/connection-limits.ts";
+import type { Session } from "../../../mysql/session.ts";
+import type { ContextFields } from "../../context.ts";
+import { shouldRaiseMaxConnections } from "../../decide/reserve.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
 
-export type ConnectionLimitRaiserOptions =
+export type ConnectionReserveOptions =
   & ContextFields<"identity" | "open" | "login" | "clock" | "log">
   & {
     readonly runDirectory: string;
     readonly local: Pick<LocalServerObserver, "anySession">;
   };
 
-const CHECK_INTERVAL_MS = 2_000;
 const ADMIN_SESSION_TIMEOUT_MS = 3_000;
 /**
  * The ConnectionsExhausted warning stays for this long after the server was last at its connection
@@ -33,55 +31,42 @@ const ADMIN_SESSION_TIMEOUT_MS = 3_000;
  */
 const WARNING_DURATION_MS = 30_000;
 
-export class ConnectionLimitRaiser implements Task {
-  readonly name = "connection-reserve";
-  readonly #options: ConnectionLimitRaiserOptions;
+export class ConnectionReserve {
+  readonly #options: ConnectionReserveOptions;
   readonly #file: string;
-  readonly #failure = new ConsecutiveFailureCounter(
-    "reserving connections for the agents",
-    "Close client connections, or raise max_connections in spec.mysqld",
-  );
-  /**
-   * The connection limits to restore later, or undefined if the limits are not currently raised.
-   * The value is "unread" at startup, until the file with the saved limits has been read.
-   */
-  #original: ConnectionLimits | undefined | "unread" = "unread";
+  /** The limits to restore. Undefined while the reserve is closed. */
+  original: ConnectionLimits | undefined;
   #refusedCount = Infinity;
   #fullAt = -Infinity;
   #limit = 0;
 
-  constructor(options: ConnectionLimitRaiserOptions) {
+  constructor(options: ConnectionReserveOptions) {
     this.#options = options;
     this.#file = `${options.runDirectory}/connection-limits.json`;
+    if (existsSync(this.#file)) this.original = JSON.parse(readFileSync(this.#file, "utf8"));
   }
 
   get findings(): readonly Finding[] {
-    const { findings } = this.#failure;
-    if (this.#options.clock.monotonic() - this.#fullAt >= WARNING_DURATION_MS) return findings;
+    if (this.#options.clock.monotonic() - this.#fullAt >= WARNING_DURATION_MS) return [];
     const message = `all ${this.#limit} connections are in use, and new clients are refused. ` +
       "performance_schema.users shows the number of connections per account. Shrink the " +
       "applications' connection pools, or raise max_connections in spec.mysqld";
-    return [{ reason: "ConnectionsExhausted", message }, ...findings];
+    return [{ reason: "ConnectionsExhausted", message }];
   }
 
-  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
-    const isLockedOut = local.server === "unusable" && isConnectionLimitError(local.errno);
-    if (local.server !== "up" && !isLockedOut) return this.#failure.succeeded();
-    scheduler.startIfDue(() => this.#round(cluster?.paused === true));
+  /** Opens or closes the reserve. A full server allows no new session, except on its admin port. */
+  async adjust(mayOpen: boolean): Promise<void> {
+    const shared = this.#options.local.anySession;
+    if (shared !== undefined) return await this.#adjust(shared, mayOpen);
+    const admin = await this.#openAdmin();
+    if (admin !== undefined) await this.#adjust(admin, mayOpen).finally(() => admin.close());
   }
 
-  async #round(isPaused: boolean): Promise<number> {
-    let adminSession: Session | undefined;
-    try {
-      const session = this.#options.local.anySession ?? (adminSession = await this.#openAdmin());
-      if (session !== undefined) await this.#adjust(session, isPaused);
-      this.#failure.succeeded();
-    } catch (error) {
-      this.#failure.failed(error);
-    } finally {
-      adminSession?.close();
+  /** Closes the reserve before one of its variables changes. The next `adjust` reopens it. */
+  async makeWayFor(session: Session, names: readonly string[]): Promise<void> {
+    if (this.original && names.some((name) => name in CONNECTION_LIMITS)) {
+      await this.#closeReserve(session, this.original);
     }
-    return this.#original === undefined ? CHECK_INTERVAL_MS : 0;
   }
 
   /**
@@ -101,10 +86,9 @@ export class ConnectionLimitRaiser implements Task {
     );
   }
 
-  async #adjust(session: Session, isPaused: boolean): Promise<void> {
-    if (this.#original === "unread") this.#original = this.#readOriginal();
+  async #adjust(session: Session, mayOpen: boolean): Promise<void> {
     const use = await readConnectionUsage(session);
-    const original = this.#original;
+    const original = this.original;
     const now = this.#options.clock.monotonic();
     // True if the agent raised max_connections, but an administrator or a restart has since changed
     // the value.
@@ -117,7 +101,7 @@ export class ConnectionLimitRaiser implements Task {
     }
     this.#refusedCount = use.refused;
     const isOpen = original !== undefined;
-    const isNeeded = !isPaused &&
+    const isNeeded = mayOpen &&
       shouldRaiseMaxConnections({
         isOpen,
         limit,
@@ -133,7 +117,7 @@ export class ConnectionLimitRaiser implements Task {
   async #openReserve(session: Session, original: ConnectionLimits): Promise<void> {
     writeFileSync(`${this.#file}.new`, JSON.stringify(original));
     renameSync(`${this.#file}.new`, this.#file);
-    this.#original = original;
+    this.original = original;
     await changeConnectionLimits(session, { from: original, to: raisedConnectionLimits(original) });
     this.#options.log.warn(
       "max_connections reached; raised the connection limits temporarily",
@@ -144,11 +128,7 @@ export class ConnectionLimitRaiser implements Task {
   async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
     await changeConnectionLimits(session, { from: raisedConnectionLimits(original), to: original });
     rmSync(this.#file, { force: true });
-    this.#original = undefined;
+    this.original = undefined;
     this.#options.log.info("restored the original connection limits", original);
-  }
-
-  #readOriginal(): ConnectionLimits | undefined {
-    return existsSync(this.#file) ? JSON.parse(readFileSync(this.#file, "utf8")) : undefined;
   }
 }

@@ -1,13 +1,11 @@
 // Finds the changed mysqld settings that are not in effect yet. A change reaches the Pod through a
 // mounted ConfigMap, so this file compares the Pod's my.cnf with the mounted configuration.
 
-import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
-import { PeriodicRunner } from "../../base/rounds.ts";
-import { withoutFenceMarker } from "../../mysql/clients/fencing.ts";
-import type { UserMysqldSettings } from "../../mysql/config/my-cnf.ts";
-import { parseOptionFile } from "../../mysql/config/option-file.ts";
+import { withoutFenceMarker } from "../../../mysql/clients/fencing.ts";
+import type { UserMysqldSettings } from "../../../mysql/config/my-cnf.ts";
+import { parseOptionFile } from "../../../mysql/config/option-file.ts";
+import type { ContextFields } from "../../context.ts";
+import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 export type MyCnfFile = {
   /** The content of the option file. */
@@ -43,45 +41,56 @@ export type PendingSettings = {
   readonly user?: UserMysqldSettings;
 };
 
-const CHECK_INTERVAL_MS = 15_000;
+/** For this long after a change of the settings, the agent looks for its next step once a second. */
+const EAGER_MS = 120_000;
+export const EAGER_INTERVAL_MS = 1_000;
 
-export class PendingRestartChecker {
-  readonly #files: MyCnfFilesReader;
-  readonly #log: Logger;
-  readonly #rounds: PeriodicRunner;
-  #pending: PendingSettings | undefined;
+type PendingOptions = ContextFields<"clock"> & { readonly serverFiles: MyCnfFilesReader };
 
-  constructor(
-    { serverFiles, clock, log }: { serverFiles: MyCnfFilesReader; clock: Clock; log: Logger },
-  ) {
-    this.#files = serverFiles;
-    this.#log = log;
-    this.#rounds = new PeriodicRunner(clock);
+export class PendingRestartChecker implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "mounted-settings",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 15_000,
+    activity: "reading the mounted settings",
+  };
+
+  /** The result of the last successful read. */
+  current: PendingSettings | undefined;
+  readonly #options: PendingOptions;
+  #specSettings: string | undefined;
+  #changedAt = -Infinity;
+
+  constructor(options: PendingOptions) {
+    this.#options = options;
   }
 
-  /** Returns the result of the last completed check, and starts a new check if one is due. */
-  poll(): PendingSettings | undefined {
-    this.#rounds.startIfDue(() => this.#read());
-    return this.#pending;
+  get hasChangedRecently(): boolean {
+    return this.#options.clock.monotonic() - this.#changedAt < EAGER_MS;
   }
 
-  /** Makes the next check due at once. */
-  hurry(): void {
-    this.#rounds.hurry();
-  }
-
-  async #read(): Promise<number> {
-    try {
-      const { written, wanted, ...inputs } = await this.#files();
-      const names = changedSettingNames(written, wanted);
-      this.#pending = { ...inputs, names, written: written.text, wanted: wanted.text };
-    } catch (error) {
-      // A mounted file may be in the middle of an update. Keep the last result.
-      this.#log.debug("cannot check whether changed mysqld settings need a restart", {
-        err: describeError(error),
-      });
+  rerunKey({ spec }: TaskView): string | undefined {
+    const settings = spec && JSON.stringify(spec.mysqld ?? {});
+    if (settings !== (this.#specSettings ?? settings)) {
+      this.#changedAt = this.#options.clock.monotonic();
     }
-    return CHECK_INTERVAL_MS;
+    return this.#specSettings = settings;
+  }
+
+  async run(): Promise<number | undefined> {
+    const { clock, serverFiles } = this.#options;
+    const { written, wanted, ...inputs } = await serverFiles();
+    const names = changedSettingNames(written, wanted);
+    if (names.length > 0 && inputs.by !== this.current?.by) this.#changedAt = clock.monotonic();
+    this.current = { ...inputs, names, written: written.text, wanted: wanted.text };
+    return this.hasChangedRecently ? EAGER_INTERVAL_MS : undefined;
+  }
+
+  /** A mounted file may be in the middle of an update, and the operator reports an invalid one. */
+  isExpected(): boolean {
+    return true;
   }
 }
 

@@ -5,24 +5,19 @@
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { PeriodicRunner } from "../../base/rounds.ts";
 import { derivePauseMs, readPostponementMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { readGroupRebootBlockers } from "../../mysql/shell/reboot-check.ts";
 import { readUpgradeObstacles } from "../../mysql/upgrade-check.ts";
-import { isCoordinatingPrimary, type LocalServerState } from "../decide/facts.ts";
-import type { LocalServerObserver } from "./local.ts";
+import { isCoordinatingPrimary } from "../decide/facts.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
+import type { RebootAndUpgradeObstacles } from "../publish/report.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 type ObstacleOptions = {
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
-};
-
-/** What would block a reboot from complete outage (`restart`) or a MySQL upgrade (`upgrade`). */
-export type RebootAndUpgradeObstacles = {
-  readonly restart: readonly string[];
-  readonly upgrade: readonly string[];
 };
 
 export type CheckState = {
@@ -66,7 +61,17 @@ export function deriveObstacles(
   };
 }
 
-export class RebootAndUpgradeChecker {
+export class RebootAndUpgradeChecker implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "obstacles",
+    runsOn: "primary",
+    whilePaused: "skip",
+    writes: [],
+    intervalMs: MIN_CHECK_INTERVAL_MS,
+    activity: "checking what would block a reboot or an upgrade",
+    testedBy: "simulation",
+  };
+
   readonly #clock: Clock;
   readonly #restart: PeriodicCheck;
   readonly #upgrade: PeriodicCheck;
@@ -78,25 +83,21 @@ export class RebootAndUpgradeChecker {
     this.#upgrade = new PeriodicCheck(options, "a MySQL upgrade", readUpgradeObstacles);
   }
 
-  /**
-   * Returns the known obstacles, and starts the checks that are due. Only the primary checks, while
-   * it has no action to run; other members return empty lists.
-   */
-  poll(
-    { actsForGroup, local }: { readonly actsForGroup: boolean; readonly local: LocalServerState },
-  ): RebootAndUpgradeObstacles {
+  /** Only the primary reports obstacles. */
+  get report(): { readonly obstacles?: RebootAndUpgradeObstacles } {
+    if (this.#primarySince === undefined) return {};
+    return { obstacles: deriveObstacles(this.#restart.state, this.#upgrade.state) };
+  }
+
+  observe({ local }: TaskView): void {
+    const isChecker = local.server === "up" && isCoordinatingPrimary(local.member);
+    this.#primarySince = isChecker ? this.#primarySince ?? this.#clock.monotonic() : undefined;
+    if (!isChecker) { for (const check of [this.#restart, this.#upgrade]) check.expire(); }
+  }
+
+  async run(): Promise<number> {
     const checks = [this.#restart, this.#upgrade];
-    if (local.server !== "up" || !isCoordinatingPrimary(local.member)) {
-      this.#primarySince = undefined;
-      for (const check of checks) check.expire();
-      return { restart: [], upgrade: [] };
-    }
-    this.#primarySince ??= this.#clock.monotonic();
-    for (const check of checks) {
-      if (actsForGroup) check.startIfDue(this.#primarySince);
-      else check.hurry();
-    }
-    return deriveObstacles(this.#restart.state, this.#upgrade.state);
+    return Math.min(...await Promise.all(checks.map((one) => one.run(this.#primarySince ?? 0))));
   }
 }
 
@@ -105,7 +106,6 @@ class PeriodicCheck {
   readonly #options: ObstacleOptions;
   readonly #subject: string;
   readonly #read: (session: Session) => Promise<string[]>;
-  readonly #rounds: PeriodicRunner;
   #failures = 0;
   /** The end of the pause after a long check. Neither an action nor a switchover shortens it. */
   #pausedUntil = -Infinity;
@@ -118,15 +118,6 @@ class PeriodicCheck {
     this.#options = options;
     this.#subject = subject;
     this.#read = read;
-    this.#rounds = new PeriodicRunner(options.clock);
-  }
-
-  startIfDue(primarySince: number): void {
-    if (!this.#isPaused) this.#rounds.startIfDue(() => this.#run(primarySince));
-  }
-
-  hurry(): void {
-    this.#rounds.hurry();
   }
 
   /** Forgets the result, unless it is too early to replace it. */
@@ -134,15 +125,16 @@ class PeriodicCheck {
     if (this.#isPaused) return;
     this.state = {};
     this.#failures = 0;
-    this.#rounds.hurry();
   }
 
   get #isPaused(): boolean {
     return this.#options.clock.monotonic() < this.#pausedUntil;
   }
 
-  async #run(primarySince: number): Promise<number> {
+  /** Returns the delay before the next check. */
+  async run(primarySince: number): Promise<number> {
     const { clock, local, log } = this.#options;
+    if (this.#isPaused) return this.#pausedUntil - clock.monotonic();
     const timer = new ScanTimer(clock);
     try {
       const postponedMs = await local.withSession((session) =>

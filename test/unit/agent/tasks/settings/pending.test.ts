@@ -2,9 +2,9 @@ import t from "tap";
 import {
   changedSettingNames,
   PendingRestartChecker,
-} from "../../../../src/agent/observe/pending.ts";
-import { silentLogger } from "../../../../src/base/log.ts";
-import { FakeClock, settle } from "../../base/fake-clock.ts";
+} from "../../../../../src/agent/tasks/settings/pending.ts";
+import { FakeClock, settle } from "../../../base/fake-clock.ts";
+import { pollTask } from "../../poll-task.ts";
 
 const file = (text: string, own?: string) => ({
   text: `[mysqld]\n${text}\n`,
@@ -66,11 +66,11 @@ t.test("PendingRestartChecker rechecks after a delay, and keeps its result when 
     wanted === undefined
       ? Promise.reject(new Error("gone"))
       : Promise.resolve({ written: file("a = 1"), wanted: file(wanted), by: wanted });
-  const pending = new PendingRestartChecker({ serverFiles, clock, log: silentLogger });
+  const pending = new PendingRestartChecker({ serverFiles, clock });
   const poll = async () => {
-    pending.poll();
+    pollTask(pending, {}, clock);
     await settle();
-    return pending.poll()?.names;
+    return pending.current?.names;
   };
   t.strictSame(await poll(), []);
   wanted = "a = 2";

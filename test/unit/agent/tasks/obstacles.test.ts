@@ -5,11 +5,12 @@ import {
   type CheckState,
   deriveObstacles,
   RebootAndUpgradeChecker,
-} from "../../../../src/agent/observe/obstacles.ts";
+} from "../../../../src/agent/tasks/obstacles.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
 import { type Session, SqlError } from "../../../../src/mysql/session.ts";
 import { FakeClock } from "../../base/fake-clock.ts";
 import { member, row, up } from "../builders.ts";
+import { pollTask } from "../poll-task.ts";
 
 t.test("only a finished check finds no obstacle", async (t) => {
   const rows: [CheckState, restart: RegExp, upgrade: RegExp][] = [
@@ -47,10 +48,11 @@ function start(server: Server) {
     const local = up(member(role === "secondary" ? 1 : 0, { members: [row(0), row(1)] }));
     const input = { actsForGroup: role === "primary", local };
     for (let second = 0; second < seconds; second++) {
-      checker.poll(input);
+      pollTask(checker, input, clock);
       await clock.advance(1_000);
     }
-    return checker.poll({ ...input, ...seconds === 0 && { actsForGroup: false } });
+    pollTask(checker, { ...input, ...seconds === 0 && { actsForGroup: false } }, clock);
+    return checker.report.obstacles ?? NONE;
   };
   return { run, scans };
 }

@@ -3,14 +3,10 @@
 import t from "tap";
 import {
   groupRestartWarnings,
-  GroupSettingsSync,
-} from "../../../../../src/agent/tasks/settings/group-settings.ts";
+  planVariables,
+} from "../../../../../src/agent/tasks/variables/plan-variables.ts";
 import { clusterSpecSchema } from "../../../../../src/api/cluster/spec.ts";
-import { silentLogger as log } from "../../../../../src/base/log.ts";
-import type { Session } from "../../../../../src/mysql/session.ts";
-import { FakeClock, settle } from "../../../base/fake-clock.ts";
-import * as a from "../../builders.ts";
-import { pollTask } from "../../poll-task.ts";
+import { COLLECTION_VARIABLE } from "../../../../../src/mysql/config/garbage-collection.ts";
 
 const rows: [
   consistency: string,
@@ -37,17 +33,15 @@ for (const [consistency, preemptiveGarbageCollection, running, message] of rows)
 }
 
 t.test("the warning lasts from the change of the spec until it is reverted", async (t) => {
-  const clock = new FakeClock();
-  const session = { query: async () => [{ preemptive: "ON" }] } as unknown as Session;
-  const withSession = <T>(use: (session: Session) => Promise<T>) => use(session);
-  const task = new GroupSettingsSync({ local: { session, withSession }, log });
-  const reasonsFor = async (consistency: string) => {
-    const { groupReplication } = clusterSpecSchema.parse({ groupReplication: { consistency } });
-    pollTask(task, { local: a.up(a.member(0)), cluster: a.cluster({ groupReplication }) }, clock);
-    await settle();
-    return task.findings.map(({ reason }) => reason);
-  };
-  t.strictSame(await reasonsFor("BEFORE"), []);
-  t.strictSame(await reasonsFor("EVENTUAL"), ["GroupRestartNeeded"]);
-  t.strictSame(await reasonsFor("BEFORE"), []);
+  const reasonsFor = (consistency: string) =>
+    planVariables({
+      group: clusterSpecSchema.parse({ groupReplication: { consistency } }).groupReplication,
+      variables: new Map([[COLLECTION_VARIABLE, { value: "ON", setBy: "" }]]),
+      options: new Map(),
+      sizes: new Map(),
+      slowLog: undefined,
+    }).findings.map(({ reason }) => reason);
+  t.strictSame(reasonsFor("BEFORE"), []);
+  t.strictSame(reasonsFor("EVENTUAL"), ["GroupRestartNeeded"]);
+  t.strictSame(reasonsFor("BEFORE"), []);
 });
