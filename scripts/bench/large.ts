@@ -18,7 +18,7 @@ import { parseArchiveCheckpoint } from "../../src/api/backup/log-archive.ts";
 import { clusters } from "../../src/api/group.ts";
 import { pods } from "../../src/api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
-import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid.ts";
 import {
   FORM_MS,
   startInstances,

@@ -1,6 +1,5 @@
 // Connects to the members of a Cluster from a Job's Pod.
 
-import { NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
 import type { Clock } from "../base/clock.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
@@ -69,7 +68,7 @@ export async function assertWritable(
   const [row] = await withMemberSession(group, primary, (session) => session.query(sql));
   if (Number(row?.readOnly) === 0) return;
   throw new TerminalError(
-    `the primary is read-only, so ${NOTHING_WAS_LOADED}. If the Cluster is a standby, load the ` +
+    "the primary is read-only, so nothing was loaded. If the Cluster is a standby, load the " +
       "dump at its source; otherwise create the Restore again when the Cluster takes writes",
   );
 }

@@ -2,12 +2,12 @@
 // until the other members have applied it.
 
 import { createHash } from "node:crypto";
-import { type DatabaseRename, NOTHING_WAS_LOADED } from "../api/backup/restore.ts";
+import type { DatabaseRename } from "../api/backup/restore.ts";
 import { describeError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { checkDump, type CheckOptions } from "../mysql/dump/check/check.ts";
-import { DumpError } from "../mysql/dump/error.ts";
+import { DumpError, WARNING_TAG } from "../mysql/dump/error.ts";
 import { confirmLoad, loadCheckedDump } from "../mysql/dump/load.ts";
 import { describeNames } from "../mysql/dump/rewrite/report.ts";
 import { withDumpSession } from "../mysql/dump/session.ts";
@@ -23,12 +23,14 @@ type LoadOptions = Omit<DumpOptions, "databases"> & {
   /** The dump's SHA-256, as recorded in its Backup. Version 0.2.0 of the operator recorded none. */
   readonly sha256?: string | undefined;
   readonly rename?: readonly DatabaseRename[];
+  /** Called before the first statement that can change data. */
+  readonly onLoading?: () => void;
 };
 
 /** A part can take minutes to load, so progress is counted in slices. */
 const SLICE_BYTES = 64 * 1024;
 const NO_CHECKSUMS =
-  "Warning: an earlier release made this dump with mysqldump, which records no " +
+  `${WARNING_TAG}an earlier release made this dump with mysqldump, which records no ` +
   "checksums, rounds FLOAT values and loses the types inside JSON.";
 
 /** Replaces the tables that the dump contains. Returns what the user should know about the result. */
@@ -53,7 +55,7 @@ async function loadFrom(
     renames: new Map(rename.map(({ from, to }) => [from, to])),
   };
   const refuse = (error: unknown): never => {
-    throw new Error(`${NOTHING_WAS_LOADED} from ${path}: ${describeError(error)}`);
+    throw new Error(`nothing was loaded from ${path}: ${describeError(error)}`);
   };
   const { member: primary } = await findMember(options, choosePrimary).catch(refuse);
   const open = dumpSessionsOn(options, primary);
@@ -67,6 +69,7 @@ async function loadFrom(
   if (checked.obstacles.length > 0) refuse(new DumpError(checked.obstacles.join(" ")));
   await assertWritable(options, primary);
 
+  options.onLoading?.();
   log.info("loading", { path, into: primary.host });
   const report = await loadCheckedDump(
     open,
@@ -90,7 +93,9 @@ async function loadFrom(
     await confirmLoad(members, report.gtids, signal);
   } catch (error) {
     log.warn("the load is not confirmed", { err: error });
-    notes.push("Warning: not every member has confirmed the load; see the Cluster's conditions.");
+    notes.push(
+      `${WARNING_TAG}not every member has confirmed the load; see the Cluster's conditions.`,
+    );
   }
   return notes;
 }

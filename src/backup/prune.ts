@@ -8,7 +8,7 @@ import {
 } from "../api/backup/log-archive.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { GtidSet } from "../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../mysql/replication/gtid.ts";
 import { deleteObjects, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { putJsonObject } from "../objectstore/records.ts";
 import {

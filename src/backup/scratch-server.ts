@@ -1,7 +1,7 @@
 // Connects to and stops the temporary mysqld that runs in the Pod of a backup or restore Job. That
 // server belongs to no replication group.
 
-import type { Clock } from "../base/clock.ts";
+import { type Clock, pollUntil } from "../base/clock.ts";
 import { isRecoveryAccount } from "../mysql/binlog/logged-statements.ts";
 import {
   ACCESS_DENIED,
@@ -61,12 +61,9 @@ export async function stopTemporaryServer(
 ): Promise<void> {
   await session.query("SHUTDOWN");
   session.close();
-  const deadline = clock.monotonic() + START_STOP_TIMEOUT_MS;
-  let code = await exitCode();
-  while (code === undefined && clock.monotonic() < deadline) {
-    await clock.sleep(POLL_INTERVAL_MS, signal);
-    code = await exitCode();
-  }
+  const poll = { clock, signal, intervalMs: POLL_INTERVAL_MS, timeoutMs: START_STOP_TIMEOUT_MS };
+  await pollUntil(async () => await exitCode() !== undefined, poll);
+  const code = await exitCode();
   if (code !== "0") {
     throw new Error(
       `the Job's temporary mysqld did not shut down cleanly (exit code ${code ?? "unknown"})`,

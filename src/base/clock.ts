@@ -154,6 +154,24 @@ export function startStopwatch(clock: Clock): () => number {
   };
 }
 
+/** Calls `isDone` until it returns true. Returns false after the timeout. */
+export async function pollUntil(
+  isDone: () => Promise<boolean>,
+  { clock, intervalMs, signal, timeoutMs }: {
+    clock: Clock;
+    intervalMs: number;
+    timeoutMs: number;
+    signal: AbortSignal;
+  },
+): Promise<boolean> {
+  const deadline = clock.monotonic() + timeoutMs;
+  while (!await isDone()) {
+    if (clock.monotonic() >= deadline) return false;
+    await clock.sleep(intervalMs, signal);
+  }
+  return true;
+}
+
 /** Resolves when the signal is aborted, or immediately if it is already aborted. */
 export function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

@@ -2,8 +2,7 @@
 // GTID set alone proves nothing, because it also has the GTIDs of what it filters out or skips.
 
 import { SYSTEM_SCHEMAS } from "../api/cluster/source-scope.ts";
-import { describeGtidSet } from "../mysql/replication/gtid.ts";
-import { GtidSet } from "../mysql/replication/gtid-set.ts";
+import { describeGtidSet, GtidSet } from "../mysql/replication/gtid.ts";
 import { formatTruncatedNameList } from "../mysql/shell/reboot-check.ts";
 import type { ReplicationFilter, ServerFacts, SourceFacts } from "./facts.ts";
 import { type MessagesByKind, when } from "./messages.ts";

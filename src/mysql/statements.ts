@@ -1,12 +1,12 @@
 // The statements with which the agent changes its local server without MySQL Shell. They fence the
-// server, start and stop Group Replication, kill client connections, and undo an interrupted group
+// server, start and stop Group Replication, and undo an interrupted group
 // creation. Nothing here connects to another member.
 
 import { suspendEventScheduler } from "./event-scheduler.ts";
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL, METADATA_SCHEMA } from "./queries.ts";
-import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "./session.ts";
+import type { Session } from "./session.ts";
 import { ifChannelExists } from "./source/channel.ts";
 
 /**
@@ -264,34 +264,4 @@ export async function eraseGroupState(
   ) {
     await ifChannelExists(session.query(statement, [], STOP_TIMEOUT_MS));
   }
-}
-
-const KILL_DENIED_ERRORS = [1095, 1227]; // KILL is denied, because the target connection's account has SYSTEM_USER
-
-/**
- * Kills the applications' connections, and returns their number. Spares the connections of the
- * server itself, Group Replication, the agent and administrators such as root. Also spares
- * connections that are still logging in, which may belong to the agent or to MySQL Shell.
- * @throws SqlError
- */
-export async function killClientConnections(session: Session, agentUser: string): Promise<number> {
-  const rows = await session.query(
-    `SELECT PROCESSLIST_ID id FROM performance_schema.threads
-      WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_ID <> CONNECTION_ID() AND PROCESSLIST_USER IS NOT NULL
-        AND PROCESSLIST_USER NOT IN (?, 'event_scheduler', 'system user', 'unauthenticated user')
-        AND PROCESSLIST_USER NOT IN (SELECT USER FROM mysql.global_grants WHERE PRIV = 'SYSTEM_USER')
-        AND PROCESSLIST_USER NOT LIKE 'mysql.%'
-        AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'`,
-    [agentUser],
-  );
-  let killed = 0;
-  for (const { id } of rows) {
-    try {
-      await session.query(`KILL CONNECTION ${Number(id)}`);
-      killed++;
-    } catch (error) {
-      if (![ER_NO_SUCH_THREAD, ...KILL_DENIED_ERRORS].includes(sqlErrno(error) ?? 0)) throw error;
-    }
-  }
-  return killed;
 }

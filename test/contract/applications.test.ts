@@ -11,7 +11,7 @@ import type { WantedDatabase, WantedUser } from "../../src/api/agent/application
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { readApplicationAccounts } from "../../src/mysql/applications/read-accounts.ts";
+import { readApplicationAccounts } from "../../src/mysql/accounts/read-accounts.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Login, sqlErrno } from "../../src/mysql/session.ts";
 import { wantedDatabase, wantedUser } from "../unit/agent/tasks/applications/builders.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";

@@ -11,11 +11,11 @@ import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mo
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { BackupResult } from "../../src/api/backup/backup.ts";
 import { cloneMember } from "../../src/backup/create/clone.ts";
-import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
 import { openBackupStore } from "../../src/backup/storage.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { Chance } from "../model/random.ts";
 import { login } from "./mysql-session.ts";

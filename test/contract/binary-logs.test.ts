@@ -19,12 +19,12 @@ import {
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
-import { formatGtid } from "../../src/mysql/replication/gtid-set.ts";
 import {
   readBinlogPosition,
   readExecutedGtids,
   readPreviousGtids,
 } from "../../src/mysql/binlog/binary-logs.ts";
+import { formatGtid } from "../../src/mysql/replication/gtid.ts";
 import { toUploadBody } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { decryptAndDecompress, deriveEncryptionKey } from "../../src/objectstore/seal.ts";

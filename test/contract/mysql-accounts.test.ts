@@ -16,15 +16,15 @@ import {
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { AccountRepairTask } from "../../src/agent/tasks/accounts/account-keeper.ts";
 import type { Identity } from "../../src/agent/settings.ts";
+import { ExporterAccountSync } from "../../src/agent/tasks/accounts/exporter-account.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { renderAgentSql } from "../../src/mysql/accounts/accounts.ts";
-import { ensureExporterAccount } from "../../src/mysql/accounts/exporter-account.ts";
+import { readAccounts } from "../../src/mysql/accounts/read-accounts.ts";
 import { readRecoveryChannelCredentials } from "../../src/mysql/queries.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
-import { readAccounts } from "../../src/mysql/accounts/stored-accounts.ts";
 import { waitFor } from "../e2e/wait.ts";
 import * as a from "../unit/agent/builders.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -75,7 +75,6 @@ class Member {
       },
       login: () => Promise.resolve(AGENT),
       rootAccount: { login: () => Promise.resolve(ROOT) },
-      exporter: { readAppliedPassword: () => Promise.resolve(EXPORTER.password) },
       root: { isLockedOut: true },
       rootConnector: { forgetRefusal: () => this.repairs++ },
     });
@@ -113,11 +112,20 @@ t.test("damaged accounts are reported and repaired", async (t) => {
     "CREATE DATABASE app",
     "CREATE VIEW app.defined_by_root AS SELECT 1",
   ))();
-  await as(
-    primary,
-    AGENT,
-    (session) => ensureExporterAccount(session, EXPORTER_USER, EXPORTER.password),
-  );
+  const syncExporter = () =>
+    as(
+      primary,
+      AGENT,
+      (session) =>
+        new ExporterAccountSync({
+          local: { session, open: async () => session },
+          readExporterPassword: async () => EXPORTER.password,
+          login: async () => AGENT,
+          clusterUid: "c",
+          log: silentLogger,
+        }).run(),
+    );
+  await syncExporter();
 
   const executed = async (server: Mysqld) =>
     (await sql("SELECT @@gtid_executed executed", server))[0]?.executed;
@@ -173,6 +181,7 @@ t.test("damaged accounts are reported and repaired", async (t) => {
 
   /** After a reload of the grant tables, as at a restart. */
   const everyLoginWorks = async (): Promise<boolean> => {
+    await syncExporter();
     await sql("FLUSH PRIVILEGES");
     await replicated();
     const recovery = await Promise.all(
@@ -216,6 +225,7 @@ t.test("damaged accounts are reported and repaired", async (t) => {
     for (const member of members) member.paused = true;
     const before = await executed(primary);
     await settle(["AccountsDamaged", "AccountsDamaged"]);
+    t.equal(await syncExporter(), "skipped");
     t.match(reported(), /'mysqlagent'@'%' is missing.*'root'@'%' is missing.*spec\.paused/);
     t.equal(await executed(primary), before);
     for (const member of members) member.paused = false;

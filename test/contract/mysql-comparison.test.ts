@@ -6,7 +6,7 @@ import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { SourceWriteWatcher } from "../../src/agent/standby/source-writes.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid.ts";
 import {
   findMissingSchemaPrivileges,
   parseSchemaObjectKey,

@@ -10,9 +10,7 @@ import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { ensureExporterAccount } from "../../src/mysql/accounts/exporter-account.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
-import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(120_000);
 
@@ -34,15 +32,19 @@ t.test("the exporter's account follows its Secret and cannot read application ta
     const session = await open();
     return await use(session).finally(() => session.close());
   };
+  const sync = (password: Secret | undefined, openWriter = open) =>
+    withSession((session) =>
+      new ExporterAccountSync({
+        local: { open: openWriter, session },
+        readExporterPassword: async () => password,
+        login: async () => agent,
+        clusterUid: "c",
+        log,
+      }).run()
+    );
   /** The primary's agent with this in the exporter's Secret, until the server lets in whom it should. */
   const keep = async (password: Secret | undefined, wanted: readonly unknown[]) => {
-    const readExporterPassword = () => Promise.resolve(password);
-    const account = new ExporterAccountSync({
-      local: { open, withSession },
-      readExporterPassword,
-      log,
-    });
-    pollTask(account, { actsForGroup: true }, systemClock);
+    await sync(password);
     const areLetIn = async () => [await isLetIn(first), await isLetIn(second)];
     await eventually(
       10_000,
@@ -77,7 +79,7 @@ t.test("the exporter's account follows its Secret and cannot read application ta
           return await session.query(...args);
         },
       };
-      await t.rejects(ensureExporterAccount(ends as Session, EXPORTER_USER, first), /ends here/);
+      await t.rejects(sync(first, async () => ({ ...ends, close() {} }) as Session), /ends here/);
     });
     await keep(first, [1, ACCESS_DENIED]);
     await keep(undefined, [ACCESS_DENIED, ACCESS_DENIED]);

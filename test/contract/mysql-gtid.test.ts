@@ -2,8 +2,7 @@
 // by this text.
 
 import t from "tap";
-import { unionGtidSets } from "../../src/mysql/replication/gtid.ts";
-import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
+import { GtidSet, unionGtidSets } from "../../src/mysql/replication/gtid.ts";
 import { Chance } from "../model/random.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 

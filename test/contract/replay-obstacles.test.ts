@@ -18,7 +18,7 @@ import {
   findReplayObstacle,
   readViewsOnMetadata,
 } from "../../src/mysql/binlog/replay-obstacles.ts";
-import { formatGtid } from "../../src/mysql/replication/gtid-set.ts";
+import { formatGtid } from "../../src/mysql/replication/gtid.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";

@@ -7,7 +7,7 @@
 // blocks a planned switchover, the agent waits. In a drain or a forced switchover, the agent kills
 // that client's connection.
 
-import { startDeadline } from "../../base/clock.ts";
+import { pollUntil, startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
@@ -280,10 +280,8 @@ export class SwitchoverAndShutdownHandler {
   // Kills the blocking connections, and waits until they have rolled back. @throws on timeout
   async #killBlockers(blockers: SwitchoverBlockerKiller, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
-    const deadline = clock.monotonic() + PREPARE_TIMEOUT_MS;
-    while ((await blockers.end()).length > 0) {
-      if (clock.monotonic() >= deadline) throw new Error(ROLLBACK_PENDING_MESSAGE);
-      await clock.sleep(POLL_INTERVAL_MS, signal);
-    }
+    const poll = { clock, signal, intervalMs: POLL_INTERVAL_MS, timeoutMs: PREPARE_TIMEOUT_MS };
+    const haveEnded = await pollUntil(async () => (await blockers.end()).length === 0, poll);
+    if (!haveEnded) throw new Error(ROLLBACK_PENDING_MESSAGE);
   }
 }

@@ -7,6 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { AGENT_USER } from "../../api/names.ts";
+import { killClientConnections } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import { isWriteLockMissing, readWriteLock } from "../../mysql/source/write-lock.ts";
@@ -14,7 +15,6 @@ import {
   disableReadOnly,
   enableSuperReadOnly,
   enterOfflineMode,
-  killClientConnections,
   leaveOfflineMode,
   rejectNewClients,
 } from "../../mysql/statements.ts";

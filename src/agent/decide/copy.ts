@@ -4,8 +4,7 @@
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
-import { countTransactions } from "../../mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
+import { countTransactions, subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import { type AgentAction, wait, waitForApiServer, waitForPrimary } from "./actions.ts";
 import {
   type Facts,

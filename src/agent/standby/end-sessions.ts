@@ -3,12 +3,9 @@
 
 import { PEER_USER } from "../../api/cluster/replica-fields.ts";
 import { AGENT_USER } from "../../api/names.ts";
-import {
-  type Client,
-  ER_KILL_DENIED,
-  killConnection,
-  readClientConnections,
-} from "../../mysql/clients/activity.ts";
+import { pollUntil } from "../../base/clock.ts";
+import { type Client, readClientConnections } from "../../mysql/clients/activity.ts";
+import { ER_KILL_DENIED, killConnection } from "../../mysql/clients/connections.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
@@ -39,12 +36,9 @@ export async function endClientSessions(
       await killConnection(asRoot, id).finally(() => asRoot.close());
     });
   }
-  const deadline = clock.monotonic() + TIMEOUT_MS;
-  while (left.length > 0) {
-    if (clock.monotonic() > deadline) {
-      throw new Error(`the killed connection ${left[0]?.id} has not rolled back yet`);
-    }
-    await clock.sleep(POLL_INTERVAL_MS, signal);
-    left = (await read()).filter(({ id }) => ids.has(id));
-  }
+  const poll = { clock, signal, intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS };
+  const haveEnded = async () =>
+    (left = (await read()).filter(({ id }) => ids.has(id))).length === 0;
+  if (ids.size === 0 || await pollUntil(haveEnded, poll)) return;
+  throw new Error(`the killed connection ${left[0]?.id} has not rolled back yet`);
 }

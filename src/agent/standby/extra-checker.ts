@@ -1,7 +1,7 @@
 // Classifies the transactions that the standby has and the source lacks. The binary log is read in the
 // background, because a large one takes minutes.
 
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import {
   findInternalTransactions,

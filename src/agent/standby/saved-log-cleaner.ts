@@ -1,7 +1,7 @@
 // Deletes saved relay logs that no longer hold the only local copy of a transaction. It runs on every
 // member of a site, because a former primary keeps its saved logs.
 
-import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import { readChannel } from "../../mysql/source/channel.ts";
 import { deleteSavedRelayLogs, listSavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
 import type { LocalServerObserver } from "../observe/local.ts";

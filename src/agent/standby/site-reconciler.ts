@@ -1,13 +1,13 @@
 // Observes the site and its source, and performs the steps that decide/ decides. An instance
 // lives as long as its session to the local primary, and keeps nothing that it cannot read again.
 
-import { subtractGtidSets } from "../../mysql/replication/gtid-set.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { formatTime } from "../../base/clock.ts";
 import { assertNever } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
+import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   disableRecordedEvents,
   readDisabledEventsTag,

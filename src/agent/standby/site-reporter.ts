@@ -9,7 +9,7 @@ import {
 } from "../../api/agent/replica.ts";
 import { sameJson } from "../../base/json.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
 import { withoutRebootRecords } from "../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../mysql/session.ts";
 import {

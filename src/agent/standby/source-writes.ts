@@ -2,7 +2,7 @@
 // keeps updating a table in the mysql schema, which the standby filters out anyway.
 
 import type { Clock } from "../../base/clock.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import {
   findInternalTransactions,

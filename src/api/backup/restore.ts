@@ -12,7 +12,6 @@ import {
 import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { SYSTEM_SCHEMAS } from "../cluster/source-scope.ts";
-import { fitMessages } from "./backup.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
 import { immutabilityRule, withValidationRules } from "../rule.ts";
 import { recoveryTargetSchema } from "./recovery-target.ts";
@@ -20,12 +19,6 @@ import { recoveryTargetSchema } from "./recovery-target.ts";
 /** What happens to the members' existing data when a physical backup is restored. */
 export const PREVIOUS_DATA_POLICIES = ["Keep", "Delete"] as const;
 export type PreviousDataPolicy = typeof PREVIOUS_DATA_POLICIES[number];
-
-/**
- * If the `backup restore` command deleted a member's previous data to free space, it writes this
- * text as the first line of its container's termination message.
- */
-export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 
 const databaseName = z.string().max(64);
 
@@ -99,22 +92,4 @@ export interface Restore extends KubeObject {
 
 export function parseRestoreSpec(spec: unknown): SpecParseResult<RestoreSpec> {
   return parseSpec(restoreSpecSchema, spec, "mysqlrestore");
-}
-
-/** In the error of a Restore's Job, this text tells the operator that the data is unchanged. */
-export const NOTHING_WAS_LOADED = "nothing was loaded";
-
-const isWarning = (note: string): boolean => note.startsWith("Warning: ");
-
-/** The termination message of a Job that has loaded a dump: one note a line, warnings first. */
-export function renderLoadResult(notes: readonly string[]): string {
-  return fitMessages(notes.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)))).join(
-    "\n",
-  );
-}
-
-/** An older image writes no notes. */
-export function parseLoadResult(text: string): { notes: string[]; warnings: string[] } {
-  const notes = text.split("\n").filter(Boolean);
-  return { notes, warnings: notes.filter(isWarning) };
 }

@@ -1,6 +1,6 @@
 // Pure: chooses the member to clone or dump, and the member to load a dump into.
 
-import type { Gtid } from "../../mysql/replication/gtid-set.ts";
+import type { Gtid } from "../../mysql/replication/gtid.ts";
 
 export type GroupMemberRow = {
   readonly host: string;

@@ -3,17 +3,13 @@
 // chunk names, not the content of the logs. So the window may be shorter than what a restore can
 // reach, but is never longer.
 
-import {
-  type ArchiveCheckpoint,
-  archivedLogId,
-  contiguousBytes,
-} from "../../api/backup/log-archive.ts";
-import { parseGtidSet } from "../../mysql/replication/gtid.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { contiguousBytes } from "../../api/backup/log-archive.ts";
+import { GtidSet, parseGtidSet } from "../../mysql/replication/gtid.ts";
 import type {
   ArchivedLogWithChunks,
   BinaryLogArchiveIndex,
 } from "../point-in-time/archive-index.ts";
+import { type GtidsAtOffset, LogChain } from "../point-in-time/log-chain.ts";
 import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
 import { formatExactTime } from "../point-in-time/target.ts";
 
@@ -42,7 +38,6 @@ export type BackupRecoveryWindow = {
   readonly limit?: "noArchive" | "gap" | "superseded" | "unreplayable" | "closed";
 };
 
-type GtidsAtOffset = Pick<ArchiveCheckpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
 export function deriveRecoveryWindow(
@@ -72,23 +67,16 @@ export function deriveRecoveryWindow(
 }
 
 function findReachableTime(
-  { checkpoints, head, logs }: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
+  index: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
   backup: RecoveryBaseBackup,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
-  const recovered = new GtidSet(backup.gtidExecuted);
-  const holds = (gtids: string): boolean => recovered.contains(new GtidSet(gtids));
-  const checkpointsOf = Map.groupBy(checkpoints, ({ log }) => log);
-  const unread = new Set(logs.filter(({ end }) => !(end && holds(end.after))));
-  const next = (): ArchivedLogWithChunks | undefined => {
-    for (const log of unread) if (log.begin && holds(log.begin.previous)) return log;
-    return undefined;
-  };
+  const { head, logs } = index;
+  const chain = new LogChain(index, backup.gtidExecuted);
+  const { recovered, unread } = chain;
   let isIntact = true;
-  for (let log = next(); log !== undefined; log = next()) {
-    unread.delete(log);
-    const records: GtidsAtOffset[] = [...checkpointsOf.get(archivedLogId(log.folder)) ?? []];
-    if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
+  for (let log = chain.next(); log !== undefined; log = chain.next()) {
+    const records = chain.recordsOf(log);
     const stored = contiguousBytes(log.chunks);
     const covered = records.filter(({ bytes }) => bytes <= stored);
     const isUsable = trustsUnanchored || isKnownGapFree(log, covered, recovered);
@@ -96,13 +84,8 @@ function findReachableTime(
     const hasHole = log.chunks.some(({ to }) => to > stored);
     isIntact &&= isUsable && !hasHole && covered.length === records.length;
   }
-  let time = -Infinity;
-  const byTime = checkpoints.toSorted((a, b) => Date.parse(a.until) - Date.parse(b.until));
-  const firstMissed = byTime.findIndex(({ gtids }) => !holds(gtids));
-  for (const { until } of firstMissed < 0 ? byTime : byTime.slice(0, firstMissed)) {
-    time = Date.parse(until);
-  }
-  if (head === undefined || firstMissed >= 0) return { time, isAtEnd: false };
+  const { isLast, time } = chain.findCheckpoint();
+  if (head === undefined || !isLast) return { time, isAtEnd: false };
   if ("gtids" in head) return { time, isAtEnd: true };
   // This archive was written by operator release 0.2.0, whose newest checkpoint (`head`) has a
   // time but no GTID set. Without GTIDs to compare, trust that time only if every log is intact.

@@ -2,12 +2,11 @@
 // the same steps as point-in-time/apply-logs.ts and restoreScheduledEventStates() in
 // mysql/scheduled-events.ts.
 
-import { formatGtid } from "../../mysql/replication/gtid-set.ts";
 import type {
   ScheduledEventChange,
   ScheduledEventName,
 } from "../../mysql/binlog/logged-statements.ts";
-import { relayLogName } from "../point-in-time/apply-logs.ts";
+import { renderReplayStart } from "../point-in-time/apply-logs.ts";
 import type { PointInTimeRecoveryPlan } from "../point-in-time/recovery-chain.ts";
 
 export const REPLAY_SQL_FILE = "replay.sql";
@@ -41,7 +40,6 @@ export function renderLogReplaySqlFiles(plan: PointInTimeRecoveryPlan): Record<s
 }
 
 function renderReplay({ skipped, target }: PointInTimeRecoveryPlan): string {
-  const skips = skipped.map((gtid) => `SET gtid_next = '${formatGtid(gtid)}'; BEGIN; COMMIT;\n`);
   return `-- Applies the binary logs and verifies the GTID set. Run it once, on freshly extracted data.
 CREATE SCHEMA ${WORK_SCHEMA};
 USE ${WORK_SCHEMA};
@@ -77,11 +75,7 @@ END//
 DELIMITER ;
 
 -- Statements about the old group's recovery accounts and metadata, which a backup lacks, are skipped.
-${skips.join("")}SET gtid_next = 'AUTOMATIC';
-
-CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = '${relayLogName(1)}',
-  RELAY_LOG_POS = 4 FOR CHANNEL ${CHANNEL};
-START REPLICA SQL_THREAD FOR CHANNEL ${CHANNEL};
+${renderReplayStart(skipped).join(";\n")};
 CALL wait_for_target();
 STOP REPLICA FOR CHANNEL ${CHANNEL};
 RESET REPLICA ALL;

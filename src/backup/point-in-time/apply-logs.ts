@@ -7,8 +7,7 @@ import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
-import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import { formatGtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { describeGtidSet, formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { DownloadedLogs } from "./download-logs.ts";
 
@@ -26,6 +25,17 @@ const IDLE_APPLIER_TIMEOUT_MS = 600_000;
 export const relayLogName = (number: number): string =>
   `relay-bin-${CHANNEL}.${String(number).padStart(6, "0")}`;
 
+/** A restore runs these statements, and `backup extract` prints them. */
+export function renderReplayStart(skipped: readonly Gtid[]): string[] {
+  return [
+    ...skipped.flatMap((gtid) => [`SET gtid_next = '${formatGtid(gtid)}'`, "BEGIN", "COMMIT"]),
+    "SET gtid_next = 'AUTOMATIC'",
+    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = '${relayLogName(1)}', ` +
+    `RELAY_LOG_POS = 4 FOR CHANNEL '${CHANNEL}'`,
+    `START REPLICA SQL_THREAD FOR CHANNEL '${CHANNEL}'`,
+  ];
+}
+
 type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; readonly log: Logger };
 
 /** Returns when the server has executed the target GTID set. @throws with the applier's error */
@@ -36,19 +46,9 @@ export async function applyBinaryLogs(
   signal: AbortSignal,
 ): Promise<void> {
   if (count === 0) return;
-  for (const gtid of skipped) {
-    await session.query("SET SESSION gtid_next = ?", [formatGtid(gtid)]);
-    await session.query("BEGIN");
-    await session.query("COMMIT");
-  }
-  await session.query("SET SESSION gtid_next = 'AUTOMATIC'");
   const files = Array.from({ length: count }, (_, index) => `./${relayLogName(index + 1)}\n`);
   await writeFile(`${options.dataDirectory}/relay-bin-${CHANNEL}.index`, files.join(""));
-  await session.query(
-    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = ?, RELAY_LOG_POS = 4 FOR CHANNEL '${CHANNEL}'`,
-    [relayLogName(1)],
-  );
-  await session.query(`START REPLICA SQL_THREAD FOR CHANNEL '${CHANNEL}'`);
+  for (const statement of renderReplayStart(skipped)) await session.query(statement);
   await waitForTarget(session, target, options, signal);
   await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_APPLIER_TIMEOUT_MS);
 }

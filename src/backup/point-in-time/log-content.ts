@@ -2,12 +2,12 @@
 
 import { describeError } from "../../base/errors.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../mysql/binlog/file.ts";
-import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../mysql/binlog/logged-statements.ts";
 import { findReplayObstacle, REPLAY_OBSTACLES } from "../../mysql/binlog/replay-obstacles.ts";
+import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import { isPastRecoveryTarget, type ParsedRecoveryTarget } from "./target.ts";
 
 export class BinaryLogTransactionCollector {

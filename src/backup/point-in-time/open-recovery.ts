@@ -2,7 +2,7 @@
 
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
 import {
   downloadArchivedLogs,
   type DownloadedLogs,

@@ -10,12 +10,11 @@
 //   - The set contains all GTIDs of a checkpoint that was taken at or after that time. A checkpoint
 //     is a record in the archive that pairs a time with the GTID set executed by then.
 
-import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
-import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { describeGtidSet, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { ScheduledEventChange } from "../../mysql/binlog/logged-statements.ts";
 import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
+import { type GtidsAtOffset, LogChain } from "./log-chain.ts";
 import { BinaryLogTransactionCollector } from "./log-content.ts";
 import { backupRecoveryPointTime, type Manifest } from "../manifest.ts";
 import { formatExactTime, type ParsedRecoveryTarget } from "./target.ts";
@@ -41,8 +40,7 @@ export class PointInTimeRecoveryPlanner {
   readonly #index: BinaryLogArchiveIndex;
   readonly #until: ParsedRecoveryTarget;
   readonly #backup: RecoveryBaseBackup;
-  readonly #recovered: GtidSet;
-  readonly #unread: Set<ArchivedLogWithMetadata>;
+  readonly #chain: LogChain<ArchivedLogWithMetadata>;
   readonly #damage = new Map<ArchivedLogWithMetadata, string>();
   readonly #contents: BinaryLogTransactionCollector[] = [];
 
@@ -55,14 +53,13 @@ export class PointInTimeRecoveryPlanner {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
-    this.#recovered = new GtidSet(backup.gtidExecuted);
-    this.#unread = new Set(index.logs.filter(({ end }) => !(end && this.#holds(end.after))));
+    this.#chain = new LogChain(index, backup.gtidExecuted);
     if ("time" in until && until.time < Date.parse(backup.copiedAt)) {
       throw new TerminalError(
         `the backup was taken at ${backup.copiedAt}, after the recovery target: use an earlier backup`,
       );
     }
-    if ("gtid" in until && this.#holds(until.gtid)) {
+    if ("gtid" in until && this.#chain.holds(until.gtid)) {
       throw new TerminalError(
         `the backup already contains transaction ${until.gtid}: use an earlier backup`,
       );
@@ -71,33 +68,26 @@ export class PointInTimeRecoveryPlanner {
 
   /** The logs that may still be needed. */
   get unread(): readonly ArchivedLogWithMetadata[] {
-    return [...this.#unread];
+    return [...this.#chain.unread];
   }
 
   /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
   next(): { log: ArchivedLogWithMetadata; content: BinaryLogTransactionCollector } | undefined {
-    if (this.#isCut) return undefined;
-    // Order the logs by GTIDs: a log is next once every transaction that precedes it has been
-    // recovered. The timestamps in the logs' names cannot give the order, because an old and a new
-    // primary may start uploads in the same second.
-    for (const log of this.#unread) {
-      if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
-      this.#unread.delete(log);
-      return { log, content: new BinaryLogTransactionCollector(this.#recovered, this.#until) };
-    }
-    return undefined;
+    const log = this.#isCut ? undefined : this.#chain.next();
+    return log &&
+      { log, content: new BinaryLogTransactionCollector(this.#chain.recovered, this.#until) };
   }
 
   /** Adds a downloaded log's transactions. Returns how many bytes of the log must be applied. */
   extend(log: ArchivedLogWithMetadata, content: BinaryLogTransactionCollector): number {
-    const records = this.#recordsOf(log);
+    const records = this.#chain.recordsOf(log);
     const contradiction = this.#findContradiction(log, content, records);
     const isShort = records.some(({ bytes }) => bytes > content.readBytes);
     const shortage = `${log.folder} lacks its bytes from ${content.readBytes} on`;
     const damage = contradiction ?? content.damage ?? (isShort ? shortage : undefined);
     if (damage !== undefined) this.#damage.set(log, damage);
     if (contradiction !== undefined) return 0;
-    this.#recovered.addAll(content.added);
+    this.#chain.recovered.addAll(content.added);
     this.#contents.push(content);
     return content.neededBytes;
   }
@@ -117,7 +107,7 @@ export class PointInTimeRecoveryPlanner {
     const backupTime = Date.parse(backupRecoveryPointTime(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
     return {
-      target: this.#recovered,
+      target: this.#chain.recovered,
       time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
       skipped: this.#contents.flatMap(({ skipped }) => skipped),
       eventChanges: this.#contents.flatMap(({ eventChanges }) => eventChanges),
@@ -129,22 +119,6 @@ export class PointInTimeRecoveryPlanner {
     return this.#contents.at(-1)?.isCut === true;
   }
 
-  #holds(gtids: string): boolean {
-    return this.#recovered.contains(new GtidSet(gtids));
-  }
-
-  /**
-   * Returns what the archive's metadata records about this log. Each record has a byte offset, and
-   * the server's executed GTID set at that offset. The records come from the checkpoints and from
-   * the log's `end.json`.
-   */
-  #recordsOf(
-    { end, folder }: ArchivedLogWithMetadata,
-  ): Pick<ArchiveCheckpoint, "bytes" | "gtids">[] {
-    const own = this.#index.checkpoints.filter(({ log }) => log === archivedLogId(folder));
-    return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
-  }
-
   /**
    * Checks a downloaded log for missing transactions, both before the log and within it. Returns an
    * error message if the log must not be used, and undefined otherwise.
@@ -152,18 +126,18 @@ export class PointInTimeRecoveryPlanner {
   #findContradiction(
     { begin, folder }: ArchivedLogWithMetadata,
     { all, first, readBytes }: BinaryLogTransactionCollector,
-    records: readonly Pick<ArchiveCheckpoint, "bytes" | "gtids">[],
+    records: readonly GtidsAtOffset[],
   ): string | undefined {
     // Detect a gap that the archive's metadata hides. A cloned server has transactions that are in
     // none of its binary logs, but earlier operator releases recorded that nothing precedes its
     // first log. Accept a log with such metadata only if its first transaction is already
     // recovered, which proves that the log overlaps the backup or an earlier log.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
-    if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
+    if (isUnanchored && first !== undefined && !this.#chain.recovered.has(first)) {
       return `the archive may have a gap before ${folder}: that log is from a cloned server, whose earlier transactions were not recorded`;
     }
     for (const { gtids } of records.filter(({ bytes }) => bytes <= readBytes)) {
-      const missing = new GtidSet(gtids).minus(this.#recovered).minus(all);
+      const missing = new GtidSet(gtids).minus(this.#chain.recovered).minus(all);
       if (missing.size > 0) return `${folder} lacks the transactions ${describe(missing)}`;
     }
     return undefined;
@@ -177,8 +151,8 @@ export class PointInTimeRecoveryPlanner {
     const known = new GtidSet();
     for (const { gtids } of checkpoints) known.addAll(new GtidSet(gtids));
     for (const { begin, end } of logs) known.addAll(new GtidSet(end?.after ?? begin?.previous));
-    const missing = known.minus(this.#recovered);
-    const withoutBeginRecord = [...this.#unread].filter(({ begin }) => begin === undefined);
+    const missing = known.minus(this.#chain.recovered);
+    const withoutBeginRecord = [...this.#chain.unread].filter(({ begin }) => begin === undefined);
     const damage = new Map(this.#damage);
     for (const log of withoutBeginRecord) {
       damage.set(log, `${log.folder}/begin.json is missing or damaged`);
@@ -199,13 +173,9 @@ export class PointInTimeRecoveryPlanner {
 
   /** The latest time up to which every transaction is known to be recovered, or -Infinity. */
   #provenTime(isAtEnd: boolean): number {
-    const { checkpoints, head } = this.#index;
-    let proven = this.#contents.reduce((time, one) => Math.max(time, one.lastCommit), -Infinity);
-    const byTime = checkpoints.toSorted((a, b) => Date.parse(a.until) - Date.parse(b.until));
-    for (const { gtids, until } of byTime) {
-      if (!this.#holds(gtids)) break;
-      proven = Math.max(proven, Date.parse(until));
-    }
+    const { head } = this.#index;
+    const { time: checkpoint } = this.#chain.findCheckpoint();
+    let proven = this.#contents.reduce((time, one) => Math.max(time, one.lastCommit), checkpoint);
     if (isAtEnd && !this.#isCut && head !== undefined && !("gtids" in head)) {
       proven = Math.max(proven, Date.parse(head.until));
     }

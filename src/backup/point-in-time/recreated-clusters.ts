@@ -3,7 +3,7 @@
 // recovery from the older backup does not read that folder, and so cannot reach the latest writes.
 
 import { binlogArchiveFolder, parseArchiveCheckpoint } from "../../api/backup/log-archive.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
 import type { BinaryLogArchiveIndex } from "./archive-index.ts";

@@ -14,8 +14,7 @@ import {
   readScheduledEventStates,
   restoreScheduledEventStates,
 } from "../../mysql/scheduled-events.ts";
-import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import {
   describeZoneDifference,

@@ -4,7 +4,7 @@ import { LATEST_RECOVERY_TARGET } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { GtidEvent } from "../../mysql/binlog/events.ts";
-import { formatGtid } from "../../mysql/replication/gtid-set.ts";
+import { formatGtid } from "../../mysql/replication/gtid.ts";
 
 /**
  * A recovery target: either the last time to include, or the GTID of the first transaction to

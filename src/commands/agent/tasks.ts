@@ -86,8 +86,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
   const resources = new taskList.MemoryAndVolumeLimitsObserver({ ...base, pending });
   const variables = new taskList.VariableReconciler({ ...base, pending, resources, site });
   const archiver = new taskList.BinlogArchiver(base);
-  const exporter = new taskList.ExporterAccountSync(base);
-  const shared = { archiver, credentials, exporter, pending, resources, root, site, variables };
+  const shared = { archiver, credentials, pending, resources, root, site, variables };
 
   const options = { ...base, ...shared };
   const classes: readonly TaskClass<typeof options>[] = Object.values(taskList);

@@ -5,8 +5,9 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { readPasswordFile } from "../../agent/init/init.ts";
 import { parseAgentSettings } from "../../agent/settings.ts";
+import { type JobFacts, renderJobResult } from "../../api/backup/job-result.ts";
 import { instanceHost, MAX_MEMBERS } from "../../api/names.ts";
-import { renderBackupResult } from "../../api/backup/backup.ts";
+import { fitMessages, renderBackupResult } from "../../api/backup/backup.ts";
 import {
   binlogReplayDirectory,
   dataDirectoryOn,
@@ -15,7 +16,6 @@ import {
   TEMP_SERVER_EXIT_CODE_FILE,
 } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
-import { PREVIOUS_DATA_DELETED_MESSAGE, renderLoadResult } from "../../api/backup/restore.ts";
 import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
 import { storeDump } from "../../backup/dump.ts";
 import { loadDump } from "../../backup/load-dump.ts";
@@ -29,6 +29,7 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
+import { isWarning } from "../../mysql/dump/error.ts";
 import { type BackupCommandConfig, type CopyCommandConfig, OPERATOR_VERSION } from "../config.ts";
 import { failureCauseFromLog } from "../../controllers/pod-problem.ts";
 import type { Login } from "../../mysql/session.ts";
@@ -37,6 +38,10 @@ export type BackupOptions = BackupCommandConfig & {
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 export type Deps = { readonly log: Logger; readonly clock: Clock };
+type Reports = {
+  readonly note: (facts: JobFacts) => void;
+  readonly reportDeletion: () => Promise<void>;
+};
 /** The options that `backup copy` has too. */
 type JobOptions = Pick<BackupOptions, keyof BackupOptions & keyof CopyCommandConfig>;
 
@@ -61,25 +66,25 @@ export async function runBackupSubcommand(
   const all = { ...options, ...deps };
   await writeJobResult(
     all,
-    (reportDeletion) => SUBCOMMANDS[verb]({ ...all, reportDeletion }, signal),
+    (reports) => SUBCOMMANDS[verb]({ ...all, ...reports }, signal),
   );
 }
 
 /** Runs `work`, and writes its result or its error to the result file. */
 export async function writeJobResult(
   options: JobOptions & Deps,
-  work: (reportDeletion: () => Promise<void>) => Promise<string | void>,
+  work: (reports: Reports) => Promise<string | void>,
 ): Promise<void> {
-  let notice = "";
-  const writeResult = (text: string) => writeFile(options.resultFile, notice + text);
+  let facts: JobFacts | undefined;
+  const writeResult = (text: string) => writeFile(options.resultFile, renderJobResult(facts, text));
   // A restore calls this before it deletes the volume's previous data. The notice goes into the
   // result file at once, so the operator learns of the deletion even if this process is killed.
   const reportDeletion = (): Promise<void> => {
-    notice = `${PREVIOUS_DATA_DELETED_MESSAGE}\n`;
+    facts = { data: "deleted" };
     return writeResult("");
   };
   try {
-    await writeResult(await work(reportDeletion) ?? "");
+    await writeResult(await work({ reportDeletion, note: (known) => facts = known }) ?? "");
   } catch (thrown) {
     const error = await readTemporaryServerError(options) ?? thrown;
     if (error !== thrown) {
@@ -161,10 +166,16 @@ async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise
   );
 }
 
-async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  return renderLoadResult(
-    await loadDump({ ...options, ...await readGroupAccess(options) }, signal),
+async function load(options: BackupOptions & Deps & Reports, signal: AbortSignal): Promise<string> {
+  options.note({ data: "untouched" });
+  const onLoading = (): void => options.note({ data: "changed" });
+  const notes = await loadDump(
+    { ...options, ...await readGroupAccess(options), onLoading },
+    signal,
   );
+  const warnings = notes.filter(isWarning);
+  options.note({ data: "changed", hasWarning: warnings.length > 0 });
+  return fitMessages([...new Set([...warnings, ...notes])]).join("\n");
 }
 
 async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {

@@ -2,6 +2,7 @@
 // storage with credentials from the user's namespace. The kubelet mounts those credentials, so the
 // operator never sees them.
 
+import { type JobFacts, parseJobResult } from "../../api/backup/job-result.ts";
 import {
   type Container,
   type Job,
@@ -140,7 +141,7 @@ export type JobOutcome =
   /** `message` is the main container's termination message, or undefined if the Pod is gone. */
   | { readonly state: "succeeded"; readonly message: string | undefined }
   /** `failure` has no final full stop, so that a message can continue after it. */
-  | { readonly state: "failed"; readonly failure: string };
+  | { readonly state: "failed"; readonly failure: string; readonly data?: JobFacts["data"] };
 
 /**
  * True if the Job is running or has failed. Only such a Job's Pods can have a problem to report.
@@ -185,7 +186,12 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const end = is("Failed");
   if (end !== undefined) {
     const fallback = end.message ?? end.reason ?? "no cause was reported";
-    return { state: "failed", failure: (failure ?? fallback).replace(/\.$/, "") };
+    const { data } = parseJobResult(failed?.end?.message);
+    return {
+      state: "failed",
+      failure: (failure ?? fallback).replace(/\.$/, ""),
+      ...(data && { data }),
+    };
   }
   // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };

@@ -12,6 +12,7 @@
 // an hour after it was requested.
 
 import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
+import { parseJobResult } from "../../api/backup/job-result.ts";
 import {
   findCondition,
   isConditionTrue,
@@ -23,8 +24,6 @@ import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import {
   describeRenameProblem,
-  NOTHING_WAS_LOADED,
-  parseLoadResult,
   type RestoreSpec,
   type RestoreStatus,
 } from "../../api/backup/restore.ts";
@@ -113,16 +112,14 @@ function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestoreP
       return { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
     case "succeeded": {
-      const { notes, warnings } = parseLoadResult(outcome.message ?? "");
+      const { hasWarning, lines: notes } = parseJobResult(outcome.message);
       const message = ["The dump is fully loaded", ...notes.map((one) => one.replace(/\.$/, ""))]
         .join(". ");
-      return { reason: "Loaded", message, ...(warnings.length > 0 && { hasWarning: true }) };
+      return { reason: "Loaded", message, ...(hasWarning && { hasWarning }) };
     }
     case "failed": {
       const { failure } = outcome;
-      const risk = failure.includes(NOTHING_WAS_LOADED)
-        ? ""
-        : ", and the dump may be partly loaded";
+      const risk = outcome.data === "untouched" ? "" : ", and the dump may be partly loaded";
       const message =
         `${what} has failed${risk}: ${failure}. Fix the cause and ${RETRY_RESTORE_ADVICE}`;
       return { reason: "JobFailed", message };

@@ -1,10 +1,8 @@
 // Reports whether the Cluster's previous data survived a failed restore Job. Pure.
 
+import { parseJobResult } from "../../api/backup/job-result.ts";
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
-import {
-  PREVIOUS_DATA_DELETED_MESSAGE,
-  type PreviousDataPolicy,
-} from "../../api/backup/restore.ts";
+import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { DOWNLOAD_CONTAINER } from "../jobs/restore-job.ts";
 import { byAge } from "../jobs/storage-job.ts";
 
@@ -23,7 +21,7 @@ export function describeWhetherOldDataSurvived(
   pods: readonly Pod[],
 ): string {
   const states = pods.map(unpackState);
-  if (states.some((state) => state?.terminated?.message?.includes(PREVIOUS_DATA_DELETED_MESSAGE))) {
+  if (states.some((state) => parseJobResult(state?.terminated?.message).data === "deleted")) {
     return "The first member's previous data is gone: it was deleted because the volume could not " +
       `hold both the previous and the restored data. ${OTHER_MEMBERS}`;
   }

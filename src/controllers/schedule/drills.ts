@@ -114,18 +114,14 @@ export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): Resto
   return { ...passed, verdict: result ?? none };
 }
 
-/**
- * The result message of a restore test starts with this prefix, which names the test's Job. The
- * controller looks for the prefix in the status to see whether the result is already recorded. Do
- * not change the format.
- */
+/** A result names its Job, which shows whether that result is already in the status. */
 const resultPrefix = ({ metadata }: Job): string => `Job ${metadata.name}`;
 
 /** True if the status already has this test's result, so that its Pod need not be read again. */
 export function isTestResultInStatus(job: Job, status: ScheduleStatus | undefined): boolean {
   const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
   return (reason === "DrillPassed" || reason === "DrillFailed") &&
-    [" ", ":"].some((separator) => message.startsWith(resultPrefix(job) + separator));
+    message.split(/[ :]/).includes(job.metadata.name);
 }
 
 function storedVerdict(

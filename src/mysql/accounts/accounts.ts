@@ -116,12 +116,12 @@ export function identifiedAs(hash: string): string {
 }
 
 /** Statements that create the account if needed, unlock it and set its password. */
-export function createOrResetUserStatements(account: AccountDefinition, hash: string): string[] {
+function createOrResetUserStatements(account: AccountDefinition, hash: string): string[] {
   const clauses = `${quoteAccount(account)} ${identifiedAs(hash)} ${account.options}`;
   return [`CREATE USER IF NOT EXISTS ${clauses}`, `ALTER USER ${clauses} ACCOUNT UNLOCK`];
 }
 
-export function grantStatements(account: AccountDefinition): string[] {
+function grantStatements(account: AccountDefinition): string[] {
   const grantee = quoteAccount(account) + (account.grantOption ? " WITH GRANT OPTION" : "");
   return account.grants.map(({ privileges, schema }) =>
     `GRANT ${privileges.join(", ")} ON ${schema}.* TO ${grantee}`

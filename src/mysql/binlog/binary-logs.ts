@@ -1,7 +1,6 @@
 // Queries about a server's binary logs, and the statements that purge them.
 
-import { normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
-import { GtidSet } from "../replication/gtid-set.ts";
+import { GtidSet, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
 
 export type BinlogPosition = {

@@ -1,6 +1,6 @@
 // Pure: decodes the binary log events that point-in-time recovery needs: GTIDs and statements.
 
-import type { Gtid } from "../replication/gtid-set.ts";
+import type { Gtid } from "../replication/gtid.ts";
 
 export const EVENT_HEADER_BYTES = 19;
 

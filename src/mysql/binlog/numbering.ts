@@ -2,7 +2,7 @@
 // GTID when it writes the transaction to its relay log, so the answer does not wait for its applier.
 
 import type { Clock } from "../../base/clock.ts";
-import type { Gtid } from "../replication/gtid-set.ts";
+import type { Gtid } from "../replication/gtid.ts";
 import { type Session, sqlErrno } from "../session.ts";
 import { readBinlogPosition, rotateRelayLog } from "./binary-logs.ts";
 import {

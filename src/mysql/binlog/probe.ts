@@ -3,8 +3,7 @@
 // disagree. Only a member's binary log shows which GTID that member used.
 
 import { readBinaryLogEvents } from "./listing.ts";
-import { gtidOfEvent, parseGtidSet } from "../replication/gtid.ts";
-import type { Gtid } from "../replication/gtid-set.ts";
+import { type Gtid, gtidOfEvent, parseGtidSet } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
 import { binlogFileName, type BinlogPosition, readBinlogPosition } from "./binary-logs.ts";
 

@@ -4,12 +4,8 @@
 // performance_schema, including a derived table. `readClientConnections` therefore queries only
 // performance_schema, one table at a time.
 
-import {
-  ER_NO_SUCH_THREAD,
-  ER_SWITCHOVER_IN_PROGRESS,
-  type Session,
-  sqlErrno,
-} from "../session.ts";
+import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "../session.ts";
+import { isClientSql } from "./connections.ts";
 
 /** A client's connection to mysqld, and what that connection is currently doing. */
 export type Client = {
@@ -33,8 +29,8 @@ const THREADS_SQL = `
     FROM performance_schema.threads
    WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
                   'thread/thread_pool/tp_one_connection')
-     AND (PROCESSLIST_USER NOT IN (?, 'unauthenticated user') OR PROCESSLIST_COMMAND = 'clone')
-     AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'
+     AND (PROCESSLIST_USER <> ? OR PROCESSLIST_COMMAND = 'clone')
+     AND ${isClientSql()}
      AND PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
    ORDER BY PROCESSLIST_ID`;
 
@@ -143,16 +139,6 @@ export async function addModifiedRowCounts(
   );
   const sizes = new Map(rows.map(({ id, n }) => [Number(id), Number(n)]));
   return clients.map((client) => ({ ...client, rowsModified: sizes.get(client.id) ?? 0 }));
-}
-
-/** MySQL's error when KILL targets a SYSTEM_USER session and the caller lacks that privilege. */
-export const ER_KILL_DENIED = 1095;
-
-/** Kills a connection, without waiting for its transaction to roll back. @throws SqlError */
-export async function killConnection(session: Session, id: number): Promise<void> {
-  await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
-    if (sqlErrno(error) !== ER_NO_SUCH_THREAD) throw error;
-  });
 }
 
 /**

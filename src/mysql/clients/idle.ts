@@ -5,7 +5,7 @@
 // the old primary during a switchover.
 
 import type { Session } from "../session.ts";
-import { killConnection } from "./activity.ts";
+import { isClientSql, killConnection } from "./connections.ts";
 
 /** Tells the applications' connections from the others. */
 export type ApplicationFilter = {
@@ -27,12 +27,11 @@ export async function readApplicationFilter(
     "SELECT DISTINCT USER user FROM mysql.global_grants WHERE PRIV = 'SYSTEM_USER'",
   );
   const names = administrators.map(({ user }) => String(user));
-  return { sparedUsers: [agentUser, "unauthenticated user", ...names], ownId: Number(own?.id) };
+  return { sparedUsers: [agentUser, ...names], ownId: Number(own?.id) };
 }
 
 function isApplicationSql(column: string, { sparedUsers }: ApplicationFilter): string {
-  return `${column} NOT IN (${sparedUsers.map(() => "?").join()})
-    AND ${column} NOT LIKE 'mysql\\_innodb\\_cluster\\_%'`;
+  return `${column} NOT IN (${sparedUsers.map(() => "?").join()}) AND ${isClientSql(column)}`;
 }
 
 /** Whether an application has logged in since mysqld started. @throws SqlError */
@@ -41,8 +40,9 @@ export async function hasServedApplications(
   filter: ApplicationFilter,
 ): Promise<boolean> {
   const rows = await session.query(
-    `SELECT USER served FROM performance_schema.users WHERE ${isApplicationSql("USER", filter)}
-        AND USER NOT IN ('event_scheduler', 'system user') LIMIT 1`,
+    `SELECT USER served FROM performance_schema.users WHERE ${
+      isApplicationSql("USER", filter)
+    } LIMIT 1`,
     filter.sparedUsers,
   );
   return rows.length > 0;

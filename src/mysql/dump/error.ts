@@ -12,3 +12,8 @@ export class DumpError extends Error {
     this.errno = errno;
   }
 }
+
+/** Marks a note about a load whose result may differ from the original. */
+export const WARNING_TAG = "Warning: ";
+
+export const isWarning = (note: string): boolean => note.startsWith(WARNING_TAG);

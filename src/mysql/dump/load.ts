@@ -2,7 +2,7 @@
 // the server is still running.
 
 import { describeError } from "../../base/errors.ts";
-import { killConnection } from "../clients/activity.ts";
+import { killConnection } from "../clients/connections.ts";
 import type { Session } from "../session.ts";
 import type { CheckedDump } from "./check/check.ts";
 import { DumpError } from "./error.ts";

@@ -2,7 +2,7 @@
 // no filters, because accounts and metadata must arrive too. Its relay log holds only copies, so the
 // channel can be removed at any time.
 
-import { killConnection } from "../clients/activity.ts";
+import { killConnection } from "../clients/connections.ts";
 import type { Login, Session } from "../session.ts";
 import {
   type ChannelAddress,

@@ -1,6 +1,5 @@
-// Pure: parses and merges GTID sets as text, including tags (`uuid:1-5:tag:1-3`, from MySQL 8.3).
-// This module does not compare sets. The agent lets MySQL compare them, with GTID_SUBTRACT and
-// GTID_SUBSET. Code that reads the binary log archive has no MySQL server, and uses gtid-set.ts.
+// Pure: GTID sets, including tags (`uuid:1-5:tag:1-3`, from MySQL 8.3). The functions take sets as
+// text. test/contract/mysql-gtid.test.ts checks the results against MySQL's.
 
 export type GtidInterval = {
   readonly source: string;
@@ -63,29 +62,7 @@ export function unionGtidSets(...sets: readonly string[]): string {
   const distinct = new Set(sets.map(normaliseGtidSet)); // skip duplicate sets, which are common
   const text = [...distinct].filter((set) => set !== "").join(",");
   const intervals = parseNormalised(text);
-  if (intervals === undefined) return text;
-  const merged: GtidInterval[] = [];
-  for (const next of intervals.sort(compareIntervals)) {
-    const before = merged.at(-1);
-    const same = before?.source === next.source && before.tag === next.tag;
-    if (!same || next.first > before.last + 1n) merged.push(next);
-    else if (next.last > before.last) merged[merged.length - 1] = { ...before, last: next.last };
-  }
-  return merged.map(({ source, tag, first, last }, n) => {
-    const before = merged[n - 1];
-    const sourcePrefix = before?.source === source
-      ? ""
-      : `${before === undefined ? "" : ","}${source}`;
-    const tagPrefix = tag === "" || (sourcePrefix === "" && before?.tag === tag) ? "" : `:${tag}`;
-    return `${sourcePrefix}${tagPrefix}:${first === last ? first : `${first}-${last}`}`;
-  }).join("");
-}
-
-// Sorts intervals as MySQL does: by source UUID, then by tag (untagged first), then by number.
-function compareIntervals(a: GtidInterval, b: GtidInterval): number {
-  if (a.source !== b.source) return a.source < b.source ? -1 : 1;
-  if (a.tag !== b.tag) return a.tag < b.tag ? -1 : 1;
-  return a.first < b.first ? -1 : 1;
+  return intervals === undefined ? text : String(new GtidSet(intervals));
 }
 
 /** Returns the part of a canonical set that comes from one source UUID. */
@@ -113,4 +90,116 @@ export function gtidOfEvent(info: string): string | undefined {
 export function withoutGtidsOfSource(gtids: string, uuid: string): string {
   return normaliseGtidSet(gtids).split(",")
     .filter((part) => filterGtidsBySource(part, uuid) === "").join(",");
+}
+
+/** One GTID. `source` is a UUID, or `UUID:tag` for a tagged GTID. */
+export type Gtid = { readonly source: string; readonly number: bigint };
+
+type Range = { first: bigint; last: bigint };
+
+export const formatGtid = ({ number, source }: Gtid): string => `${source}:${number}`;
+
+export class GtidSet {
+  /**
+   * The sorted ranges of transaction numbers for each source UUID. They never overlap or adjoin.
+   */
+  readonly #ranges = new Map<string, Range[]>();
+
+  /** @throws if the text is not a GTID set */
+  constructor(set: string | readonly GtidInterval[] = []) {
+    const intervals = typeof set === "string" ? parseGtidSet(set) : set;
+    if (intervals === undefined) throw new Error(`"${set.slice(0, 100)}" is not a GTID set`);
+    // In this order, each range is appended.
+    for (
+      const { first, last, source, tag } of intervals.toSorted((a, b) => Number(a.first - b.first))
+    ) this.#addRange(tag === "" ? source : `${source}:${tag}`, { first, last });
+  }
+
+  get size(): number {
+    let count = 0n;
+    for (const ranges of this.#ranges.values()) {
+      for (const { first, last } of ranges) count += last - first + 1n;
+    }
+    return Number(count);
+  }
+
+  has({ number, source }: Gtid): boolean {
+    const ranges = this.#ranges.get(source) ?? [];
+    const range = ranges[findRangeEndingAtOrAfter(ranges, number)];
+    return range !== undefined && range.first <= number;
+  }
+
+  add({ number, source }: Gtid): void {
+    this.#addRange(source, { first: number, last: number });
+  }
+
+  addAll(other: GtidSet): void {
+    for (const [source, ranges] of other.#ranges) {
+      for (const range of ranges) this.#addRange(source, range);
+    }
+  }
+
+  contains(other: GtidSet): boolean {
+    return other.minus(this).size === 0;
+  }
+
+  /** Returns the GTIDs that are in this set but not in `other`. */
+  minus(other: GtidSet): GtidSet {
+    const result = new GtidSet();
+    for (const [source, ranges] of this.#ranges) {
+      const taken = other.#ranges.get(source) ?? [];
+      for (const { first, last } of ranges) {
+        let next = first;
+        for (let index = findRangeEndingAtOrAfter(taken, first); next <= last; index++) {
+          const range = taken[index];
+          const end = range === undefined || range.first > last ? last : range.first - 1n;
+          if (end >= next) result.#addRange(source, { first: next, last: end });
+          next = (range?.last ?? last) + 1n;
+        }
+      }
+    }
+    return result;
+  }
+
+  /** Formats the set as MySQL does, but without line breaks. */
+  toString(): string {
+    let [text, previous] = ["", ""];
+    for (const [source, ranges] of [...this.#ranges].sort(([a], [b]) => a < b ? -1 : 1)) {
+      const [uuid = "", tag] = source.split(":");
+      text += uuid === previous ? `:${tag}` : `,${source}`;
+      previous = uuid;
+      for (const { first, last } of ranges) {
+        text += first === last ? `:${first}` : `:${first}-${last}`;
+      }
+    }
+    return text.slice(1);
+  }
+
+  #addRange(source: string, { first, last }: Range): void {
+    const ranges = this.#ranges.get(source) ?? [];
+    this.#ranges.set(source, ranges);
+    const from = findRangeEndingAtOrAfter(ranges, first - 1n);
+    const merged = { first, last };
+    let to = from;
+    for (let range = ranges[to]; range && range.first <= last + 1n; range = ranges[++to]) {
+      if (range.first < merged.first) merged.first = range.first;
+      if (range.last > merged.last) merged.last = range.last;
+    }
+    ranges.splice(from, to - from, merged);
+  }
+}
+
+function findRangeEndingAtOrAfter(ranges: readonly Range[], number: bigint): number {
+  let low = 0;
+  let high = ranges.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((ranges[middle]?.last ?? 0n) < number) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+export function subtractGtidSets(set: string, ...others: readonly string[]): string {
+  return new GtidSet(set).minus(new GtidSet(unionGtidSets(...others))).toString();
 }

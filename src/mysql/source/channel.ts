@@ -8,8 +8,7 @@
 // The receiver does not keep reconnecting by itself. The agent starts it again, after it has checked
 // that the source has neither lost a transaction nor logged one that the receiver would skip.
 
-import { normaliseGtidSet, parseGtidSet } from "../replication/gtid.ts";
-import { GtidSet } from "../replication/gtid-set.ts";
+import { GtidSet, normaliseGtidSet, parseGtidSet } from "../replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "../session.ts";
 import { restoreRelayLogs, type SavedRelayLogs, saveRelayLogs } from "./saved-relay-logs.ts";
 import { readSiteRecord } from "./site-record.ts";

@@ -5,8 +5,7 @@
 import { readExecutedGtids } from "../binlog/binary-logs.ts";
 import { readBinaryLogEvents } from "../binlog/listing.ts";
 import { maskSql } from "../dump/lexer.ts";
-import { gtidOfEvent, normaliseGtidSet } from "../replication/gtid.ts";
-import { GtidSet } from "../replication/gtid-set.ts";
+import { gtidOfEvent, GtidSet, normaliseGtidSet } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
 
 /** A binary log position, and a GTID set that contains every transaction before it. */

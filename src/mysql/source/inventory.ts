@@ -1,7 +1,7 @@
 // Reads what applications depend on besides rows and schema objects, on a source or on a member.
 
 import type { AccountName } from "../accounts/accounts.ts";
-import { ACCOUNT_ATTRIBUTE, readPrivileges } from "../applications/read-accounts.ts";
+import { ACCOUNT_ATTRIBUTE, readPrivileges } from "../accounts/read-accounts.ts";
 import type { Session } from "../session.ts";
 import { readSettings, type Settings } from "./settings.ts";
 

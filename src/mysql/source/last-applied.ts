@@ -3,7 +3,7 @@
 import { createReadStream } from "node:fs";
 import { binlogFileName, readBinlogPosition } from "../binlog/binary-logs.ts";
 import { BinlogScanner } from "../binlog/file.ts";
-import { formatGtid, type GtidSet } from "../replication/gtid-set.ts";
+import { formatGtid, type GtidSet } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
 import { SOURCE_CHANNEL } from "./channel.ts";
 

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import { z } from "zod";
 import { shortHash } from "../../base/hash.ts";
 import { parseJson } from "../../base/json.ts";
-import { GtidSet } from "../replication/gtid-set.ts";
+import { GtidSet } from "../replication/gtid.ts";
 
 const manifestSchema = z.object({
   /** The site's ID. */

@@ -2,8 +2,7 @@
 // GTID, and whether it has lost transactions since the standby last saw it. The queries need only
 // the replication account's privileges.
 
-import { gtidOfEvent, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
-import { GtidSet } from "../replication/gtid-set.ts";
+import { gtidOfEvent, GtidSet, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import { readForcedReboots } from "../replication/reboot-record.ts";
 import type { Session } from "../session.ts";
 import { type Channel, readChannel } from "./channel.ts";

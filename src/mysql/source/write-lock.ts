@@ -4,9 +4,10 @@
 //   - Group Replication's member action that makes a new primary writable is disabled, so an
 //     election leaves no gap. The new primary's agent then turns only super_read_only off.
 
+import { killClientConnections } from "../clients/connections.ts";
 import { suspendEventScheduler } from "../event-scheduler.ts";
 import type { Session } from "../session.ts";
-import { enableSuperReadOnly, killClientConnections } from "../statements.ts";
+import { enableSuperReadOnly } from "../statements.ts";
 import { isSiteOpen, readSiteRecord } from "./site-record.ts";
 
 export type WriteLock = {

@@ -96,7 +96,7 @@ export async function importDump(
   )
     .catch(explain(...checked.notes, "The import failed. What it has committed remains applied."));
   if (failures.length > 0) {
-    const edited = failures.some((one) => one.includes("checksum"))
+    const edited = verified < checked.checksummed.size
       ? ' If you have edited the file, delete its lines that start with "-- Checksum".'
       : "";
     throw new DumpError(

@@ -14,9 +14,12 @@ import {
 } from "../../../src/agent/standby/decide/facts.ts";
 import { replicaSchema } from "../../../src/api/cluster/replica-fields.ts";
 import { formatTime } from "../../../src/base/clock.ts";
-import { filterGtidsBySource } from "../../../src/mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../../src/mysql/replication/gtid-set.ts";
-import { formatGtid, GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
+import {
+  filterGtidsBySource,
+  formatGtid,
+  GtidSet,
+  subtractGtidSets,
+} from "../../../src/mysql/replication/gtid.ts";
 import type { ForcedRestart } from "../../../src/mysql/source/source-history.ts";
 import {
   isSiteOpen,

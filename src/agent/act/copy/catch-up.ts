@@ -11,7 +11,7 @@ import {
   openCatchUpChannel,
   removeCatchUpChannel,
 } from "../../../mysql/replication/catch-up-channel.ts";
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/source/channel.ts";
 import {

@@ -8,12 +8,11 @@
 import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
 import { readBufferPoolActivity } from "../../../mysql/buffer-pool.ts";
+import { ER_KILL_DENIED, killConnection } from "../../../mysql/clients/connections.ts";
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import {
   addModifiedRowCounts,
-  ER_KILL_DENIED,
   isRefusingNewTransactions,
-  killConnection,
   readApplierBlockers,
   readClientConnections,
   waitForSecondaryCatchUp,

@@ -11,6 +11,7 @@
 
 import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { pods } from "../../../api/kinds.ts";
+import { pollUntil } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { holdNewClients, removeHold, tryLockHold } from "../../../mysql/clients/hold.ts";
 import { readMemberFacts, type ViewMember } from "../../../mysql/queries.ts";
@@ -180,13 +181,10 @@ async function routeTo(
   await roles.pointServiceToPrimary(pod, viewId, signal, move);
   const service = identity.primaryService;
   if (skipsWait || service === undefined) return;
-  const deadline = clock.monotonic() + ROUTING_TIMEOUT_MS;
-  while (await readServerBehindService(options, service) !== member.uuid) {
-    if (clock.monotonic() >= deadline) {
-      return log.warn("the primary Service does not reach the member yet", { pod });
-    }
-    await clock.sleep(POLL_INTERVAL_MS, signal);
-  }
+  const poll = { clock, signal, intervalMs: POLL_INTERVAL_MS, timeoutMs: ROUTING_TIMEOUT_MS };
+  const isRouted = async () => await readServerBehindService(options, service) === member.uuid;
+  if (await pollUntil(isRouted, poll)) return;
+  log.warn("the primary Service does not reach the member yet", { pod });
 }
 
 // Returns the UUID of the server that the primary Service routes to; undefined if none answers.

@@ -8,7 +8,7 @@
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { DifferingServer } from "../../../api/cluster/verification.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type RunningServer } from "../facts.ts";
 import { podNameOf } from "./outage.ts";

@@ -2,8 +2,7 @@
 // and without applications finding other schemas, accounts or settings than at the source.
 
 import { shortHash } from "../../../base/hash.ts";
-import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
+import { subtractGtidSets, unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Difference } from "./differences.ts";
 import {
   foreignGtids,

@@ -1,7 +1,7 @@
 // Pure: decides how the primary of a standby keeps its channel from the source running.
 
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import { sameJson } from "../../../base/json.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Channel } from "../../../mysql/source/channel.ts";
 import { isSiteOpen } from "../../../mysql/source/site-record.ts";
 import {

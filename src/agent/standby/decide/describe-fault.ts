@@ -1,7 +1,10 @@
 // Pure: says what a recorded fault means, and which transactions a standby is known to lack.
 
-import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
+import {
+  describeGtidSet,
+  subtractGtidSets,
+  unionGtidSets,
+} from "../../../mysql/replication/gtid.ts";
 import type { SiteFault } from "../../../mysql/source/site-record.ts";
 import type { SiteFacts } from "./facts.ts";
 

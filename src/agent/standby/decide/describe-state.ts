@@ -1,7 +1,7 @@
 // Pure: derives the state of replication from the source, with the cause and the remedy.
 
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import type { ReplicaReport, ReplicaState } from "../../../api/agent/replica.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { isSiteOpen, type SiteFault } from "../../../mysql/source/site-record.ts";
 import { describeFault, describeUnreceived } from "./describe-fault.ts";
 import {

@@ -1,8 +1,11 @@
 // Pure: what the primary's agent knows about its site and the source, and the steps it can take.
 
 import type { ReplicaSpec } from "../../../api/cluster/replica-fields.ts";
-import { filterGtidsBySource, unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
+import {
+  filterGtidsBySource,
+  subtractGtidSets,
+  unionGtidSets,
+} from "../../../mysql/replication/gtid.ts";
 import type { Channel, ChannelAddress } from "../../../mysql/source/channel.ts";
 import type { SavedRelayLogs } from "../../../mysql/source/saved-relay-logs.ts";
 import {

@@ -5,8 +5,11 @@
 
 import { parseTime } from "../../../base/clock.ts";
 import { sameJson } from "../../../base/json.ts";
-import { filterGtidsBySource, unionGtidSets } from "../../../mysql/replication/gtid.ts";
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
+import {
+  filterGtidsBySource,
+  subtractGtidSets,
+  unionGtidSets,
+} from "../../../mysql/replication/gtid.ts";
 import {
   groupStartOf,
   isSiteOpen,

@@ -1,7 +1,7 @@
 // Pure: measures a standby's lag by GTID sets. MySQL's Seconds_Behind_Source is 0 whenever the relay
 // log is applied, even if the receiver is far behind or its connection is dead.
 
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Channel } from "../../../mysql/source/channel.ts";
 import { isChannelRunning, MAX_LAG_SECONDS } from "./facts.ts";
 

@@ -1,7 +1,7 @@
 // Pure: says at the active site why its standby would not have its writes after a disaster.
 
-import { subtractGtidSets } from "../../../mysql/replication/gtid-set.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { internalGtids, MAX_LAG_SECONDS, peerOf, type SiteFacts } from "./facts.ts";
 
 export type PeerLag = {

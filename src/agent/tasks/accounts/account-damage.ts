@@ -2,14 +2,16 @@
 // builds the warning messages for any difference. It does no I/O.
 
 import type { Finding } from "../../../api/agent/findings.ts";
+import { Secret } from "../../../base/secret.ts";
 import {
   type AccountDefinition,
   type AccountName,
   PRIVILEGES_ADDED_LATER,
   quoteAccount,
 } from "../../../mysql/accounts/accounts.ts";
-import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
-import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
+import { passwordMatchesHash, SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
+import { findMissingPrivileges, systemPolicyOf } from "../../../mysql/accounts/plan-account.ts";
+import type { FoundAccount } from "../../../mysql/accounts/read-accounts.ts";
 
 /**
  * How a MySQL account differs from its definition. "outdated" means that the account works, but an
@@ -17,27 +19,24 @@ import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
  */
 export type AccountProblemKind = "missing" | "locked" | "password" | "privileges" | "outdated";
 
-/** The privileges that root needs for scheduled events, backups and account repair. */
-const REQUIRED_ROOT_PRIVILEGES = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
-
 export function findAccount(
-  all: readonly StoredAccount[],
+  all: readonly (AccountName & FoundAccount)[],
   { host, user }: AccountName,
-): StoredAccount | undefined {
+): FoundAccount | undefined {
   return all.find((one) => one.user === user && one.host === host);
 }
 
 /** Returns the most serious difference from the wanted account; undefined if there is none. */
 export function findAccountProblemKind(
   wanted: AccountDefinition,
-  stored: StoredAccount | undefined,
-  hasPassword: (stored: StoredAccount) => boolean,
+  stored: FoundAccount | undefined,
+  passwords: readonly Secret[],
 ): AccountProblemKind | undefined {
   if (stored === undefined) return "missing";
-  if (stored.isLocked) return "locked";
-  if (!hasPassword(stored)) return "password";
-  const lacking = missingPrivileges(wanted, stored);
-  if (lacking.some((name) => !PRIVILEGES_ADDED_LATER.includes(name))) return "privileges";
+  if (stored.isLocked || stored.isExpired) return "locked";
+  if (!hasPassword(stored, passwords)) return "password";
+  const lacking = findMissingPrivileges(systemPolicyOf(wanted), stored);
+  if (lacking.some(([, name]) => !PRIVILEGES_ADDED_LATER.includes(name))) return "privileges";
   return lacking.length > 0 ? "outdated" : undefined;
 }
 
@@ -45,18 +44,29 @@ export function findAccountProblemKind(
  * Whether the account should be switched to the caching_sha2_password plugin now. False during a
  * password rotation, because changing the plugin would discard the previous password.
  */
-export function needsAuthPluginChange({ hashes, plugin }: StoredAccount): boolean {
-  return plugin !== SHA2_PLUGIN && hashes.length === 1;
+export function needsAuthPluginChange({ plugin, retainedHash }: FoundAccount): boolean {
+  return plugin !== SHA2_PLUGIN && retainedHash === undefined;
 }
 
-function missingPrivileges(wanted: AccountDefinition, stored: StoredAccount): string[] {
-  return wanted.grants.flatMap(({ privileges, schema }) => {
-    const needed = privileges.flatMap((name) => name === "ALL" ? REQUIRED_ROOT_PRIVILEGES : [name]);
-    if (wanted.grantOption) needed.push("GRANT OPTION");
-    const isHeld = (name: string): boolean =>
-      ["*", schema].some((level) => stored.privileges.get(level)?.has(name));
-    return needed.filter((name) => !isHeld(name));
-  });
+/** Each comparison takes 5,000 rounds of SHA-256. */
+const comparisons = new Map<string, boolean>();
+const MAX_CACHED_COMPARISONS = 32;
+
+/** A hash of an unknown format counts as correct. */
+export function hasPassword(
+  { hash, plugin, retainedHash = hash }: FoundAccount,
+  passwords: readonly Secret[],
+): boolean {
+  if (comparisons.size > MAX_CACHED_COMPARISONS) comparisons.clear();
+  return passwords.some((password) =>
+    [hash, retainedHash].some((one) => {
+      const key = JSON.stringify([plugin, one, password.reveal()]);
+      const matches = comparisons.get(key) ?? passwordMatchesHash(plugin, one, password.reveal()) ??
+        true;
+      comparisons.set(key, matches);
+      return matches;
+    })
+  );
 }
 
 const DAMAGE_DESCRIPTIONS: Readonly<Record<AccountProblemKind | "refused", string>> = {

@@ -9,6 +9,8 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { agentAccount, quoteAccount, ROOT_ACCOUNT } from "../../../mysql/accounts/accounts.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
+import { planAccount, systemPolicyOf } from "../../../mysql/accounts/plan-account.ts";
+import { readAccounts } from "../../../mysql/accounts/read-accounts.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   ACCESS_ERRORS,
@@ -19,13 +21,7 @@ import {
   sqlErrno,
 } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
-import {
-  grantPrivileges,
-  isLoggedInAs,
-  readAccounts,
-  repairAccount,
-  repairRootAccount,
-} from "../../../mysql/accounts/stored-accounts.ts";
+import { isLoggedInAs, repairRootAccount, runSteps } from "../../../mysql/accounts/repair.ts";
 import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
 import {
@@ -198,7 +194,10 @@ export class AccountRepairTask implements Task {
     // root's row in mysql.user is wrong. Test a root login, which uses the server's in-memory copy
     // of the account. A deliberate DROP USER or ALTER USER changes that copy too. So a successful
     // login means that only the table was overwritten (e.g. by a dump), and the agent repairs it.
-    const session = await this.#openRoot(round, JSON.stringify([root.damage, root.stored?.hashes]));
+    const session = await this.#openRoot(
+      round,
+      JSON.stringify([root.damage, root.stored?.hash, root.stored?.retainedHash]),
+    );
     if (session !== undefined) {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
       return { damaged: isOverwritten ? [...seen.problems] : without(root) };
@@ -243,7 +242,7 @@ export class AccountRepairTask implements Task {
         const all = await readAccounts(agent, [ROOT_ACCOUNT.user]);
         await repairRootAccount({ root, agent }, {
           hash: this.#hashOf(problem),
-          isMissing: problem.damage === "missing",
+          found: problem.stored,
           hasLocalhost: findAccount(all, { ...ROOT_ACCOUNT, host: "localhost" }) !== undefined,
           version: seen.member.version,
         });
@@ -269,13 +268,13 @@ export class AccountRepairTask implements Task {
     if (onPrimary.some(({ role }) => role === "agent")) return [];
     const repaired: AccountProblem[] = [];
     for (const problem of seen.problems) {
-      const { account, damage, role, stored } = problem;
+      const { damage, role, stored } = problem;
       const recovery = role === "recovery" ? onPrimary.find((one) => one.role === role) : undefined;
       const lacksGrants = role === "agent" && stored !== undefined &&
         !needsAuthPluginChange(stored) &&
         (damage === "outdated" || damage === "privileges");
       if (recovery !== undefined) await this.#repair(primary, recovery);
-      else if (lacksGrants) await grantPrivileges(primary, account);
+      else if (lacksGrants) await this.#repair(primary, problem);
       else continue;
       repaired.push(problem);
     }
@@ -286,9 +285,8 @@ export class AccountRepairTask implements Task {
     const { account, damage, role, stored } = problem;
     const keepsLogin = (damage === "outdated" || damage === "privileges") && stored !== undefined &&
       (role === "recovery" || !needsAuthPluginChange(stored));
-    if (keepsLogin) return await grantPrivileges(session, account);
-    const isMissing = damage === "missing";
-    await repairAccount(session, account, { hash: this.#hashOf(problem), isMissing });
+    const login = keepsLogin ? undefined : { hash: this.#hashOf(problem) };
+    await runSteps(session, planAccount(systemPolicyOf(account), stored, login));
   }
 
   #hashOf({ account, passwords: [password] }: AccountProblem): string {

@@ -1,9 +1,8 @@
 // Finds MySQL accounts that are missing, are locked, or have the wrong password or privileges.
 // Every member checks the agents' account. It also checks its own Group Replication recovery
-// account, because no other member knows that password. The primary also checks root and the
-// metrics exporter's account.
+// account, because no other member knows that password. The primary also checks root.
 
-import { AGENT_USER, EXPORTER_USER } from "../../../api/names.ts";
+import { AGENT_USER } from "../../../api/names.ts";
 import type { Secret } from "../../../base/secret.ts";
 import {
   type AccountDefinition,
@@ -11,11 +10,9 @@ import {
   recoveryAccount,
   ROOT_ACCOUNT,
 } from "../../../mysql/accounts/accounts.ts";
-import { exporterAccount } from "../../../mysql/accounts/exporter-account.ts";
-import { passwordMatchesHash } from "../../../mysql/accounts/password-hash.ts";
+import { type FoundAccount, readAccounts } from "../../../mysql/accounts/read-accounts.ts";
 import { type MemberFacts, readRecoveryChannelCredentials } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
-import { readAccounts, type StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import {
   type AccountProblemKind,
@@ -25,7 +22,7 @@ import {
 } from "./account-damage.ts";
 
 export type ExpectedAccount = {
-  readonly role: "agent" | "root" | "recovery" | "exporter";
+  readonly role: "agent" | "root" | "recovery";
   readonly account: AccountDefinition;
   /** The current password, followed by previous ones that are acceptable during a rotation. */
   readonly passwords: readonly [Secret, ...Secret[]];
@@ -33,27 +30,19 @@ export type ExpectedAccount = {
 
 export type AccountProblem = ExpectedAccount & {
   readonly damage: AccountProblemKind;
-  readonly stored: StoredAccount | undefined;
+  readonly stored: FoundAccount | undefined;
 };
 
 export type AccountProblemFinderOptions = {
   readonly login: () => Promise<Login>;
   readonly rootAccount: { readonly login: () => Promise<Login> };
-  /**
-   * Provides the metrics exporter's password. The password is undefined if the Cluster has no
-   * exporter, or the exporter's account is not set up yet.
-   */
-  readonly exporter: { readAppliedPassword(): Promise<Secret | undefined> };
 };
 
 const MEMBERS_BEFORE_8_3_SQL = "SELECT MEMBER_VERSION version FROM " +
   "performance_schema.replication_group_members WHERE MEMBER_VERSION REGEXP '^8[.][012][.]'";
-const MAX_CACHED_HASHES = 32;
 
 export class AccountProblemFinder {
   readonly #options: AccountProblemFinderOptions;
-  /** Caches password comparisons, because each one takes 5,000 rounds of SHA-256. */
-  readonly #matches = new Map<string, boolean>();
 
   constructor(options: AccountProblemFinderOptions) {
     this.#options = options;
@@ -69,7 +58,7 @@ export class AccountProblemFinder {
     member: MemberFacts,
     isStaying: boolean,
   ): Promise<ExpectedAccount[]> {
-    const { exporter, login, rootAccount } = this.#options;
+    const { login, rootAccount } = this.#options;
     const { others = [], password } = await login();
     // Require the privilege for GTID tags only if every member runs MySQL 8.3 or later. The GRANT
     // is replicated, and would stop the applier of an older member.
@@ -81,9 +70,6 @@ export class AccountProblemFinder {
     if (isCoordinatingPrimary(member)) {
       const root = await rootAccount.login();
       checks.push({ role: "root", account: ROOT_ACCOUNT, passwords: [root.password] });
-      const known = await exporter.readAppliedPassword();
-      const account = exporterAccount(EXPORTER_USER);
-      if (known !== undefined) checks.push({ role: "exporter", account, passwords: [known] });
     }
     // Skip the recovery account unless the group is stable. MySQL Shell replaces the recovery
     // accounts and their passwords while a member joins.
@@ -108,29 +94,15 @@ export class AccountProblemFinder {
       const found = findAccountProblemKind(
         check.account,
         stored,
-        (one) => this.#hasPassword(one, check),
+        check.passwords,
       );
-      // Only the agent's and the exporter's accounts are switched to another authentication plugin.
+      // Only the agents' account is switched to another authentication plugin.
       // The user may have chosen root's plugin for old clients, and MySQL Shell chooses the plugin
       // of a recovery account.
-      const managesPlugin = check.role === "agent" || check.role === "exporter";
+      const managesPlugin = check.role === "agent";
       const damage = found ??
         (managesPlugin && stored && needsAuthPluginChange(stored) ? "outdated" : undefined);
       return damage === undefined ? [] : [{ ...check, damage, stored }];
     });
-  }
-
-  #hasPassword({ hashes, plugin }: StoredAccount, { passwords }: ExpectedAccount): boolean {
-    if (this.#matches.size > MAX_CACHED_HASHES) this.#matches.clear();
-    return passwords.some((password) =>
-      hashes.some((hash) => {
-        const key = JSON.stringify([plugin, hash, password.reveal()]);
-        const matches = this.#matches.get(key) ??
-          passwordMatchesHash(plugin, hash, password.reveal());
-        // If the hash has an unknown format, assume that the password is correct.
-        this.#matches.set(key, matches ?? true);
-        return matches ?? true;
-      })
-    );
   }
 }

@@ -18,7 +18,7 @@ import {
 } from "../task.ts";
 import { applyApplications, type PassResult } from "./apply-applications.ts";
 import { type InitSqlOptions, InitSqlRunner } from "./init-sql.ts";
-import { OVERLAP_END } from "./plan-account.ts";
+import { OVERLAP_END } from "./plan-user.ts";
 import type { ApplicationReferences } from "./references.ts";
 
 type ApplicationSyncOptions = Omit<InitSqlOptions, "references"> & SiteRoleOption & {

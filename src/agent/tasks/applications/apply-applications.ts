@@ -12,19 +12,22 @@ import type {
 import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
+import type { PlannedStatement } from "../../../mysql/accounts/plan-account.ts";
 import {
   type FoundAccounts,
+  readApplicationAccounts,
+} from "../../../mysql/accounts/read-accounts.ts";
+import {
   type FoundDatabase,
   type NameRules,
-  readApplicationAccounts,
   readDatabases,
   readNameRules,
-} from "../../../mysql/applications/read-accounts.ts";
+} from "../../../mysql/databases.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import { siteRoleOf, type SiteRoleOption } from "../task.ts";
 import type { InitSqlRunner } from "./init-sql.ts";
-import { classifyAccountConflict, needsPassword, planAccount, planLocks } from "./plan-account.ts";
-import { planDatabase, type Step, storedName } from "./plan-database.ts";
+import { classifyAccountConflict, needsPassword, planLocks, planUser } from "./plan-user.ts";
+import { planDatabase, storedName } from "./plan-database.ts";
 import { type ApplicationReferences, EntryError } from "./references.ts";
 
 export type PassOptions = SiteRoleOption & {
@@ -121,7 +124,7 @@ class Pass {
     for (const wanted of users) {
       const found = server.accounts.get(wanted.name);
       const hash = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
-      await this.#run(wanted.uid, planAccount({ clusterUid, wanted, found, rules, hash }));
+      await this.#run(wanted.uid, planUser({ clusterUid, wanted, found, rules, hash }));
     }
     return this.#writes > writesBefore;
   }
@@ -141,7 +144,7 @@ class Pass {
       const found = server.accounts.get(wanted.name);
       this.#note(uid, classifyAccountConflict(wanted, server));
       const password = needsPassword(wanted, found) ? [{ what: "set the password" }] : [];
-      this.#expectNone(uid, [...password, ...planAccount({ clusterUid, wanted, found, rules })]);
+      this.#expectNone(uid, [...password, ...planUser({ clusterUid, wanted, found, rules })]);
       if (this.problems.has(uid) || wanted.drop || !wanted.secret || !found?.record) continue;
       await initSql.runOnce(session, wanted, found.record)
         .catch((error: unknown) => this.#fail(uid, "start the init SQL", error));
@@ -157,7 +160,7 @@ class Pass {
     }
   }
 
-  async #run(uid: string, steps: readonly Step[]): Promise<void> {
+  async #run(uid: string, steps: readonly PlannedStatement[]): Promise<void> {
     const { log, session } = this.#options;
     for (const { isOptional, sql, what } of steps) {
       try {
@@ -181,7 +184,7 @@ class Pass {
     this.#note(uid, { reason: "StatementFailed", message: `Cannot ${what}: ${cause}` });
   }
 
-  #expectNone(uid: string, [step]: readonly Pick<Step, "what">[]): void {
+  #expectNone(uid: string, [step]: readonly Pick<PlannedStatement, "what">[]): void {
     if (step === undefined) return;
     const message = `The change "${step.what}" did not take effect, or another client undid it`;
     this.#note(uid, { reason: "StatementFailed", message });

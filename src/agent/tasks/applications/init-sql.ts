@@ -6,7 +6,7 @@
 import type { WantedUser } from "../../../api/agent/applications.ts";
 import { describeError } from "../../../base/errors.ts";
 import { shortHash } from "../../../base/hash.ts";
-import type { AccountRecord } from "../../../mysql/applications/read-accounts.ts";
+import type { AccountRecord } from "../../../mysql/accounts/read-accounts.ts";
 import { fromBinaryText } from "../../../mysql/binary-text.ts";
 import { DumpError } from "../../../mysql/dump/error.ts";
 import { StatementReader } from "../../../mysql/dump/source/statement-reader.ts";
@@ -14,7 +14,7 @@ import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { siteRoleOf, type SiteRoleOption } from "../task.ts";
-import { renderRecordUpdate } from "./plan-account.ts";
+import { renderRecordUpdate } from "./plan-user.ts";
 import { type ApplicationReferences, EntryError } from "./references.ts";
 
 export type InitSqlOptions = ContextFields<"clock" | "log"> & SiteRoleOption & {

@@ -1,16 +1,9 @@
 // Pure: the statement that makes a database match its Database object.
 
 import type { WantedDatabase } from "../../../api/agent/applications.ts";
-import type { FoundDatabase, NameRules } from "../../../mysql/applications/read-accounts.ts";
+import type { PlannedStatement } from "../../../mysql/accounts/plan-account.ts";
+import type { FoundDatabase, NameRules } from "../../../mysql/databases.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
-
-/** One statement, and what it does in words that contain no secret. */
-export type Step = {
-  readonly sql: string;
-  readonly what: string;
-  /** If true, the later steps run even if this one fails. */
-  readonly isOptional?: boolean;
-};
 
 /** The name of a database or table as the server stores it. */
 export const storedName = (name: string, { isLowerCase }: NameRules): string =>
@@ -19,7 +12,10 @@ export const storedName = (name: string, { isLowerCase }: NameRules): string =>
 /** MySQL reports the alias utf8 as utf8mb3. */
 const canonical = (name: string): string => name.toLowerCase().replace(/^utf8(?=_|$)/, "utf8mb3");
 
-export function planDatabase(wanted: WantedDatabase, found: FoundDatabase | undefined): Step[] {
+export function planDatabase(
+  wanted: WantedDatabase,
+  found: FoundDatabase | undefined,
+): PlannedStatement[] {
   const database = `DATABASE ${quoteIdentifier(wanted.name)}`;
   if (wanted.drop) return found ? [{ sql: `DROP ${database}`, what: "drop the database" }] : [];
   const { characterSet, collation } = wanted;

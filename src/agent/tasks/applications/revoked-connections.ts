@@ -5,8 +5,8 @@
 import {
   type FoundAccount,
   readApplicationAccounts,
-} from "../../../mysql/applications/read-accounts.ts";
-import { killConnection } from "../../../mysql/clients/activity.ts";
+} from "../../../mysql/accounts/read-accounts.ts";
+import { closeClients, type ListedClient } from "../../../mysql/clients/connections.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
@@ -14,10 +14,6 @@ import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type Accounts = ReadonlyMap<string, Pick<FoundAccount, "isLocked" | "privileges" | "record">>;
 type Options = ContextFields<"log"> & { readonly local: Pick<LocalServerObserver, "withSession"> };
-
-const CONNECTIONS_SQL = `
-  SELECT PROCESSLIST_ID id, PROCESSLIST_USER user FROM performance_schema.threads
-   WHERE CONNECTION_TYPE IS NOT NULL AND CONNECTION_TYPE <> 'Socket'`;
 
 /** Pure: the names of the accounts whose connections must be closed. */
 export function decideRevokedAccounts(before: Accounts, now: Accounts): Set<string> {
@@ -61,10 +57,10 @@ export class RevokedConnectionCloser implements Task {
   async #close(session: Session): Promise<void> {
     const { accounts, otherHosts } = await readApplicationAccounts(session);
     const revoked = decideRevokedAccounts(this.#accounts, accounts);
-    for (const { id, user } of revoked.size === 0 ? [] : await session.query(CONNECTIONS_SQL)) {
-      // A connection does not show which of two accounts with the same name it uses.
-      if (!revoked.has(String(user)) || otherHosts.has(String(user))) continue;
-      await killConnection(session, Number(id));
+    // A connection does not show which of two accounts with the same name it uses.
+    const isRevoked = ({ isRemote, user }: ListedClient): boolean =>
+      isRemote && revoked.has(user) && !otherHosts.has(user);
+    for (const { id, user } of revoked.size === 0 ? [] : await closeClients(session, isRevoked)) {
       this.#options.log.info("closed a connection of a locked or restricted account", { user, id });
     }
     this.#accounts = accounts;

@@ -10,7 +10,7 @@ import {
   parseArchivePosition,
   parseBackupCatalogEntry,
 } from "../../../api/backup/log-archive.ts";
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import { listObjectKeys, requestEach } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { BinlogArchiveLocation } from "./archive-writer.ts";

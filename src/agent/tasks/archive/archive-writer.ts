@@ -26,7 +26,7 @@ import {
   readPreviousGtids,
 } from "../../../mysql/binlog/binary-logs.ts";
 import { BINLOG_MAGIC_NUMBER } from "../../../mysql/binlog/file.ts";
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import { type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";

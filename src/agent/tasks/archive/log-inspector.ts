@@ -14,7 +14,7 @@ import {
   REPLAY_OBSTACLES,
 } from "../../../mysql/binlog/replay-obstacles.ts";
 import { isTimeout } from "../../../mysql/dictionary/pace.ts";
-import { formatGtid, GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import { formatGtid, GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";

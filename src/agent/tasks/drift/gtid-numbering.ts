@@ -20,7 +20,7 @@ import { readBinlogPosition, readExecutedGtids } from "../../../mysql/binlog/bin
 import { commitProbeTransaction, findProbeTransactionGtid } from "../../../mysql/binlog/probe.ts";
 import { type MemberFacts, readMemberFacts, type ViewMember } from "../../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
-import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
+import { formatGtid, type Gtid } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import {

@@ -7,8 +7,8 @@
 
 import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { type DataFacts, readGtidsAndMetadata } from "../../../mysql/queries.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";

@@ -17,8 +17,8 @@ import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { mayTakeSettingsLive, RESTARTED_AT_ANNOTATION } from "../model/live-settings.ts";
 import { describePodProblem } from "../../pod-problem.ts";
+import { classifyPodChange } from "./in-place/pod-change.ts";
 import { isServerResizing } from "./in-place/resize-memory.ts";
-import { canBeResizedInPlace } from "./in-place/resize-resources.ts";
 import { checkNodeCapacity } from "./node-capacity.ts";
 import {
   changePreventsRejoin,
@@ -156,17 +156,13 @@ export function reasonToRestart(
 ): string | undefined {
   const own = annotationsOf(pod);
   const wanted = annotationsOf(spec.template);
-  const podHash = own[POD_SPEC_HASH_ANNOTATION];
-  if (podHash === undefined) return undefined;
+  if (pod === undefined || own[POD_SPEC_HASH_ANNOTATION] === undefined) return undefined;
   const refused = report?.liveSettings === "impossible"
     ? report.needRestart?.filter(isAppliedByRestart) ?? []
     : [];
   if (refused.length > 0) return `${refused.join(", ")} cannot be set while mysqld runs`;
-  const isOutdated = wanted[POD_SPEC_HASH_ANNOTATION] !== undefined &&
-    wanted[POD_SPEC_HASH_ANNOTATION] !== podHash;
-  if (isOutdated && !(pod && canBeResizedInPlace(pod, spec.template))) {
-    return "its Pod spec was changed";
-  }
+  const change = classifyPodChange(pod, spec.template);
+  if (change === "settings" || change === "restart") return "its Pod spec was changed";
   if (wanted[RESTARTED_AT_ANNOTATION] !== own[RESTARTED_AT_ANNOTATION]) {
     return "a restart was requested";
   }

@@ -12,9 +12,8 @@ import {
   VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../model/server-settings.ts";
 import { deriveInstances } from "../model/instances.ts";
-import { differsAtMostInSettings } from "../model/live-settings.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
-import { canBeResizedInPlace, hasOutdatedHash } from "../operations/in-place/resize-resources.ts";
+import { classifyPodChange } from "../operations/in-place/pod-change.ts";
 import { differsFromPodTemplate } from "../operations/replace-stuck-pods.ts";
 import type { Rollout } from "../operations/rolling-restart.ts";
 
@@ -62,9 +61,8 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
 function describeTemplateChange(pod: Pod, snapshot: ClusterSnapshot): string[] {
   const template = ownedStatefulSet(snapshot)?.spec.template;
   if (template === undefined || !differsFromPodTemplate(pod, snapshot)) return [];
-  if (!hasOutdatedHash(pod, template)) return ["the Pod template"];
-  if (canBeResizedInPlace(pod, template)) return [];
-  return [differsAtMostInSettings(pod, template) ? "spec.mysqld" : "the Pod template"];
+  const change = classifyPodChange(pod, template);
+  return change === "resize" ? [] : [change === "settings" ? "spec.mysqld" : "the Pod template"];
 }
 
 /**

@@ -4,9 +4,10 @@
 // Stalled. At most one of them is True; if neither is, the tools use Ready.
 
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
-import { APPLY_SETTINGS_ANNOTATION, POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
+import { APPLY_SETTINGS_ANNOTATION } from "../../../api/labels.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
 import { deriveInstances, type Instance } from "../model/instances.ts";
+import { classifyPodChange } from "../operations/in-place/pod-change.ts";
 import { isServerResizing } from "../operations/in-place/resize-memory.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
@@ -64,11 +65,8 @@ export function describeUpdateInProgress(
 }
 
 function describeResize(snapshot: ClusterSnapshot): string | undefined {
-  const wanted = ownedStatefulSet(snapshot)?.spec.template.metadata?.annotations
-    ?.[POD_SPEC_HASH_ANNOTATION];
-  const resized = snapshot.pods.filter(({ metadata }) =>
-    wanted !== undefined && (metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
-  );
+  const template = ownedStatefulSet(snapshot)?.spec.template;
+  const resized = snapshot.pods.filter((pod) => classifyPodChange(pod, template) !== "none");
   const names = resized.map(({ metadata }) => metadata.name).join(", ");
   // Naming this step also changes the Cluster, which makes the agent read its Pod without delay.
   // InnoDB cannot cancel a resize, so one can still be running after the change was reverted.
@@ -107,11 +105,9 @@ export function describeOutdatedPods(
   { pods }: ClusterSnapshot,
   { effective }: ClusterPlan,
 ): string[] {
-  const wanted = effective?.statefulSet.spec.template.metadata?.annotations
-    ?.[POD_SPEC_HASH_ANNOTATION];
-  const names = pods.filter(({ metadata: { annotations, deletionTimestamp } }) =>
-    deletionTimestamp === undefined &&
-    (annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted
+  const template = effective?.statefulSet.spec.template;
+  const names = pods.filter((pod) =>
+    pod.metadata.deletionTimestamp === undefined && classifyPodChange(pod, template) !== "none"
   ).map(({ metadata }) => metadata.name).sort();
   return names.length === 0 ? [] : [`The changed spec is not yet applied to ${names.join(", ")}`];
 }

@@ -5,6 +5,7 @@
 // If the server generated the key, it would replicate the table as SHOW CREATE TABLE shows it. The
 // other members would then get "?" for an emoji in an ENUM.
 
+import { WARNING_TAG } from "../error.ts";
 import { NAME, pattern, type SqlText } from "../sql-text.ts";
 import { COLUMN_CLAUSE, columnOf, listAfter, type TableParts } from "../syntax.ts";
 import type { Reporter } from "./report.ts";
@@ -39,7 +40,7 @@ export function decideKeys(
   if (counter && !keys.some(({ parts: [first] }) => first && nameOf(first) === nameOf(counter))) {
     added.push(`KEY (${columnOf(counter)?.text})`);
     reporter.note(
-      `Warning: added an index on the AUTO_INCREMENT column of ${table}, which now counts ` +
+      `${WARNING_TAG}added an index on the AUTO_INCREMENT column of ${table}, which now counts ` +
         "through the whole table instead of each group of rows",
     );
   }

@@ -1,5 +1,6 @@
 // Pure: adapts the DEFINER of a view or stored program, and the status of an event.
 
+import { WARNING_TAG } from "../error.ts";
 import { NAME, pattern, quoteName, type SqlText } from "../sql-text.ts";
 import type { Reporter } from "./report.ts";
 
@@ -23,7 +24,9 @@ export function rewriteDefiner(
     const account = `${user?.name}@${host?.name.toLowerCase() ?? "%"}`;
     if (accounts.has(account)) return undefined;
     if (missing === "keep") {
-      note(`Warning: the DEFINER ${account} does not exist; its objects fail until you create it`);
+      note(
+        `${WARNING_TAG}the DEFINER ${account} does not exist; its objects fail until you create it`,
+      );
     } else if (missing === "refuse") {
       refuse(`The DEFINER ${account} does not exist; create it, or name another with --definer`);
     } else {

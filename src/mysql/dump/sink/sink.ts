@@ -3,7 +3,7 @@
 import { type Session, sqlErrno } from "../../session.ts";
 import type { CheckedDump } from "../check/check.ts";
 import { buildChecksumQuery, STAGING_TABLE } from "../checksum.ts";
-import { DumpError } from "../error.ts";
+import { DumpError, WARNING_TAG } from "../error.ts";
 import {
   ADDED_KEY_NAMES,
   conflictsWithAddedKey,
@@ -132,7 +132,7 @@ export class Sink {
 
   #reportChange(change: string, place: string): void {
     if (this.#options.isStrict) throw new DumpError(`${change}, which --strict forbids`, place);
-    if (!isInvalidText(change)) return this.#notes.add(`Warning: ${change}`, place);
+    if (!isInvalidText(change)) return this.#notes.add(`${WARNING_TAG}${change}`, place);
     this.#failures.add(`Check that the file's encoding matches its SET NAMES: ${change}`, place);
   }
 

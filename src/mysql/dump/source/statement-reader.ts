@@ -2,7 +2,7 @@
 // copies of the longest statement, whatever the size of the script.
 
 import { fromBinaryText } from "../../binary-text.ts";
-import { DumpError } from "../error.ts";
+import { DumpError, WARNING_TAG } from "../error.ts";
 import { findSpanEnd, unquote, VERSION_MARKER } from "../lexer.ts";
 import { SqlText } from "../sql-text.ts";
 import { DialectTracker } from "./dialect-tracker.ts";
@@ -33,7 +33,8 @@ const CLIENT_COMMAND = new RegExp(
 const HIDDEN_END = /^((?:--|#).*) \*\/ ?;;\r?$/;
 /** In these files, a semicolon inside a stored program is followed by a space. */
 const MYDUMPER_PROGRAMS = /-schema-(post|triggers)\.sql\b/;
-const UNTERMINATED_NOTE = "Warning: the last statement has no delimiter, so the file may be cut";
+const UNTERMINATED_NOTE =
+  `${WARNING_TAG}the last statement has no delimiter, so the file may be cut`;
 
 export class StatementReader {
   readonly #prefix: string;

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { BinaryLogTransactionCollector } from "../../../../src/backup/point-in-time/log-content.ts";
-import { GtidSet } from "../../../../src/mysql/replication/gtid-set.ts";
+import { GtidSet } from "../../../../src/mysql/replication/gtid.ts";
 import { Chance } from "../../../model/random.ts";
 import { buildLog, UUID, type Written } from "../binlog-builder.ts";
 

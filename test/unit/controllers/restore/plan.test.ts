@@ -1,6 +1,7 @@
 // What a reconcile of a Restore does in each situation, and the Job that it creates.
 
 import t from "tap";
+import { renderJobResult } from "../../../../src/api/backup/job-result.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
 import { isFinishedOrDeleting } from "../../../../src/controllers/jobs/job-controller.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
@@ -187,5 +188,8 @@ t.test("the notes of a load are in the message, and a warning sets its condition
       0,
     );
   t.strictSame(plan("Kept a."), { reason: "Loaded", message: "The dump is fully loaded. Kept a" });
-  t.match(plan("Warning: b.\nKept a."), { hasWarning: true, message: /Warning: b\. Kept a$/ });
+  t.match(plan(renderJobResult({ data: "changed", hasWarning: true }, "Warning: b.\nKept a.")), {
+    hasWarning: true,
+    message: /Warning: b\. Kept a$/,
+  });
 });

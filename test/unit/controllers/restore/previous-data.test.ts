@@ -1,8 +1,8 @@
 // An in-place Restore keeps the previous data until a server has run on the backup, and reports the state of both.
 
 import t from "tap";
+import { PREVIOUS_DATA_DELETED_MESSAGE } from "../../../../src/api/backup/job-result.ts";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
-import { PREVIOUS_DATA_DELETED_MESSAGE } from "../../../../src/api/backup/restore.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";

@@ -193,7 +193,7 @@ function hasKubeletSeenCurrentSpec({ metadata: { generation = 0 }, status = {} }
   return observedGeneration >= generation;
 }
 
-export function hasOutdatedHash({ metadata }: Pod, template: Template): boolean {
+function hasOutdatedHash({ metadata }: Pod, template: Template): boolean {
   return metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] !==
     template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION];
 }

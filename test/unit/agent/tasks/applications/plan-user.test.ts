@@ -3,12 +3,9 @@
 
 import t from "tap";
 import { buildReport } from "../../../../../src/agent/tasks/applications/application-sync.ts";
-import {
-  OVERLAP_END,
-  planAccount,
-} from "../../../../../src/agent/tasks/applications/plan-account.ts";
+import { OVERLAP_END, planUser } from "../../../../../src/agent/tasks/applications/plan-user.ts";
 import { shortHash } from "../../../../../src/base/hash.ts";
-import type { FoundAccount } from "../../../../../src/mysql/applications/read-accounts.ts";
+import type { FoundAccount } from "../../../../../src/mysql/accounts/read-accounts.ts";
 import { wantedUser } from "./builders.ts";
 
 const wanted = wantedUser("a", "1");
@@ -26,7 +23,7 @@ const FOUND: FoundAccount = {
 };
 const rules = { isLowerCase: false, hasWildcards: true };
 
-t.test("planAccount() replaces, retains or discards a password as the account requires", async (t) => {
+t.test("planUser() replaces, retains or discards a password as the account requires", async (t) => {
   const [SET, KEEP] = ["set the password", "set the password and keep the old one"];
   const rows: [Partial<FoundAccount>, string | undefined, string[]][] = [
     [{}, undefined, []],
@@ -44,7 +41,7 @@ t.test("planAccount() replaces, retains or discards a password as the account re
     [{ record: undefined }, "new", []],
   ];
   for (const [found, hash, expected] of rows) {
-    const steps = planAccount({
+    const steps = planUser({
       clusterUid: "c",
       wanted,
       found: { ...FOUND, ...found },
@@ -59,7 +56,7 @@ t.test("planAccount() replaces, retains or discards a password as the account re
 t.test("a grant names the database as the server stores it", async (t) => {
   const grants = [{ database: "My_Db", privileges: ["SELECT" as const] }];
   const grantWith = (more: object) =>
-    planAccount({
+    planUser({
       clusterUid: "c",
       wanted: { ...wanted, grants },
       found: FOUND,

@@ -1,5 +1,4 @@
-// Pure: the statements that make an account match its User. They contain password hashes, but never
-// passwords. Each statement leaves a state from which the next plan can continue.
+// Pure: the account policy of a User, and which accounts a User owns.
 
 import type {
   ApplicationProblem,
@@ -14,17 +13,25 @@ import {
 import type { UserGrant } from "../../../api/application/user.ts";
 import { shortHash } from "../../../base/hash.ts";
 import { sameJson } from "../../../base/json.ts";
-import { identifiedAs, quoteSql } from "../../../mysql/accounts/accounts.ts";
+import { quoteSql } from "../../../mysql/accounts/accounts.ts";
 import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
+import {
+  type AccountPolicy,
+  type LoginChange,
+  planAccount,
+  planDrop,
+  type PlannedStatement,
+  type Privilege,
+} from "../../../mysql/accounts/plan-account.ts";
 import {
   ACCOUNT_ATTRIBUTE,
   type AccountRecord,
   type FoundAccount,
   type FoundAccounts,
-  type NameRules,
-} from "../../../mysql/applications/read-accounts.ts";
+} from "../../../mysql/accounts/read-accounts.ts";
+import type { NameRules } from "../../../mysql/databases.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
-import { type Step, storedName } from "./plan-database.ts";
+import { storedName } from "./plan-database.ts";
 
 export type AccountPlanInput = {
   readonly clusterUid: string;
@@ -65,20 +72,29 @@ export function needsPassword(wanted: WantedUser, found: FoundAccount | undefine
     found.record?.owner !== wanted.uid || found.record.secret !== secretVersionOf(wanted);
 }
 
-export function planAccount(input: AccountPlanInput): Step[] {
-  const { found, hash, wanted } = input;
+export function planUser(input: AccountPlanInput): PlannedStatement[] {
+  const { found, hash, rules, wanted } = input;
   const isOwn = found?.record?.owner === wanted.uid;
-  const account = accountOf(wanted.name);
-  if (wanted.drop) return isOwn ? [{ sql: `DROP USER ${account}`, what: "drop the account" }] : [];
+  const policy: AccountPolicy = {
+    user: wanted.name,
+    host: "%",
+    options: settingClauses(wanted, recordOf(input)).join(" "),
+    privileges: wanted.grants.flatMap((grant) => privilegesOf(grant, rules)),
+    grantOption: false,
+    isExact: true,
+  };
+  if (wanted.drop) return isOwn ? planDrop(policy) : [];
   // An account is neither created nor taken over until its password is known.
   if (isForeignAccount(wanted, found) || !isOwn && hash === undefined) return [];
-  if (found === undefined) {
-    const clauses = [identifiedAs(hash ?? ""), ...settingClauses(wanted, recordOf(input))];
-    const sql = `CREATE USER ${account} ${clauses.join(" ")}`;
-    return [{ sql, what: "create the account" }, ...planPrivileges(input)];
-  }
-  // Revoke first, so that a new password never opens the privileges of an adopted account.
-  return [...planPrivileges(input), ...planSettings(input, found), ...planOverlapEnd(input, found)];
+  if (found === undefined) return planAccount(policy, found, { hash });
+  const login = decideLogin(input, found);
+  // The secondary password of a previous owner must not become usable again.
+  const isTakenOver = !isOwn && login?.hash !== undefined && found.overlapSeconds !== undefined;
+  return [
+    ...isTakenOver ? [discardStep(wanted)] : [],
+    ...planAccount(policy, found, login),
+    ...planOverlapEnd(input, found),
+  ];
 }
 
 function recordOf({ clusterUid, found, hash, wanted }: AccountPlanInput): AccountRecord {
@@ -109,42 +125,39 @@ function keepsOldPassword(
   return adopt && !found.isLocked && !isManagedBy(clusterUid, found);
 }
 
-function planSettings(input: AccountPlanInput, found: FoundAccount): Step[] {
+function decideLogin(input: AccountPlanInput, found: FoundAccount): LoginChange | undefined {
   const { hash, wanted } = input;
   const record = recordOf(input);
-  const alter = `ALTER USER ${accountOf(wanted.name)}`;
-  const settings = settingClauses(wanted, record).join(" ");
   // An expired password stays expired until it is set again.
   const isCurrent = hash === found.hash && found.plugin === SHA2_PLUGIN && !found.isExpired;
   if (hash !== undefined && !isCurrent) {
-    const retain = keepsOldPassword(input, found) ? " RETAIN CURRENT PASSWORD" : "";
-    const sql = `${alter} ${identifiedAs(hash)}${retain} ${settings}`;
-    // The secondary password of a previous owner must not become usable again.
-    const isTakenOver = found.record?.owner !== wanted.uid && found.overlapSeconds !== undefined;
-    return [...isTakenOver ? [discardStep(wanted)] : [], { sql, what: "set the password" }];
+    return { hash, keepsOldPassword: keepsOldPassword(input, found) };
   }
   const isAsWanted = !found.isLocked && !found.hasOtherLimits && sameJson(record, found.record) &&
     found.sslType === (wanted.requireTls ? "ANY" : "") &&
     found.maxConnections === wanted.maxConnections &&
     found.maxQueriesPerHour === wanted.maxQueriesPerHour;
-  return isAsWanted ? [] : [{ sql: `${alter} ${settings}`, what: "set the account's options" }];
+  return isAsWanted ? undefined : {};
 }
 
 export const OVERLAP_END = "discard the previous password";
 
-const discardStep = ({ name }: WantedUser): Step => ({
+const discardStep = ({ name }: WantedUser): PlannedStatement => ({
   sql: `ALTER USER ${accountOf(name)} DISCARD OLD PASSWORD`,
   what: OVERLAP_END,
 });
 
-function planOverlapEnd({ hash, wanted }: AccountPlanInput, found: FoundAccount): Step[] {
+function planOverlapEnd(
+  { hash, wanted }: AccountPlanInput,
+  found: FoundAccount,
+): PlannedStatement[] {
   const isOver = (found.overlapSeconds ?? -1) >= wanted.passwordOverlapMinutes * 60;
   // If the password changes now, a new overlap may begin.
   return isOver && (hash ?? found.hash) === found.hash ? [discardStep(wanted)] : [];
 }
 
 /** The privileges of one grant, as pairs of a scope and a privilege. */
-function privilegesOf(grant: UserGrant, rules: NameRules): [string, string][] {
+function privilegesOf(grant: UserGrant, rules: NameRules): Privilege[] {
   const { access, privileges = [], table } = grant;
   const database = storedName(grant.database, rules);
   const pattern = rules.hasWildcards ? database.replace(/[_%]/g, "\\$&") : database;
@@ -156,35 +169,16 @@ function privilegesOf(grant: UserGrant, rules: NameRules): [string, string][] {
   const names: readonly string[] = access === undefined ? privileges : ACCESS_LEVELS[access];
   const global = access === "ChangeCapture" ? CHANGE_CAPTURE_PRIVILEGES : [];
   return [
-    ...names.filter(fitsScope).map((name): [string, string] => [scope, name]),
-    ...global.map((name): [string, string] => ["*.*", name]),
+    ...names.filter(fitsScope).map((name): Privilege => [scope, name]),
+    ...global.map((name): Privilege => ["*.*", name]),
   ];
-}
-
-function planPrivileges({ found, rules, wanted }: AccountPlanInput): Step[] {
-  const account = accountOf(wanted.name);
-  const held = found?.privileges ?? new Set<string>();
-  const pairs = wanted.grants.flatMap((grant) => privilegesOf(grant, rules));
-  const all = new Map(pairs.map(([scope, name]) => [`${name} ON ${scope}`, { scope, name }]));
-  const missing = [...all].filter(([key]) => !held.has(key)).map(([, privilege]) => privilege);
-  // A grant on a table that does not exist yet fails, and must not hold up the other changes.
-  const grants = [...Map.groupBy(missing, ({ scope }) => scope)].map(([scope, group]) => {
-    const list = `${group.map(({ name }) => name).join(", ")} ON ${scope}`;
-    return { sql: `GRANT ${list} TO ${account}`, what: `grant ${list}`, isOptional: true };
-  });
-  // IF EXISTS is needed because revoking a table's privilege also revokes it from the columns.
-  const revocations = [...held].filter((key) => !all.has(key)).map((key) => ({
-    sql: `REVOKE IF EXISTS ${key} FROM ${account}`,
-    what: `revoke ${key}`,
-  }));
-  return [...grants, ...revocations];
 }
 
 /** Locks the accounts whose User has been deleted. */
 export function planLocks(
   { clusterUid, users }: WantedApplications,
   { accounts }: FoundAccounts,
-): Step[] {
+): PlannedStatement[] {
   const owners = new Map(users.map(({ name, uid }) => [name, uid]));
   return [...accounts]
     .filter(([name, found]) =>

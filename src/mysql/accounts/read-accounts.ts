@@ -1,9 +1,11 @@
-// Reads the server's accounts and databases, for comparison with a Cluster's Users and Databases.
+// Reads accounts from the grant tables. A dump can overwrite these tables while the server keeps
+// using its cached accounts, so neither a login nor information_schema would show that damage.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
 import { quoteIdentifier } from "../quote.ts";
 import type { Row, Session } from "../session.ts";
+import type { AccountName } from "./accounts.ts";
 
 /** The key of our record in an account's ATTRIBUTE. It replicates, and backups contain it. */
 export const ACCOUNT_ATTRIBUTE = "mysql.oracle.com/user";
@@ -28,6 +30,8 @@ export type FoundAccount = {
   readonly record: AccountRecord | undefined;
   readonly plugin: string;
   readonly hash: string;
+  /** The hash of the secondary password, during a rotation. */
+  readonly retainedHash?: string | undefined;
   readonly isLocked: boolean;
   readonly isExpired: boolean;
   /** True if the account has a password lifetime, a lockout or a limit that no User can ask for. */
@@ -49,15 +53,11 @@ export type FoundAccounts = {
   readonly otherHosts: ReadonlyMap<string, string>;
 };
 
-export type FoundDatabase = { readonly characterSet: string; readonly collation: string };
-
-/** The server variables that decide how names are compared. */
-export type NameRules = { readonly isLowerCase: boolean; readonly hasWildcards: boolean };
-
 const LOCAL_HOSTS = ["localhost", "127.0.0.1", "::1"];
 
 const ACCOUNTS_SQL = `
   SELECT CONVERT(User USING utf8mb4) name, Host host, plugin, HEX(authentication_string) hash,
+    HEX(User_attributes->>'$.additional_password') retained,
          account_locked = 'Y' locked, password_expired = 'Y' expired,
          NOT password_lifetime <=> 0 OR max_updates > 0 OR max_connections > 0
            OR User_attributes->>'$.Password_locking.failed_login_attempts' > 0 limited,
@@ -67,16 +67,25 @@ const ACCOUNTS_SQL = `
             UNIX_TIMESTAMP() - UNIX_TIMESTAMP(password_last_changed), NULL) overlap
     FROM mysql.user`;
 
-const GRANTEE = `CONCAT('''', User, '''@''', Host, '''') grantee`;
+const GRANTEE = "CONVERT(User USING utf8mb4) name, Host host";
 /** The privilege columns of mysql.db, without their suffix. */
 const DATABASE_COLUMNS = (
   "Select Insert Update Delete Create Drop Grant References Index Alter Create_tmp_table " +
   "Lock_tables Create_view Show_view Create_routine Alter_routine Execute Event Trigger"
 ).split(" ");
-const DATABASE_PRIVILEGES_SQL = DATABASE_COLUMNS.map((column) => {
-  const privilege = column.replace("tmp_table", "temporary_tables").replaceAll("_", " ");
-  return `IF(${column}_priv = 'Y', '${privilege}', NULL)`;
-}).join(", ");
+/** mysql.user also has these. */
+const GLOBAL_COLUMNS =
+  ("Reload Shutdown Process File Show_db Super Repl_slave Repl_client Create_user " +
+    "Create_tablespace Create_role Drop_role").split(" ");
+
+function listPrivilegesSql(columns: readonly string[]): string {
+  const items = columns.map((column) => {
+    const privilege = column.replace("tmp_table", "temporary_tables").replace("_db", "_databases")
+      .replace("Repl_", "Replication_").replaceAll("_", " ");
+    return `IF(${column}_priv = 'Y', '${privilege}', NULL)`;
+  });
+  return `CONCAT_WS(',', ${items.join(", ")}) list`;
+}
 
 /** Expands a row with a list of privileges on `scope`. */
 const onScope = ({ grantable, list }: Row, scope: string): string[] =>
@@ -89,21 +98,26 @@ const accountOf = ({ a, b }: Row): string => `${quoteIdentifier(a)}@${quoteIdent
 /** Every place where MySQL keeps privileges, with a function that spells a row's privileges. */
 const PRIVILEGE_SOURCES: readonly (readonly [string, (row: Row) => string[]])[] = [
   [
-    `SELECT GRANTEE grantee, GROUP_CONCAT(PRIVILEGE_TYPE) list, MAX(IS_GRANTABLE) = 'YES' grantable
-       FROM information_schema.USER_PRIVILEGES GROUP BY BINARY GRANTEE`,
+    `SELECT ${GRANTEE}, ${
+      listPrivilegesSql([...DATABASE_COLUMNS, ...GLOBAL_COLUMNS])
+    } FROM mysql.user`,
     (row) => onScope(row, "*.*"),
   ],
   [
-    // SCHEMA_PRIVILEGES has a row for each privilege, which is slow with hundreds of accounts.
-    `SELECT ${GRANTEE}, CONCAT_WS(',', ${DATABASE_PRIVILEGES_SQL}) list, Db a FROM mysql.db`,
+    `SELECT ${GRANTEE}, GROUP_CONCAT(PRIV) list, MAX(WITH_GRANT_OPTION = 'Y') grantable
+     FROM mysql.global_grants GROUP BY User, Host`,
+    (row) => onScope(row, "*.*"),
+  ],
+  [
+    `SELECT ${GRANTEE}, ${listPrivilegesSql(DATABASE_COLUMNS)}, Db a FROM mysql.db`,
     (row) => onScope(row, `${quoteIdentifier(row.a)}.*`),
   ],
   [
-    `SELECT GRANTEE grantee, PRIVILEGE_TYPE privilege, TABLE_SCHEMA a, TABLE_NAME b, COLUMN_NAME c
-       FROM information_schema.COLUMN_PRIVILEGES`,
-    ({ a, b, c, privilege }) => [
-      `${privilege} (${quoteIdentifier(c)}) ON ${quoteIdentifier(a, b)}`,
-    ],
+    `SELECT ${GRANTEE}, Column_priv list, Db a, Table_name b, Column_name c FROM mysql.columns_priv`,
+    (row) =>
+      onScope(row, quoteIdentifier(row.a, row.b)).map((one) =>
+        one.replace(" ", () => ` (${quoteIdentifier(row.c)}) `)
+      ),
   ],
   [
     `SELECT ${GRANTEE}, Table_priv list, Db a, Table_name b FROM mysql.tables_priv`,
@@ -125,52 +139,85 @@ const PRIVILEGE_SOURCES: readonly (readonly [string, (row: Row) => string[]])[] 
   ],
 ];
 
-/** Restricts a query to rows whose `column` has the bytes of a value. Each value gets a placeholder. */
-function restrict(sql: string, column: string, values: readonly string[] | undefined): string {
-  if (values === undefined) return sql;
-  const list = values.map(() => "?").join(", ");
-  return `SELECT * FROM (${sql}) found WHERE CAST(${column} AS BINARY) IN (${list || "NULL"})`;
+/** Runs a query for the given user names, compared as bytes, or for all. */
+function queryFor(
+  session: Session,
+  sql: string,
+  names: readonly string[] | undefined,
+): Promise<Row[]> {
+  if (names === undefined) return session.query(sql);
+  const list = names.map(() => "?").join(", ") || "NULL";
+  return session.query(
+    `SELECT * FROM (${sql}) found WHERE CAST(name AS BINARY) IN (${list})`,
+    names,
+  );
 }
 
-const granteeOf = (name: string): string => `'${name}'@'%'`;
+const keyOf = ({ host, name }: Row): string => `'${name}'@'${host}'`;
 
-/** Reads the privileges and roles of `grantees` or of all, keyed by 'user'@'host'. @throws SqlError */
+/** Reads privileges and roles, keyed by 'user'@'host'. @throws SqlError */
 export async function readPrivileges(
   session: Session,
-  grantees?: readonly string[],
+  names?: readonly string[],
 ): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const privileges = new Map<string, Set<string>>();
   for (const [sql, spell] of PRIVILEGE_SOURCES) {
-    for (const row of await session.query(restrict(sql, "grantee", grantees), grantees)) {
-      const held = privileges.get(String(row.grantee)) ?? new Set();
-      for (const privilege of spell(row)) held.add(privilege);
-      privileges.set(String(row.grantee), held);
+    for (const row of await queryFor(session, sql, names)) {
+      const held = privileges.get(keyOf(row)) ?? new Set();
+      for (const privilege of spell(row)) {
+        held.add(privilege);
+      }
+      privileges.set(keyOf(row), held);
     }
   }
   return privileges;
 }
 
 /** Reads the accounts with the given user names, or all accounts. @throws SqlError */
+export async function readAccounts(
+  session: Session,
+  names?: readonly string[],
+): Promise<(AccountName & FoundAccount)[]> {
+  const privileges = await readPrivileges(session, names);
+  return (await queryFor(session, ACCOUNTS_SQL, names)).map((row) => ({
+    user: String(row.name),
+    host: String(row.host),
+    ...parseAccount(row, privileges.get(keyOf(row))),
+  }));
+}
+
+/** A global privilege can stay in effect although the grant tables no longer have it. */
+const CACHED_PRIVILEGES_SQL = `SELECT GRANTEE name, GROUP_CONCAT(PRIVILEGE_TYPE) list
+  FROM information_schema.USER_PRIVILEGES GROUP BY BINARY GRANTEE`;
+
+/** Arranges the accounts for a comparison with Users. @throws SqlError */
 export async function readApplicationAccounts(
   session: Session,
   names?: readonly string[],
 ): Promise<FoundAccounts> {
-  const privileges = await readPrivileges(session, names?.map(granteeOf));
-  const accounts = new Map<string, FoundAccount>();
-  const otherHosts = new Map<string, string>();
-  for (const row of await session.query(restrict(ACCOUNTS_SQL, "name", names), names)) {
-    const [name, host] = [String(row.name), String(row.host)];
-    if (host === "%") accounts.set(name, parseAccount(row, privileges.get(granteeOf(name))));
-    else if (!LOCAL_HOSTS.includes(host)) otherHosts.set(name, host);
-  }
-  return { accounts, otherHosts };
+  const rows = await queryFor(
+    session,
+    CACHED_PRIVILEGES_SQL,
+    names?.map((name) => keyOf({ name, host: "%" })),
+  );
+  const cached = new Map(rows.map((row) => [row.name, onScope(row, "*.*")]));
+  const all = (await readAccounts(session, names)).map((one) => {
+    const more = cached.get(keyOf({ name: one.user, host: one.host })) ?? [];
+    return { ...one, privileges: new Set([...one.privileges, ...more]) };
+  });
+  const remote = all.filter(({ host }) => host !== "%" && !LOCAL_HOSTS.includes(host));
+  return {
+    accounts: new Map(all.filter(({ host }) => host === "%").map((one) => [one.user, one])),
+    otherHosts: new Map(remote.map(({ host, user }) => [user, host])),
+  };
 }
 
 function parseAccount(row: Row, privileges: ReadonlySet<string> = new Set()): FoundAccount {
   return {
     record: recordSchema.safeParse(parseJson(String(row.record))).data,
     plugin: String(row.plugin),
-    hash: Buffer.from(String(row.hash), "hex").toString("latin1"),
+    hash: fromHex(row.hash),
+    retainedHash: row.retained === null ? undefined : fromHex(row.retained),
     isLocked: Number(row.locked) === 1,
     isExpired: Number(row.expired) === 1,
     hasOtherLimits: Number(row.limited) === 1,
@@ -182,23 +229,4 @@ function parseAccount(row: Row, privileges: ReadonlySet<string> = new Set()): Fo
   };
 }
 
-/** @throws SqlError */
-export async function readDatabases(session: Session): Promise<Map<string, FoundDatabase>> {
-  const rows = await session.query(
-    `SELECT SCHEMA_NAME name, DEFAULT_CHARACTER_SET_NAME charset, DEFAULT_COLLATION_NAME collation
-       FROM information_schema.SCHEMATA`,
-  );
-  return new Map(rows.map(({ charset, collation, name }) => [
-    String(name),
-    { characterSet: String(charset), collation: String(collation) },
-  ]));
-}
-
-/** @throws SqlError */
-export async function readNameRules(session: Session): Promise<NameRules> {
-  const [row] = await session.query(
-    "SELECT @@lower_case_table_names lower, @@partial_revokes part",
-  );
-  // With partial_revokes, "_" and "%" in a grant's database name are ordinary characters.
-  return { isLowerCase: Number(row?.lower) !== 0, hasWildcards: Number(row?.part) === 0 };
-}
+const fromHex = (hex: unknown): string => Buffer.from(String(hex), "hex").toString("latin1");

@@ -1,0 +1,34 @@
+// The termination message of a Restore's Job. Its first line is JSON for the operator's decisions,
+// and the rest is text for the user.
+
+import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
+
+const factsSchema = z.object({
+  /** What has become of the Cluster's previous data. */
+  data: z.enum(["untouched", "changed", "deleted"]),
+  hasWarning: z.boolean().optional(),
+});
+
+export type JobFacts = z.infer<typeof factsSchema>;
+
+/** The Jobs of earlier releases report only these phrases. */
+export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
+const NOTHING_WAS_LOADED = "nothing was loaded";
+
+export function renderJobResult(facts: JobFacts | undefined, text: string): string {
+  if (facts === undefined) return text;
+  // The notice is all that the user sees of a Job that is killed afterwards.
+  const notice = facts.data === "deleted" ? [PREVIOUS_DATA_DELETED_MESSAGE] : [];
+  return [JSON.stringify(facts), ...notice, text].join("\n");
+}
+
+export function parseJobResult(
+  message = "",
+): Partial<JobFacts> & { readonly lines: readonly string[] } {
+  const lines = message.split("\n").filter(Boolean);
+  const facts = factsSchema.safeParse(parseJson(lines[0] ?? "")).data;
+  if (facts !== undefined) return { ...facts, lines: lines.slice(1) };
+  if (message.includes(PREVIOUS_DATA_DELETED_MESSAGE)) return { data: "deleted", lines };
+  return message.includes(NOTHING_WAS_LOADED) ? { data: "untouched", lines } : { lines };
+}
