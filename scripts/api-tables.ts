@@ -26,6 +26,7 @@ import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restor
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
 import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
 import { whySettingIsForbidden } from "../src/mysql/config/my-cnf.ts";
+import { auditRows } from "./audit-table.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
 /** Fields whose subfields are not listed: Kubernetes' own types, and types with their own table. */
@@ -74,7 +75,16 @@ export function renderTables(): Map<string, Tables> {
   return new Map([
     ["deploy/docs/reference/api.md", specTables()],
     ["deploy/docs/reference/status.md", statusTables()],
+    ["src/agent/AUDIT.md", auditTables()],
   ]);
+}
+
+function auditTables(): Tables {
+  const { actions, tasks } = auditRows();
+  return {
+    tasks: table(["task", "changes", "runs on", "interval", "while paused", "file", "test"], tasks),
+    actions: table(["action", "changes", "decided in", "performed in"], actions),
+  };
 }
 
 function specTables(): Tables {

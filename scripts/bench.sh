@@ -42,7 +42,8 @@
 #                          that operator
 #   dump [--runs 3]        import and export beside mysql and mysqldump, and their memory
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
-#   agent                  CPU and memory of idle agents
+#   agent [--before VERSION|COMMIT]
+#                          CPU and memory of idle agents
 #   sql [--runs 3] [--seconds 10] [--only REGEXP]
 #                          sysbench with our sizing, MySQL's defaults, MOCO's and Percona's;
 #                          30 minutes

@@ -228,7 +228,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         ),
       },
       // These come later, because `disk` cordons nodes and `backup` kills the operator.
-      { ...PARALLEL_E2E, files: e2e("backup", "history", "disk", "memory") },
+      { ...PARALLEL_E2E, files: e2e("backup", "history", "disk", "memory", "pause") },
       // `rbac` reads the audit log, so the files before it must use every permission.
       { ...SERIAL_E2E, files: e2e("changes", "rbac") },
     ],
@@ -320,7 +320,7 @@ export const WITH_REAL_SHELL: Batch = {
 /** The end-to-end files that cannot run on the cluster of E2E_KUBECONFIG, by what they need. */
 export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
   "node, disk or network faults": e2e(
-    "{api-down,chaos,disk,expelled-primary,history,recovery-plans}",
+    "{api-down,chaos,disk,expelled-primary,history,pause,recovery-plans}",
   ),
   "the nodes' container runtime, to kill containers": e2e("{backup,changes,creation,operators}"),
   "the local image builds": e2e("{image,minimal-image,upgrade*}"),

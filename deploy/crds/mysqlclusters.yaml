@@ -1823,12 +1823,14 @@ spec:
                         description: The plan's ID, which is needed to approve it.
                       action:
                         type: string
-                        description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group; Promote, let a standby take writes without proof that its source has stopped; RecloneStandby, stop a standby, and replace its data with a new copy of its source."
+                        description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group; Promote, let a standby take writes without proof that its source has stopped; RecloneStandby, stop a standby, and replace its data with a new copy of its source; RebuildMetadata, replace the running group's damaged metadata; RestartMembers, restart each mysqld that refuses its agent, which restores the agents' account."
                         enum:
                           - RestartGroup
                           - Reclone
                           - Promote
                           - RecloneStandby
+                          - RebuildMetadata
+                          - RestartMembers
                       seed:
                         type: string
                         description: The Pod whose data is kept; empty if the running group's data is kept.
@@ -1867,7 +1869,7 @@ spec:
                               description: 'For an unreachable member (fate "Absent"): whether its mysqld is known to have stopped. The plan waits until this is true.'
                       cost:
                         type: string
-                        description: "For a clone: what is discarded, and what is kept."
+                        description: What is discarded, and what is kept.
                       promotion:
                         type: object
                         description: Details of the action Promote.
@@ -1951,6 +1953,7 @@ spec:
                           - Diverged
                           - DataLost
                           - ForeignData
+                          - MetadataDamaged
                           - Replaced
                           - SplitBrain
                           - DiskFull

@@ -8,8 +8,9 @@ import { wholeAt } from "../../test/e2e/healing.ts";
 import { apply, kubectl, kubectlJson } from "../../test/e2e/kubectl.ts";
 import { agentPids } from "../../test/e2e/processes.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
+import { withVersion } from "../../test/e2e/versions.ts";
 import { table } from "./report.ts";
-import { MEMBERS, remove, runWithExitCode } from "./stage.ts";
+import { MEMBERS, readFlags, remove, runWithExitCode } from "./stage.ts";
 import { cpuSeconds, dayAndMachine, residentMb } from "./usage.ts";
 
 const MINUTE = 60_000;
@@ -38,7 +39,7 @@ async function shellRuns(pods: readonly string[]): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-await runWithExitCode(async () => {
+async function measure(): Promise<{ percent: number; isMet: boolean }> {
   await kubectl(["create", "namespace", database.namespace]);
   await apply(manifest(database));
   await waitUntilRight(database, MEMBERS, 240_000);
@@ -82,5 +83,15 @@ await runWithExitCode(async () => {
     }\n`,
   );
   await remove(database);
-  return rows.every(([, , , met]) => met);
+  return { percent, isMet: rows.every(([, , , met]) => met) };
+}
+
+await runWithExitCode(async () => {
+  const commit = readFlags("before")["before"];
+  const before = commit === undefined ? undefined : await withVersion(commit, measure);
+  const { isMet, percent } = await measure();
+  if (before) {
+    process.stdout.write(`CPU relative to ${commit}: ${(percent / before.percent).toFixed(2)}\n`);
+  }
+  return isMet;
 });

@@ -30,3 +30,13 @@ export function parseBufferPoolActivity(status: ReadonlyMap<string, string>): Bu
     isWarmingUp: isLoading && Number(status.get("Uptime")) < WARM_UP_MINUTES * 60,
   };
 }
+
+/** During a resize, innodb_buffer_pool_size already shows the target. @throws SqlError */
+export async function readBufferPoolBytes(session: Session): Promise<number> {
+  const [row] = await session.query(
+    `SELECT ROUND(VARIABLE_VALUE * @@innodb_page_size / @@innodb_buffer_pool_chunk_size)
+       * @@innodb_buffer_pool_chunk_size bytes
+     FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Innodb_buffer_pool_pages_total'`,
+  );
+  return Number(row?.bytes);
+}

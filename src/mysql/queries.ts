@@ -4,7 +4,7 @@
 // The columns read here are the same from MySQL 8.0 to 9.7.
 
 import { Secret } from "../base/secret.ts";
-import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
+import { DATA_CONFLICT_ERROR_SQL, RELAY_LOG_ERROR_SQL } from "./replication/applier.ts";
 import { HAS_CATCH_UP_CHANNEL_SQL } from "./replication/catch-up-channel.ts";
 import { HAS_CLONE_MARK_SQL, readCloneStatus } from "./replication/clone.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
@@ -35,6 +35,7 @@ export type ViewMember = {
 
 /** A server's state and its view of the group, read at one moment. */
 export type MemberFacts = {
+  readonly hasMixedVersions?: boolean;
   readonly uuid: string;
   readonly version: string;
   readonly serverId: number;
@@ -90,6 +91,7 @@ export type DataFacts = {
    * data differs from the group's. Otherwise "".
    */
   readonly conflict: string;
+  readonly relayLogError?: string;
   /**
    * True if the same transaction has one GTID on this server and a different GTID on the other
    * members. The field `conflict` then describes the mismatch. The agent checks this only for its
@@ -133,7 +135,7 @@ const MEMBER_SQL = `
          @@global.super_read_only superReadOnly, @@global.offline_mode offlineMode,
          ${HAS_FENCE_MARKER_SQL} refusing, ${HAS_HOLD_SQL} holdsClients,
          m.MEMBER_ID memberId, m.MEMBER_HOST host, m.MEMBER_PORT port, m.MEMBER_STATE state,
-         m.MEMBER_ROLE role, s.VIEW_ID viewId,
+         m.MEMBER_ROLE role, m.MEMBER_VERSION memberVersion, s.VIEW_ID viewId,
          s.COUNT_TRANSACTIONS_IN_QUEUE + s.COUNT_TRANSACTIONS_REMOTE_IN_APPLIER_QUEUE queued
     FROM (SELECT 1) one
     LEFT JOIN performance_schema.replication_group_members m ON m.MEMBER_ID <> ''
@@ -165,6 +167,7 @@ export async function readMemberFacts(session: Session, attempts = 3): Promise<M
     offlineMode: Number(first.offlineMode) === 1,
     refusing: Number(first.refusing) === 1,
     holdsClients: Number(first.holdsClients) === 1,
+    ...rows.some((row) => row.memberVersion !== first.memberVersion) && { hasMixedVersions: true },
     viewId: text(localRow?.viewId),
     members: members.sort((a, b) => a.host < b.host ? -1 : a.host > b.host ? 1 : a.port - b.port),
   };
@@ -198,6 +201,7 @@ const DATA_SQL = `
     ) threads,
     (SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN
       ('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')) userSchemas,
+    (${RELAY_LOG_ERROR_SQL}) relayLogError,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
     ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
@@ -225,6 +229,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
       : "no",
     userSchemas: Number(row.userSchemas),
     conflict: text(row.conflict),
+    ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},
     creating: Number(row.creating) > 0,
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },

@@ -265,3 +265,8 @@ export async function eraseGroupState(
     await ifChannelExists(session.query(statement, [], STOP_TIMEOUT_MS));
   }
 }
+
+/** Drops the metadata on all members. Run it on the primary only. @throws SqlError */
+export async function dropMetadata(session: Session): Promise<void> {
+  await session.query(`DROP SCHEMA IF EXISTS ${METADATA_SCHEMA}`, [], STOP_TIMEOUT_MS);
+}

@@ -5,14 +5,27 @@ import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { applyApplications } from "../../src/agent/tasks/applications/apply-applications.ts";
 import { InitSqlRunner } from "../../src/agent/tasks/applications/init-sql.ts";
+import { ownershipMarkOf } from "../../src/agent/tasks/applications/plan-user.ts";
 import { EntryError } from "../../src/agent/tasks/applications/references.ts";
 import { RevokedConnectionCloser } from "../../src/agent/tasks/applications/revoked-connections.ts";
 import type { WantedDatabase, WantedUser } from "../../src/api/agent/applications.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { readApplicationAccounts } from "../../src/mysql/accounts/read-accounts.ts";
-import { ACCESS_DENIED, ACCOUNT_LOCKED, type Login, sqlErrno } from "../../src/mysql/session.ts";
+import {
+  ACCOUNT_ATTRIBUTE,
+  readApplicationAccounts,
+} from "../../src/mysql/accounts/read-accounts.ts";
+import { acquireAgentTaskLock } from "../../src/mysql/binlog/binary-logs.ts";
+import { tryLockHold } from "../../src/mysql/clients/hold.ts";
+import {
+  ACCESS_DENIED,
+  ACCOUNT_LOCKED,
+  type Login,
+  type Session,
+  sqlErrno,
+} from "../../src/mysql/session.ts";
+import { tryLockChannel } from "../../src/mysql/source/channel.ts";
 import { wantedDatabase, wantedUser } from "../unit/agent/tasks/applications/builders.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 
@@ -187,6 +200,7 @@ await t.test("without its Secret, an account is neither created nor changed", as
 
 await t.test("a revocation, a lock and a drop close the account's connections", async (t) => {
   const closer = new RevokedConnectionCloser({
+    clusterUid: "c",
     log,
     local: { withSession: (work) => withSession(server, work) },
   });
@@ -308,4 +322,89 @@ await t.test("a changed User is applied first, and the same reconcile repairs th
   t.equal(await attempt("reduced", "p", "USE app"), DATABASE_DENIED);
   t.equal(await attempt("deleted", "p"), ACCOUNT_LOCKED);
   t.equal(await attempt("drifted", "p", "SELECT * FROM app.t"), "ok");
+});
+
+for (const forged of [null, { owner: "x" }, { cluster: "other" }]) {
+  await t.test(`an account that sets its record to ${JSON.stringify(forged)} stays managed`, async (t) => {
+    const user = wantedUser("keep", "p", { adopt: true });
+    const loginAfter = async (users: WantedUser[]) => {
+      await sync([user]);
+      t.equal(
+        await attempt(
+          "keep",
+          "p",
+          `ALTER USER keep IDENTIFIED BY 'x' ATTRIBUTE '${
+            JSON.stringify({ [ACCOUNT_ATTRIBUTE]: forged })
+          }'`,
+        ),
+        "ok",
+      );
+      t.equal(
+        await attempt("keep", "x", "ALTER USER keep IDENTIFIED BY 'x' PASSWORD_LOCK_TIME 0"),
+        1227,
+      );
+      t.strictSame(await sync(users), []);
+      return await attempt("keep", "x");
+    };
+    t.equal(await loginAfter([user]), ACCESS_DENIED, "its own password gets no overlap");
+    t.equal(await loginAfter([]), ACCOUNT_LOCKED);
+    t.equal(await loginAfter([{ ...user, drop: true }]), ACCESS_DENIED);
+  });
+}
+
+await t.test("an account of the previous release gets the mark, which never locks it", async (t) => {
+  const user = wantedUser("earlier", "p");
+  await sync([user]);
+  await asRoot("ALTER USER earlier PASSWORD_LOCK_TIME 0");
+  t.strictSame(await sync([user]), []);
+  t.match(await valueOf("SHOW CREATE USER earlier"), `PASSWORD_LOCK_TIME ${ownershipMarkOf("c")}`);
+  for (let count = 0; count < 5; count++) await attempt("earlier", "mistyped");
+  t.equal(await attempt("earlier", "p"), "ok");
+});
+
+await t.test("a change of partial_revokes neither widens nor interrupts access", async (t) => {
+  await asRoot("CREATE DATABASE my_db", "CREATE DATABASE IF NOT EXISTS shop_a");
+  const users = ["my_db", "%", "shop_a"].map((name, n) => wantedUser(`wild${n}`, "p", owner(name)));
+  for (const value of ["ON", "OFF"]) {
+    await applyApplications({ clusterUid: "c", revision: 1, users, databases: [] }, {
+      session: root,
+      references,
+      initSql,
+      log,
+      isChangingWildcards: true,
+    });
+    await asRoot(`SET GLOBAL partial_revokes = ${value}`);
+    t.equal(await attempt("wild0", "p", "USE my_db"), "ok");
+    t.equal(await attempt("wild1", "p", "SELECT * FROM mysql.user"), TABLE_DENIED);
+    t.equal(await attempt("wild2", "p", "SELECT * FROM shopXa.t"), TABLE_DENIED);
+    t.match(
+      (await sync(users)).join(),
+      value === "ON" ? /^StatementFailed: Cannot grant access to %/ : /^$/,
+    );
+  }
+});
+
+await t.test("an application cannot keep the agents' named locks", async (t) => {
+  await sync([wantedUser("squatter", "p")]);
+  const locks = {
+    "mysql-agent-purge": (one: Session) =>
+      acquireAgentTaskLock(one, "purge").then(() => true, () => false),
+    "mysql-operator.source-channel": (one: Session) => tryLockChannel(one, 0),
+    "mysql-operator.switchover": tryLockHold,
+  };
+  for (const [name, take] of Object.entries(locks)) {
+    const open = () => openAs({ user: "squatter", password: new Secret("p") });
+    const [holder, waiter] = [await open(), await open()];
+    await holder.query("DO GET_LOCK(?, 0)", [name]);
+    const waiting = t.rejects(
+      waiter.query("DO GET_LOCK(?, 60), SLEEP(60)", [name]).then(() => waiter.query("DO 1")),
+    );
+    await withSession(server, async (agent) => {
+      t.ok(await take(agent), name);
+      t.notOk(await withSession(server, take), "another agent's lock is respected");
+      await agent.query("DO 1");
+    });
+    await waiting;
+    await t.rejects(holder.query("DO 1"));
+  }
 });

@@ -2,11 +2,15 @@
 // another ten minutes.
 
 import t from "tap";
+import { AGENT_PASSWORD } from "../../fixtures/mysqld/accounts.ts";
+import { startMysqld } from "../../fixtures/mysqld/server.ts";
 import { PasswordRotatingConnector } from "../../src/agent/tasks/accounts/secret-login.ts";
+import { AGENT_USER } from "../../src/api/names.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
-import { silentLogger as log } from "../../src/base/log.ts";
+import { silentLogger, silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { openSession } from "../../src/mysql/session.ts";
+import { type Login, openSession } from "../../src/mysql/session.ts";
+import { openTestSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
@@ -105,4 +109,23 @@ t.test("root's password follows its Secret, and the previous one works for ten m
   t.equal(tries, 0, "a wrong password is not tried again and again");
   secret = "the third";
   (await stranger.open()).session.close();
+});
+
+t.test("the agents' account sets root's password only if its history was lost", async (t) => {
+  const server = await startMysqld({ port: 14_397, serverId: 1 });
+  t.teardown(() => server.destroy());
+  await server.query(`GRANT SYSTEM_USER ON *.* TO ${AGENT_USER}`);
+  const open = (login: Login) => openTestSession(server, clock, login);
+  const logIn = (known: string[]) =>
+    new PasswordRotatingConnector({
+      clock,
+      log: silentLogger,
+      open,
+      openRescue: () => open({ user: AGENT_USER, password: new Secret(AGENT_PASSWORD) }),
+      login: async () => ({ user: "root", password: new Secret("new") }),
+      history: { read: async () => known, write: async () => {} },
+    }).open().then(({ session }) => session.close());
+  await t.rejects(logIn(["new"]), /Access denied/, "an administrator's password stays");
+  await t.resolves(logIn(["new", "new"]));
+  await t.resolves(logIn(["new"]));
 });

@@ -14,6 +14,7 @@ import { ServerSizer } from "../../src/agent/tasks/variables/server-sizer.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { type LogFields, silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { whySettingIsForbidden } from "../../src/mysql/config/enforced-settings.ts";
 import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
@@ -310,4 +311,37 @@ await t.test("a restarted agent does not shrink the caches before it has read it
     );
     t.equal(sizes.has("temptable_max_ram"), now > 10_000);
   }
+});
+
+await t.test("the status shows the buffer pool's size, not its target, during a resize", async (t) => {
+  await hasPool(384);
+  const resizing = {
+    query: (sql: string) =>
+      sql.includes("resize_status_code")
+        ? [{ status: "Innodb_buffer_pool_resize_status_code", value: 3 }]
+        : server.query(sql),
+  };
+  const variables = (await withSession(server, readVariablesWithOrigins)).map((one) =>
+    one.name === "innodb_buffer_pool_size" ? { ...one, value: String(GIB) } : one
+  );
+  const sizer = new ServerSizer(parts);
+  await sizer.plan(resizing as never, variables, {
+    ...parts.resources.current,
+    options: new Map(),
+  });
+  t.equal(sizer.sizing?.values["innodb_buffer_pool_size"], 384 * 2 ** 20);
+});
+
+await t.test("a setting that locks accounts out is ignored, or undone by a restart", async (t) => {
+  t.match(whySettingIsForbidden("caching_sha2_password_enforce_storage_format", "ON"), /expire/);
+  await server.query(`ALTER USER ${AGENT_USER} PASSWORD EXPIRE`);
+  t.equal(
+    await offer(
+      "innodb_io_capacity = 30000",
+      "innodb_io_capacity_max = 40000",
+      "wait_timeout = 77",
+    ),
+    "impossible",
+  );
+  t.strictSame(live.report.needRestart, ["wait_timeout"]);
 });

@@ -16,6 +16,7 @@ import {
   manifest,
   primaryOf,
   secondariesOf,
+  sql,
   waitUntilRight,
 } from "./database.ts";
 import { type End, fillDisk, freezeDisk } from "./disk.ts";
@@ -37,6 +38,8 @@ t.test("full and frozen disks are reported and survived", { jobs: 2 }, async (t)
   t.test("one member's disk is full", { buffered: true }, async (t) => {
     const { database, end, writer } = await written(t, await standingCluster(t));
     await t.test("a primary with a full disk is replaced", (t) => fullPrimary(t, database, writer));
+    await t.test("a primary is replaced even if the stalled commit changes an account", (t) =>
+      frozenInAccountChange(t, database, writer));
     // Last: its server looks for room once a minute, and until then it must not be elected.
     await t.test("writes continue while a secondary's disk is full", (t) =>
       fullSecondary(t, database, writer));
@@ -127,6 +130,22 @@ async function frozen(t: Test, database: Database, writer: Writer, seconds: numb
   await writesGoOn(writer, 30_000);
   if (seconds < 15) t.equal(await primaryOf(database), pod, "the primary stays");
   t.strictSame(await restartsOf(database), restarts, "nothing was restarted");
+}
+
+async function frozenInAccountChange(t: Test, database: Database, writer: Writer): Promise<void> {
+  const pod = await primaryOf(database);
+  const thaw = held(t, await freezeDisk(database, pod));
+  const change = sql(database, pod, "CREATE USER stalled").catch(() => {}); // it never gets an answer
+  await waitFor(
+    `another primary than ${pod}`,
+    120_000,
+    async () => await primaryOf(database) !== pod || "not yet",
+  );
+  await writesGoOn(writer, 30_000);
+  t.match(await kubectl(["-n", database.namespace, "logs", pod, "-c", "agent"]), "killing mysqld");
+  await thaw();
+  await change;
+  await heals(t, database);
 }
 
 async function setLeaseHolder({ name, namespace }: Database, holderIdentity: string) {

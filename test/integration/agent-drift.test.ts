@@ -150,7 +150,6 @@ t.test("drift is reported until it is repaired", async (t) => {
     await untilIdle(world, namespace);
     await primary.sql(`DROP DATABASE ${METADATA}`);
     await untilFinding(/^main-0 MetadataDamaged: .*was dropped/);
-    // The stand-in for MySQL Shell cannot adopt a group.
     if (process.env.REAL_MYSQLSH) await adopt(primary, process.env.REAL_MYSQLSH);
     else await client("mysql", [], own);
     await pause(false);

@@ -254,9 +254,9 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
   }
 
   /** As the kubelet does: mysqld.sh gives up after five kills, and is then started again. */
-  restartContainerAfterKills(): void {
+  restartContainerAfterKills(exitCode = 137): void {
     this.#server?.once("exit", (code) => {
-      if (code !== 137 || this.#agent === undefined) return;
+      if (code !== exitCode || this.#agent === undefined) return;
       this.startServer();
       this.restartContainerAfterKills();
     });

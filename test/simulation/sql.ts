@@ -53,6 +53,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     /^SELECT (CONNECTION_ID|DISTINCT USER user|USER served|PROCESSLIST_ID id, PROCESSLIST_COMMAND)/,
     (_, answer) => answer([]),
   ],
+  [/^SELECT PROCESSLIST_ID holder/, (_, answer) => answer([{ holder: 1, isOwn: 1 }])],
   [/^SELECT UNIX_TIMESTAMP\(\) now/, (_, answer) => answer([{ now: 0 }])],
   [/^SET GLOBAL init_connect =\s+IF/, ({ server }, answer) => {
     server.holding ||= !server.refusing;

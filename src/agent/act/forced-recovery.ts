@@ -12,10 +12,13 @@ import {
 } from "../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../mysql/session.ts";
 import { formatEndpoint } from "../../mysql/shell/request.ts";
-import { discardRelayLog, enableSuperReadOnly } from "../../mysql/statements.ts";
+import { discardRelayLog, dropMetadata, enableSuperReadOnly } from "../../mysql/statements.ts";
+import type { ContextFields } from "../context.ts";
 import type { AgentAction } from "../decide/actions.ts";
-import type { Facts } from "../decide/facts.ts";
+import { type Facts, whyCannotApply } from "../decide/facts.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
+import { isPlanApproved } from "../decide/recovery/recovery-plan.ts";
+import type { ClusterResourceClient } from "../observe/cluster.ts";
 import { ownEndpoint } from "../settings.ts";
 import {
   type ActionContext,
@@ -56,8 +59,9 @@ export async function rebootCluster(
 // "Absent" or "Diverges", so the user saw the risk before approving the plan.
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
-    const { conflict, executed, received } = await readGtidsAndMetadata(session);
-    const unapplied = await subtractGtids(session, received, executed);
+    const data = await readGtidsAndMetadata(session);
+    const conflict = whyCannotApply(data);
+    const unapplied = await subtractGtids(session, data.received, data.executed);
     if (conflict === "" || unapplied !== planned) {
       throw new ActionError(
         "other",
@@ -158,4 +162,33 @@ export async function recordCompletion(
     const isOwn = lastPlan?.hash === hash && lastPlan?.instance === identity.podName;
     return isOwn ? { completedAt } : undefined;
   }, permit.signal);
+}
+
+/** Records a completed plan of `planWithoutLoss`, unless another plan is approved by now. */
+export async function recordPlanWithoutLoss(
+  plan: RecoveryPlan,
+  { cluster, identity }: ContextFields<"identity"> & {
+    readonly cluster: Pick<ClusterResourceClient, "writeStatus">;
+  },
+  signal: AbortSignal,
+): Promise<void> {
+  const record = { plan: plan.hash, action: plan.action, instance: identity.podName };
+  await cluster.writeStatus(
+    "recovery",
+    (facts, at) => isPlanApproved(plan, facts) ? { ...record, at, completedAt: at } : undefined,
+    signal,
+  );
+}
+
+export async function rebuildMetadata(plan: RecoveryPlan, context: ActionContext): Promise<void> {
+  const { options, permit } = context;
+  assertLeaseHeld(permit);
+  await options.local.withSession(dropMetadata);
+  const adopt = { type: "adopt-group", name: options.identity.clusterName } as const;
+  await callMysqlShell(adopt, formatEndpoint(ownEndpoint(options.identity)), context);
+  const { groupName, metadata } = await options.local.withSession(readGtidsAndMetadata);
+  if (metadata?.clusters[0]?.groupName !== groupName) {
+    throw new ActionError("other", "the rebuilt metadata lacks the group");
+  }
+  await recordPlanWithoutLoss(plan, options, permit.signal);
 }

@@ -40,6 +40,7 @@ import { cloneFrom } from "./copy/clone.ts";
 import { stopCopy } from "./copy/steps.ts";
 import {
   rebootCluster,
+  rebuildMetadata,
   recloneInstance,
   recordCompletion,
   recordStart,
@@ -118,6 +119,8 @@ export async function perform(
     }
     case "keep-account":
       return await options.local.withSession(disablePasswordExpiry);
+    case "rebuild-metadata":
+      return await rebuildMetadata(action.plan, context);
     case "mark-excluded":
       return await options.local.withSession(writeExclusionMark);
     case "record-recovery":

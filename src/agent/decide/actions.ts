@@ -55,6 +55,8 @@ export type AgentAction =
    * has every transaction, or if the user has approved a recovery plan.
    */
   | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
+  /** Replace the running group's damaged metadata. */
+  | { readonly type: "rebuild-metadata"; readonly plan: RecoveryPlan }
   /** Write the exclusion mark, which keeps the local server out of the group until a clone. */
   | { readonly type: "mark-excluded" }
   /** Record the completion of a plan, once the cloned member is back in the group. */

@@ -12,6 +12,7 @@ import { decideWhenNoGroupRuns } from "./bootstrap.ts";
 import { decideUnfinishedCopy } from "./copy.ts";
 import { overrideOnDiskProblem } from "./disk.ts";
 import { decideJoin, decideWhenNotInMetadata } from "./join.ts";
+import { overrideOnDamagedMetadata } from "./recovery/metadata.ts";
 import { describeActionFailure } from "./remedy.ts";
 import { decideWhenHealthy } from "./steady.ts";
 import {
@@ -28,7 +29,8 @@ import { findRunningGroup } from "./group.ts";
 
 /** The next action for this instance. */
 export function decide(facts: Facts): AgentAction {
-  return overrideOnDiskProblem(withBackoff(decideByState(facts), facts), facts);
+  const action = overrideOnDamagedMetadata(decideByState(facts), facts);
+  return overrideOnDiskProblem(withBackoff(action, facts), facts);
 }
 
 /** Postpones the action until the backoff delay after the last failed action has passed. */

@@ -4,8 +4,9 @@
 // that another member is elected. The hanging commits then may or may not have reached the group,
 // just as after a crash.
 
+import type { MemberFacts } from "../../mysql/queries.ts";
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
-import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
+import { type DiskProblem, type Facts, isPrimary, primariesOf, stateOf } from "./facts.ts";
 
 /**
  * Wait reasons that can be symptoms of a full or stalled disk. During a disk problem, the agent
@@ -66,11 +67,21 @@ export function diskProblemWaitAction(disk: DiskProblem): Extract<AgentAction, {
 // stays, because it may hold the only durable copy of the last acknowledged transactions.
 function mustFailOver({ cluster, local, now, self }: Facts, disk: DiskProblem): boolean {
   if (local.server !== "up" || self.multiPrimary || !isPrimary(local.member)) return false;
-  const { members, uuid } = local.member;
-  const replaceable = members.some((row) =>
+  const replaceable = isReplaceable(local.member, cluster);
+  return replaceable && now - disk.since >= DISK_FAILOVER_DELAY_MS &&
+    stateOf(local.member) === "ONLINE";
+}
+
+function isReplaceable({ members, uuid }: MemberFacts, cluster: Facts["cluster"]): boolean {
+  return members.some((row) =>
     row.uuid !== uuid && row.state === "ONLINE" && row.queued === 0 &&
     !cluster?.podsWithDiskProblem.includes(row.host.split(".")[0] ?? "")
   );
-  return replaceable && now - disk.since >= DISK_FAILOVER_DELAY_MS &&
-    stateOf(local.member) === "ONLINE";
+}
+
+/** Like a disk failover, but a killed member cannot leave, so the others must be a majority. */
+export function mayKillStalledPrimary(member: MemberFacts, cluster: Facts["cluster"]): boolean {
+  const others = member.members.filter(({ state }) => state === "ONLINE").length - 1;
+  return isPrimary(member) && primariesOf(member).length === 1 &&
+    2 * others > member.members.length && isReplaceable(member, cluster);
 }

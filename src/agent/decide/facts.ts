@@ -295,3 +295,7 @@ export function hasData(data: DataFacts): boolean {
 export function hasDataWithoutGtids(data: DataFacts): boolean {
   return data.executed === "" && data.userSchemas > 0 && !data.awaitsClone;
 }
+
+/** Why the server cannot apply the transactions that it has received, or "". */
+export const whyCannotApply = ({ conflict, relayLogError = "" }: DataFacts): string =>
+  conflict || relayLogError;

@@ -12,9 +12,8 @@ const JOIN_REMEDY =
   "other members are ONLINE. The new Pod then copies its data from the group";
 
 const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
-  "apply-received": "If the relay log is damaged, copy the volume, then run STOP REPLICA " +
-    "SQL_THREAD and RESET REPLICA ALL, both FOR CHANNEL 'group_replication_applier', on this " +
-    "member. That discards its unapplied transactions, and the agents then retry the recovery",
+  "apply-received":
+    "Wait for a long transaction, or find a lock with SHOW PROCESSLIST on this member",
   "reboot-cluster": "To recover by hand, set spec.paused, run " +
     "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
   "clone": "A clone needs a volume as large as the donor's data, and a node with the donor's " +

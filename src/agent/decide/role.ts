@@ -53,6 +53,10 @@ export function decideRoleLabels(input: RoleLabelInput): RoleLabelPlan {
   if (!isPrimary(member)) {
     return { ...labelOwnPod("secondary"), mayBeElected: primariesOf(member).length === 0 };
   }
+  // During a multi-primary upgrade, the newer members are read-only, which only they can see.
+  if (member.hasMixedVersions && primariesOf(member).length > 1) {
+    return labelOwnPod(member.superReadOnly ? "secondary" : "primary");
+  }
   // In multi-primary mode, only the primary whose host name sorts first labels the other Pods.
   if (!isCoordinatingPrimary(member)) return labelOwnPod("primary");
   return {
@@ -81,11 +85,8 @@ function rolesOfMembers(
   return { labels, servers };
 }
 
-/**
- * If a primary is missing from the InnoDB Cluster metadata, its agent waits with one of these
- * reasons: "ForeignData" if it can reach an ONLINE peer, and otherwise "WaitingForPrimary".
- */
-const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
+/** The reasons with which a primary waits if the InnoDB Cluster metadata lacks it. */
+const UNREGISTERED_REASONS = ["ForeignData", "MetadataDamaged", "WaitingForPrimary"];
 
 /**
  * The member's role, as used by the binary log archiver. A primary keeps the role "primary" even

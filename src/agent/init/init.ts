@@ -45,6 +45,8 @@ export type AgentInitOptions = {
   readonly volumeDirectory: string;
   readonly temporaryDirectory: string;
   readonly userConfigFiles: readonly string[];
+  /** Takes the place of the mounted settings. */
+  readonly replacement?: UserMysqldSettings | undefined;
   readonly rootPasswordFile: string;
   readonly agentPasswordFile: string;
   readonly tlsDirectory: string;
@@ -195,7 +197,7 @@ export async function renderMyCnfFromMountedFiles(
   initialize = false,
 ): Promise<RenderedMyCnf & { readonly user: UserMysqldSettings }> {
   const userText = (await Promise.all(options.userConfigFiles.map(readOptionalFile))).join("\n");
-  const user = { userText, mysqld: options.settings.mysqld };
+  const user = options.replacement ?? { userText, mysqld: options.settings.mysqld };
   return { ...renderMyCnf({ ...user, place: instanceConfigOf(options), initialize }), user };
 }
 

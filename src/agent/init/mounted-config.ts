@@ -3,6 +3,11 @@
 // of the API server.
 
 import { readFile } from "node:fs/promises";
+import {
+  ACCEPTED_SETTINGS_KEY,
+  type AcceptedSettings,
+  parseAcceptedSettings,
+} from "../../api/agent/accepted-settings.ts";
 import { hashConfigTexts } from "../../api/agent/instance-report.ts";
 import type { Clock } from "../../base/clock.ts";
 import { StaleConfigError } from "../../base/errors.ts";
@@ -39,4 +44,18 @@ export async function waitForMountedConfig(
     await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => Promise.reject(stale));
     waitedMs += POLL_INTERVAL_MS;
   }
+}
+
+/** The settings to start with instead of the mounted ones, if the operator has refused those. */
+export async function readReplacementSettings(
+  config: ConfigFiles & { readonly configHash: string },
+  version: string,
+): Promise<AcceptedSettings | undefined> {
+  if (config.configHash !== "") return undefined; // the preflight check must see the change
+  const accepted = parseAcceptedSettings(
+    await readOptionalFile(`${config.configDirectory}/${ACCEPTED_SETTINGS_KEY}`),
+  );
+  const isNeeded = accepted?.version === version &&
+    accepted.refused === await readMountedConfigHash(config);
+  return isNeeded ? accepted : undefined;
 }

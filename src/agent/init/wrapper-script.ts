@@ -19,8 +19,10 @@ import {
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
 
-/** Sizes for mysqld's command line, one "NAME VALUE" a line (see tasks/sizing/start-options.ts). */
+/** Sizes for mysqld's command line, one "NAME VALUE" a line (see tasks/variables/). */
 export const START_OPTIONS_FILE = "sizes";
+/** mysqld.sh sends mysqld the signal that this file names, and deletes the file. */
+export const SIGNAL_REQUEST_FILE = "signal";
 /** While this file exists, mysqld.sh keeps releasing the page cache of mysqld's files. */
 export const DROP_PAGE_CACHE_FILE = "drop-page-cache";
 
@@ -87,6 +89,11 @@ oom_kills() {
 # The kubelet refuses to lower a memory limit below the current usage, which includes the page cache.
 # This runs here because the agent's image has no dd.
 while sleep 5 && kill -0 $$; do
+  if [ -s ${run}/${SIGNAL_REQUEST_FILE} ]; then
+    read -r signal < ${run}/${SIGNAL_REQUEST_FILE}
+    rm -f ${run}/${SIGNAL_REQUEST_FILE}
+    read -r pid < ${run}/mysqld.pid && kill -s "$signal" "$pid"
+  fi
   [ -f ${run}/${DROP_PAGE_CACHE_FILE} ] || continue
   for file in ${data}/* ${data}/*/*; do
     [ -f "$file" ] && dd if="$file" iflag=nocache count=0

@@ -28,9 +28,8 @@ export function describeMetadataDamage(
     : describeForeignMetadata(metadata, groupName, identity);
   if (damage === undefined) return undefined;
   return `mysql_innodb_cluster_metadata ${damage}. Switchovers fail and a restarted member cannot ` +
-    "rejoin, so do not restart any member. Set spec.paused, drop that database on the primary and " +
-    `rebuild it with MySQL Shell (dba create-cluster ${identity.clusterName} --adoptFromGR=true ` +
-    "--manualStartOnBoot=true); deploy/docs/troubleshooting.md has the commands";
+    "rejoin, so do not restart any member. Approve the plan RebuildMetadata in status.plans. If there " +
+    "is none, follow deploy/docs/troubleshooting.md";
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */

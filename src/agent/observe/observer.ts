@@ -25,6 +25,7 @@ import {
   type LocalServerState,
   type OutageFacts,
   type PeerState,
+  whyCannotApply,
 } from "../decide/facts.ts";
 import { findRunningGroup, type RunningGroup } from "../decide/group.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
@@ -214,7 +215,7 @@ export class ObservationCollector {
       // Count a server's received transactions only if the server can still apply them. A server
       // cannot apply them after its applier has failed. Nor can it after its GTID set was reset for
       // a clone: the transactions are then still listed as received, but are gone.
-      const canApply = data.conflict === "" && data.executed !== "";
+      const canApply = whyCannotApply(data) === "" && data.executed !== "";
       const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];
     };

@@ -36,6 +36,7 @@ export type InstanceReportTaskFields = {
   readonly liveSettings?: InstanceReport["liveSettings"];
   readonly needRestart?: readonly string[] | undefined;
   readonly sizing?: InstanceReport["sizing"];
+  readonly groupSettingsBy?: string | undefined;
   readonly warmingUp?: boolean;
   readonly neededVolumeBytes?: number | undefined;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
@@ -44,7 +45,7 @@ export type InstanceReportTaskFields = {
   readonly applications?: InstanceReport["applications"];
   readonly replica?: InstanceReport["replica"];
   readonly replicaBy?: string;
-  /** The plan that would force a cut-over. */
+  /** The plan that would force a cut-over, or that would end a lock-out of the agents. */
   readonly promotion?: InstanceReport["plan"];
   readonly switchover?: InstanceReport["switchover"];
   readonly gtidNumbering?: InstanceReport["gtidNumbering"];
@@ -115,6 +116,7 @@ function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> 
     ...(liveSettings !== undefined && { liveSettings }),
     ...(needRestart !== undefined && { needRestart: [...needRestart] }),
     ...(sizing !== undefined && { sizing }),
+    ...(input.groupSettingsBy ? { groupSettingsBy: input.groupSettingsBy } : {}),
     ...(warmingUp && { warmingUp }),
     ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
   };

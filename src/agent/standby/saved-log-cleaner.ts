@@ -17,7 +17,7 @@ export class SavedRelayLogCleaner implements Task {
   static readonly declaration: TaskDeclaration = {
     name: "saved-relay-logs",
     runsOn: "online",
-    whilePaused: "run",
+    whilePaused: "skip",
     writes: ["saved relay logs that are no longer needed"],
     intervalMs: 10_000,
     activity: "deleting saved relay logs",

@@ -120,7 +120,10 @@ export class SiteReconciler {
     const pass = await this.#decide(local);
     const { step } = pass;
     if (step === undefined || !await this.#isStillWanted(step, local)) return pass;
-    if (!await channel.tryLockChannel(this.#session, 0)) return undefined;
+    // Locking writes is safe beside a switchover, and must not wait for anything.
+    if (step.type !== "lock-writes" && !await channel.tryLockChannel(this.#session, 0)) {
+      return undefined;
+    }
     await this.#perform(step, local);
     await channel.unlockChannel(this.#session);
     const isRoutine = step.type === "write-record" && step.why === FOLLOWER_RECORD_REASON &&

@@ -5,8 +5,8 @@ import { differingServersOf } from "../cluster/verification.ts";
 import type { InstanceReport } from "./instance-report.ts";
 
 export type Unfitness = {
-  /** "unchecked" normally ends within seconds. The other causes need a clone. */
-  readonly cause: "differs" | "errant" | "unchecked";
+  /** "unchecked" normally ends within seconds. "differs" and "errant" need a clone. */
+  readonly cause: "differs" | "errant" | "space" | "unchecked";
   /** Names the member, the cause and the remedy. */
   readonly message: string;
 };

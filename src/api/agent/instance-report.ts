@@ -89,6 +89,7 @@ const instanceReportSchema = z.object({
   // leave this field out.
   liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
   needRestart: z.array(z.string()).optional(), // the `pending` settings that make it "impossible"
+  groupSettingsBy: z.string().optional(), // hashLiveGroupSettings() of the values that mysqld has
   sizing: sizingReportSchema.optional(),
   warmingUp: z.boolean().optional(), // true while mysqld reloads its buffer pool after a restart
   neededVolumeBytes: z.number().optional(), // set when spec.volumeAutoExpansion should expand

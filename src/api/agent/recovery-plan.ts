@@ -11,6 +11,8 @@ export const RECOVERY_PLAN_ACTIONS = {
   Reclone: "save the member's errant transactions on its volume, then clone it from the group",
   Promote: "let a standby take writes without proof that its source has stopped",
   RecloneStandby: "stop a standby, and replace its data with a new copy of its source",
+  RebuildMetadata: "replace the running group's damaged metadata",
+  RestartMembers: "restart each mysqld that refuses its agent, which restores the agents' account",
 } as const;
 
 export const PLANNED_MEMBER_OUTCOMES = {
@@ -60,7 +62,7 @@ export const recoveryPlanSchema = z.object({
     }).describe("One member in the plan."),
   ).max(32).meta({ "x-kubernetes-list-type": "atomic" })
     .describe("The members, by ordinal."),
-  cost: z.string().describe("For a clone: what is discarded, and what is kept.").optional(),
+  cost: z.string().describe("What is discarded, and what is kept.").optional(),
   promotion: z.object({
     cost: z.string().describe("What the promotion may lose."),
     lastTransaction: z.string().describe("GTID of the source's last applied transaction.")

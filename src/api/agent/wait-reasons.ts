@@ -21,6 +21,7 @@ export const WAIT_REASONS = {
   Diverged: "the member has errant transactions or differing rows",
   DataLost: "no volume holds the Cluster's data",
   ForeignData: "the volume holds data that does not belong to this Cluster",
+  MetadataDamaged: "the InnoDB Cluster metadata was dropped or overwritten",
   Replaced: "another server has this Pod's host name, so the agent stays idle",
   SplitBrain: "several groups with quorum claim this Cluster; an administrator must choose one",
   DiskFull: "the data volume is full, so commits are blocked",

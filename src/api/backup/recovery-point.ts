@@ -58,5 +58,7 @@ export function renderRecoveryPoint({ time, gtidExecuted, warning }: RecoveryPoi
  * empty. Jobs of older operator releases leave it empty.
  */
 export function parseRecoveryPoint(text: string | undefined): RecoveryPoint | undefined {
-  return recoveryPointSchema.safeParse(parseJson(text ?? "")).data;
+  // A Job that has deleted the previous data reports that first (job-result.ts).
+  const json = parseJson(text ?? "") ?? parseJson(text?.split("\n").at(-1) ?? "");
+  return recoveryPointSchema.safeParse(json).data;
 }

@@ -3,7 +3,7 @@
 
 import { readMyCnfInputs } from "./inputs.ts";
 import { writeMysqldStartupFiles } from "../../agent/init/init.ts";
-import { waitForMountedConfig } from "../../agent/init/mounted-config.ts";
+import { readReplacementSettings, waitForMountedConfig } from "../../agent/init/mounted-config.ts";
 import { renewServerCertificate } from "../../agent/init/server-certificate.ts";
 import { instanceIdentityOf } from "../../agent/settings.ts";
 import type { AgentConfig } from "../config.ts";
@@ -17,5 +17,9 @@ export async function runAgentInit(
   await waitForMountedConfig(config, clock, signal);
   const inputs = await readMyCnfInputs(config, instanceIdentityOf(config));
   await renewServerCertificate(inputs, clock.now());
-  await writeMysqldStartupFiles({ ...inputs, log });
+  const replacement = await readReplacementSettings(config, inputs.settings.serverVersion);
+  if (replacement) {
+    log.warn("the changed settings are refused, so mysqld gets the last accepted ones");
+  }
+  await writeMysqldStartupFiles({ ...inputs, log, replacement });
 }

@@ -124,6 +124,7 @@ export function createAgentIo(
       history: new EncryptedPasswordHistory({ account, agents: agentAccount, file, log }),
     };
   };
+  let files: ServerFiles | undefined;
   const root = createAccount(
     "root",
     config.rootPasswordFile,
@@ -160,7 +161,7 @@ export function createAgentIo(
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
     misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
-    serverFiles: () => readServerFiles(config, identity),
+    serverFiles: async () => files = await readServerFiles(config, identity, files),
     saveErrant: (session, discarded) =>
       saveErrantTransactions({ session, ...discarded, ...places }),
   };
@@ -204,23 +205,25 @@ async function readCaBundle(config: AgentConfig): Promise<string> {
   return await readFile(caBundlePath(agentDirectoryOf(config)), "utf8").catch(mounted);
 }
 
+type ServerFiles = Awaited<ReturnType<MyCnfFilesReader>>;
+
 async function readServerFiles(
   config: AgentConfig,
   identity: Identity,
-): ReturnType<MyCnfFilesReader> {
+  last: ServerFiles | undefined,
+): Promise<ServerFiles> {
   const read = (name: string): Promise<string> =>
     readFile(`${config.runDirectory}/${name}`, "utf8");
   // `by` is a hash of the mounted configuration files. The agent reports it to the operator, to
   // show which version of the configuration it has checked.
-  //
-  // The hash is computed first, and the files are then read again for the check. If they change
-  // in between, the reported hash is the old one, and the operator waits for the next report.
   const by = await readMountedConfigHash(config);
   const written = {
     text: await read("my.cnf"),
     own: await read(BUILT_IN_SETTINGS_FILE).catch(() => undefined),
   };
+  if (last?.by === by) return { ...last, written };
   const { text, user } = await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity));
+  if (await readMountedConfigHash(config) !== by) throw new Error("the mounted files are changing");
   return { by, written, wanted: { text, own: renderMyCnfWithoutUserSettings() }, user };
 }
 

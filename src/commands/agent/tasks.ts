@@ -65,7 +65,11 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     openAs,
     /** Connects to `spec.replica.source`. `open` connects only to members. */
     openSource: io.open,
-    rootConnector: new PasswordRotatingConnector({ ...connector, ...io.rootAccount }),
+    rootConnector: new PasswordRotatingConnector({
+      ...connector,
+      ...io.rootAccount,
+      openRescue: () => local.open(),
+    }),
     // Failed logins never lock the agents' account, so a refused password can be retried at once.
     agentConnector: new PasswordRotatingConnector({ ...connector, ...io.agentAccount, retryMs: 0 }),
     references: new ApplicationReferences(components),
@@ -86,7 +90,8 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
   const resources = new taskList.MemoryAndVolumeLimitsObserver({ ...base, pending });
   const variables = new taskList.VariableReconciler({ ...base, pending, resources, site });
   const archiver = new taskList.BinlogArchiver(base);
-  const shared = { archiver, credentials, pending, resources, root, site, variables };
+  const accounts = new taskList.AccountRepairTask({ ...base, root });
+  const shared = { accounts, archiver, credentials, pending, resources, root, site, variables };
 
   const options = { ...base, ...shared };
   const classes: readonly TaskClass<typeof options>[] = Object.values(taskList);

@@ -11,7 +11,7 @@ import {
   setCondition,
 } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
-import { type Job, jobs, type Pod, type StatefulSet, statefulSets } from "../../api/kinds.ts";
+import { type Job, jobs, type Pod, pods, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { statefulSetName } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
@@ -25,6 +25,7 @@ import { WebhookMutationCache } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
+import { withServerImageOf } from "./job-pod.ts";
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
@@ -229,12 +230,15 @@ export function lookUpClusterAndStatefulSet(
   { metadata: { namespace } }: KubeObject,
   name: string,
 ): ClusterFacts {
-  return {
-    cluster: stores.of(clusters).get(`${namespace}/${name}`) as Cluster | undefined,
-    statefulSet: stores.of(statefulSets).get(`${namespace}/${statefulSetName(name)}`) as
-      | StatefulSet
-      | undefined,
-  };
+  const cluster = stores.of(clusters).get(`${namespace}/${name}`) as Cluster | undefined;
+  const statefulSet = stores.of(statefulSets).get(`${namespace}/${statefulSetName(name)}`) as
+    | StatefulSet
+    | undefined;
+  if (!statefulSet || cluster?.status?.trial?.message === undefined) {
+    return { cluster, statefulSet };
+  }
+  const primary = stores.of(pods).get(`${namespace}/${cluster.status.primary?.split(",")[0]}`);
+  return { cluster, statefulSet: withServerImageOf(primary, statefulSet) };
 }
 
 /**

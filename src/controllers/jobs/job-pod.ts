@@ -4,6 +4,7 @@
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
+import { SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
 import { podName } from "../../api/names.ts";
 import {
   POD_PATHS,
@@ -11,6 +12,7 @@ import {
   TEMP_SERVER_EXIT_CODE_FILE,
   temporaryDirectoryOn,
 } from "../../api/agent/pod-paths.ts";
+import type { KubeObject } from "../../kube/object.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
 
@@ -146,4 +148,18 @@ export function temporaryServerContainer(
   const resources = { requests: { cpu: "100m", memory: "640Mi" } };
   const container = mysqlImageScriptContainer(template, renderScratchScript(options), resources);
   return { ...container, restartPolicy: "Always" };
+}
+
+/** While a change is refused, Jobs use the server image that a member runs. */
+export function withServerImageOf(
+  member: KubeObject | undefined,
+  statefulSet: StatefulSet,
+): StatefulSet {
+  const image = member?.metadata.annotations?.[SERVER_IMAGE_ANNOTATION];
+  if (image === undefined) return statefulSet;
+  const copy = structuredClone(statefulSet);
+  for (const name of ["mysql", "initialize"]) {
+    containerInTemplate(copy.spec.template, name).image = image;
+  }
+  return copy;
 }

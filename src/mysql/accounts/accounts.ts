@@ -169,20 +169,23 @@ export function renderAgentSql(
 ): string {
   const agent = agentAccount(options.agentUser, true);
   const [create = "", alter = ""] = createOrResetUserStatements(agent, agentPasswordHash(options));
-  const isRotating = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ${quoteSql(agent.user)} ` +
-    "AND JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password'))";
+  const row = `SELECT 1 FROM mysql.user WHERE User = ${quoteSql(agent.user)}`;
+  const rotatingRow =
+    `${row} AND JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password')`;
   const unlock = `ALTER USER ${quoteAccount(agent)} ACCOUNT UNLOCK`;
-  const alterUnlessRotating = [
+  const ifExists = (query: string, then: string, otherwise: string): string[] => [
     "SET SESSION sql_mode = ''",
-    `SET @statement = IF(${isRotating}, ${quoteSql(unlock)}, ${quoteSql(alter)})`,
+    `SET @statement = IF(EXISTS (${query}), ${quoteSql(then)}, ${quoteSql(otherwise)})`,
     "PREPARE statement FROM @statement",
     "EXECUTE statement",
   ];
   return renderUnloggedSqlFile([
     // The AdminAPI persists super_read_only = ON, which would block the following statements.
     "SET GLOBAL super_read_only = OFF",
+    // Rows that a missing account has left in other grant tables would keep it from being created.
+    ...ifExists(row, "DO 0", `DROP USER IF EXISTS ${quoteAccount(agent)}`),
     create,
-    ...start === "first" ? [alter] : alterUnlessRotating,
+    ...start === "first" ? [alter] : ifExists(rotatingRow, unlock, alter),
     ...grantsForAnyVersion(agent),
     "SET GLOBAL super_read_only = ON",
   ]);

@@ -28,6 +28,8 @@ export type AccountRecord = z.infer<typeof recordSchema>;
 export type FoundAccount = {
   /** Undefined if no User has ever managed the account. */
   readonly record: AccountRecord | undefined;
+  /** PASSWORD_LOCK_TIME. Unlike the record, the account cannot change it. */
+  readonly lockDays?: number;
   readonly plugin: string;
   readonly hash: string;
   /** The hash of the secondary password, during a rotation. */
@@ -61,7 +63,8 @@ const ACCOUNTS_SQL = `
          account_locked = 'Y' locked, password_expired = 'Y' expired,
          NOT password_lifetime <=> 0 OR max_updates > 0 OR max_connections > 0
            OR User_attributes->>'$.Password_locking.failed_login_attempts' > 0 limited,
-         max_user_connections connections, max_questions queries, ssl_type ssl_type,
+         User_attributes->>'$.Password_locking.password_lock_time_days' lockDays,
+    max_user_connections connections, max_questions queries, ssl_type ssl_type,
          User_attributes->>'$.metadata."${ACCOUNT_ATTRIBUTE}"' record,
          IF(JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password'),
             UNIX_TIMESTAMP() - UNIX_TIMESTAMP(password_last_changed), NULL) overlap
@@ -215,6 +218,7 @@ export async function readApplicationAccounts(
 function parseAccount(row: Row, privileges: ReadonlySet<string> = new Set()): FoundAccount {
   return {
     record: recordSchema.safeParse(parseJson(String(row.record))).data,
+    lockDays: Number(row.lockDays),
     plugin: String(row.plugin),
     hash: fromHex(row.hash),
     retainedHash: row.retained === null ? undefined : fromHex(row.retained),

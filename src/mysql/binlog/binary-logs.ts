@@ -1,5 +1,6 @@
 // Queries about a server's binary logs, and the statements that purge them.
 
+import { tryNamedLock } from "../clients/named-lock.ts";
 import { GtidSet, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
 
@@ -134,8 +135,7 @@ export async function waitForBinaryLogMutex(session: Session): Promise<void> {
  * @throws if an earlier session still holds the lock
  */
 export async function acquireAgentTaskLock(session: Session, task: string): Promise<void> {
-  const [row] = await session.query("SELECT GET_LOCK(?, 1) locked", [`mysql-agent-${task}`]);
-  if (Number(row?.locked) !== 1) {
+  if (!await tryNamedLock(session, `mysql-agent-${task}`, 1)) {
     throw new Error(
       "a statement from this task's previous run is still blocked; the disk may be full",
     );

@@ -10,8 +10,9 @@
 
 import type { Session } from "../session.ts";
 import { HAS_FENCE_MARKER_SQL } from "./fencing.ts";
+import { tryNamedLock } from "./named-lock.ts";
 
-const LOCK = "'mysql-operator.switchover'";
+const LOCK = "mysql-operator.switchover";
 const MAX_WAIT_SECONDS = 10;
 const EXPIRY_SECONDS = 60;
 /** mysqld releases the lock after this long without a statement, as when the agent's node dies. */
@@ -39,10 +40,10 @@ function renderHold(expiry: number): string {
   const hasRoom = `(${connected}) + ${SPARE_CONNECTIONS} <= @@global.max_connections`;
   // Each call waits for only a second. A longer GET_LOCK checks whether its client is still
   // connected, and fails, because mysqld detaches the client while it runs init_connect.
-  const wait = Array(MAX_WAIT_SECONDS).fill(`GET_LOCK(${LOCK}, 1)`).join(" OR ");
+  const wait = Array(MAX_WAIT_SECONDS).fill(`GET_LOCK('${LOCK}', 1)`).join(" OR ");
   return START_MARKER +
     `DO IF(${isValid} AND ${hasRoom}, ${wait}, 0);` +
-    `DO RELEASE_LOCK(${LOCK});` +
+    `DO RELEASE_LOCK('${LOCK}');` +
     // Adding 1 to the largest integer is an error.
     `DO ~0 + (${isValid} AND @@global.super_read_only)${END_MARKER}`;
 }
@@ -53,8 +54,7 @@ function renderHold(expiry: number): string {
  */
 export async function tryLockHold(session: Session): Promise<boolean> {
   await session.query(`SET SESSION wait_timeout = ${SESSION_TIMEOUT_SECONDS}`);
-  const [row] = await session.query(`SELECT GET_LOCK(${LOCK}, 0) locked`);
-  return Number(row?.locked) === 1;
+  return await tryNamedLock(session, LOCK, 0);
 }
 
 /**

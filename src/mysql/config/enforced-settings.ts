@@ -190,6 +190,9 @@ export function whySettingIsForbidden(name: string, value = ""): string | undefi
   if (UNSAFE_VARIABLES.has(variable)) {
     return "this variable can let a member's data diverge from the group's";
   }
+  if (variable === "caching_sha2_password_enforce_storage_format") {
+    return "it would expire the passwords of the agents, root and all Users";
+  }
   if (variable === "max_allowed_packet" && parseByteSize(value) < MIN_PACKET_BYTES) {
     return "the value must be at least 2M, because cloning a member needs packets of that size";
   }

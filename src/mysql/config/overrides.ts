@@ -1,7 +1,8 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
 // builds the statements that restore the option file's values. A variable is checked only if a SET
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
-// adjusts some configured values in undocumented ways. The exception is a misspelt boolean.
+// adjusts some configured values in undocumented ways. The exceptions are a misspelt boolean, and a
+// number that mysqld has lowered by more than its rounding could.
 
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../clients/fencing.ts";
@@ -110,6 +111,13 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
     if ((now || later) && !sentences.has(key)) {
       sentences.set(key, describeOverride(variable, wanted, now));
     }
+    if (source === "" && isLoweredAtStartup(variable, wanted)) {
+      sentences.set(
+        key,
+        `${key} is ${value}, because mysqld lowered it at startup, but the spec says ${wanted.value}. ` +
+          "mysqld's log has the cause. Remove that cause, or lower the value in the spec",
+      );
+    }
     if (source === "" && isUnrecognizedBoolean(variable, wanted)) {
       sentences.set(
         key,
@@ -118,6 +126,15 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
     }
   }
   return [...sentences.values()].sort();
+}
+
+function isLoweredAtStartup({ name, value }: VariableWithOrigin, expected: ExpectedValue): boolean {
+  const [running, wanted] = [value, expected.value].map(parseSizeWithSuffix);
+  return expected.by === "the spec says" && expected.started === expected.value &&
+    !SENSITIVE_VARIABLE_NAME.test(name) &&
+    running !== undefined && wanted !== undefined && running < wanted &&
+    !isEquivalentVariableValue({ name, min: "0", max: "0" }, expected.value, value) &&
+    running * 100n < wanted * 99n;
 }
 
 /** mysqld takes an unknown word, such as "yes", as OFF, and only logs a warning. */

@@ -27,6 +27,11 @@ export const DATA_CONFLICT_ERROR_SQL = `
    WHERE ${IS_GROUP_CHANNEL_SQL} AND LAST_ERROR_NUMBER IN (${CONFLICT_ERRORS})
    ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
 
+/** Selects the applier's error if it has stopped at a damaged relay log. */
+export const RELAY_LOG_ERROR_SQL = `
+  SELECT 'its relay log is damaged' FROM performance_schema.replication_applier_status_by_coordinator
+  WHERE CHANNEL_NAME = 'group_replication_applier' AND LAST_ERROR_NUMBER IN (1594, 13121)`;
+
 /**
  * The backlog of a server's applier. `gtids` are the transactions that the server has received from
  * the group but not yet applied. `isApplying` is true while the applier runs.

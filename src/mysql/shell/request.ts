@@ -62,6 +62,8 @@ export type ShellCall =
     readonly seed: Endpoint;
     readonly force: boolean;
   }
+  /** Writes new metadata for the running group. */
+  | { readonly type: "adopt-group"; readonly name: string }
   | { readonly type: "status" };
 
 export type ShellCallType = ShellCall["type"];
@@ -92,6 +94,7 @@ const TIMEOUT_MS_BY_CALL: Record<ShellCallType, number> = {
   "set-label": MINUTE_MS,
   // This timeout is long, because rebooting the group also rejoins the other members.
   "reboot-cluster": 60 * MINUTE_MS,
+  "adopt-group": 5 * MINUTE_MS,
   status: 90_000,
 };
 
@@ -188,6 +191,14 @@ function callArguments(call: ShellCall): string[] {
         validateClusterName(call.name),
         `--primary=${formatEndpoint(call.seed)}`,
         `--force=${call.force}`,
+      ];
+    case "adopt-group":
+      return [
+        "dba",
+        "create-cluster",
+        validateClusterName(call.name),
+        "--adoptFromGR=true",
+        "--manualStartOnBoot=true",
       ];
     case "status":
       return ["cluster", "status"];

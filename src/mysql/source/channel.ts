@@ -8,6 +8,7 @@
 // The receiver does not keep reconnecting by itself. The agent starts it again, after it has checked
 // that the source has neither lost a transaction nor logged one that the receiver would skip.
 
+import { tryNamedLock } from "../clients/named-lock.ts";
 import { GtidSet, normaliseGtidSet, parseGtidSet } from "../replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "../session.ts";
 import { restoreRelayLogs, type SavedRelayLogs, saveRelayLogs } from "./saved-relay-logs.ts";
@@ -24,7 +25,7 @@ const STOP_TIMEOUT_MS = 120_000;
 /** MySQL's minimum, because 0 means no limit. */
 const CONNECTION_ATTEMPTS = 1;
 const DRAIN_SECONDS = 5;
-const LOCK = "'mysql-operator.source-channel'";
+const LOCK = "mysql-operator.source-channel";
 /** mysqld releases the lock after this long without a statement, as when an agent's node dies. */
 const LOCK_EXPIRY_SECONDS = 60;
 
@@ -256,17 +257,12 @@ export async function ifChannelExists(statement: Promise<Row[]>): Promise<Row[]>
  */
 export async function tryLockChannel(session: Session, waitSeconds: number): Promise<boolean> {
   await session.query(`SET SESSION wait_timeout = ${LOCK_EXPIRY_SECONDS}`);
-  const [row] = await session.query(
-    `SELECT GET_LOCK(${LOCK}, ?) locked`,
-    [waitSeconds],
-    STOP_TIMEOUT_MS,
-  );
-  return Number(row?.locked) === 1;
+  return await tryNamedLock(session, LOCK, waitSeconds);
 }
 
 /** @throws SqlError */
 export async function unlockChannel(session: Session): Promise<void> {
-  await session.query(`DO RELEASE_LOCK(${LOCK})`);
+  await session.query(`DO RELEASE_LOCK('${LOCK}')`);
 }
 
 /**

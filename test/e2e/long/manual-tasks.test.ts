@@ -163,8 +163,7 @@ t.test("diagnose and repair", async (t) => {
   t.match(await type("kubectl get mysqlclusters"), ALL_ONLINE);
 });
 
-const withoutRealShell = !process.env["REAL_MYSQLSH"] && "the stand-in cannot adopt a group";
-t.test("rebuild the metadata", { skip: withoutRealShell }, async (t) => {
+t.test("rebuild the metadata", async (t) => {
   await follow("deploy/docs/troubleshooting.md#metadatadamaged");
   await waitUntilRight(MAIN, 3, 5 * MINUTE);
   t.match(await type("kubectl get mysqlclusters"), ALL_ONLINE);

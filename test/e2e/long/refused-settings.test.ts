@@ -1,6 +1,7 @@
 // Pods that are recreated while the preflight check refuses the settings, as by a node drain.
 
 import t from "tap";
+import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "../backups.ts";
 import { condition, getCluster, manifest, sql, uids } from "../database.ts";
 import { untilApplied, WITH_MY_CNF, writeMyCnf } from "../day-two.ts";
 import { apply, kubectl, patchSpec } from "../kubectl.ts";
@@ -55,4 +56,35 @@ await t.test("the change stays refused after all Pods are recreated", async (t) 
   await writeMyCnf(main, "back_log = 78");
   await untilAllOnlineWith("78 200");
   await t.resolves(untilApplied(main, TIMEOUT_MS));
+});
+
+await t.test("a backup and a new member use the last accepted settings and image", async (t) => {
+  const storageProvider = storage(await s3ForPods(t), "keys");
+  await apply(...secretsOf(main.namespace));
+  const backUp = async (name: string) => {
+    await apply(backup(main, name, { storageProvider }));
+    await t.resolves(waitUntilComplete(main, ["mysqlbackups", name], TIMEOUT_MS));
+  };
+  await patchSpec(main, { mysqld: { max_conections: 1 } });
+  await untilRefused("max_conections");
+  await backUp("refused-setting");
+  await kubectl(["-n", main.namespace, "delete", "pvc/data-main-2", "pod/main-2", "--wait=false"]);
+  const before = String(
+    await sql(
+      main,
+      "main-0",
+      "SELECT mysql_server_uuid FROM mysql_innodb_cluster_metadata.instances",
+    ),
+  );
+  await waitFor(
+    "a new server",
+    TIMEOUT_MS,
+    async () =>
+      !before.includes(String(await sql(main, "main-2", "SELECT @@server_uuid"))) || "the old one",
+  );
+  await untilAllOnlineWith("78 200");
+  await untilRefused("max_conections");
+  await patchSpec(main, { mysqld: { max_conections: null }, repository: "localhost/missing" });
+  await untilRefused("localhost/missing");
+  await backUp("refused-image");
 });

@@ -4,7 +4,7 @@ import { findUnfitness, type Unfitness } from "../../../api/agent/fitness.ts";
 import { parseInstanceReport } from "../../../api/agent/instance-report.ts";
 import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { clusters } from "../../../api/group.ts";
-import { pods } from "../../../api/kinds.ts";
+import { type Pod, pods } from "../../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
 import type { ViewMember } from "../../../mysql/queries.ts";
 import type { ContextFields } from "../../context.ts";
@@ -48,7 +48,14 @@ export async function chooseSwitchoverTarget(
     if (name === undefined) return { target, unfit };
     const pod = await client.of(pods).get({ namespace, name }, signal);
     const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
-    const unfitness = findUnfitness(name, report, cluster?.status);
+    const primary = { namespace, name: cluster?.status?.primary ?? identity.podName };
+    // If the primary lacks space too, a switchover makes nothing worse.
+    const lacksSpace = isLowOnSpace(pod) &&
+      !isLowOnSpace(await client.of(pods).get(primary, signal));
+    const unfitness = findUnfitness(name, report, cluster?.status) ??
+      (lacksSpace
+        ? { cause: "space", message: `the volume of ${name} is low on space. Expand it` } as const
+        : undefined);
     if (unfitness !== undefined) unfit.push(unfitness);
     if (unfitness || pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
     if (report?.warmingUp !== true && unreadySidecars(pod).length === 0) return { target, unfit };
@@ -62,4 +69,9 @@ export function describeMissingTarget({ unfit }: SwitchoverChoice): string {
   if (unfit.length === 0) return "the switchover waits, because the new primary's Pod is stopping";
   return `the switchover waits, because ${unfit.map(({ message }) => message).join("; and ")}. ` +
     `The annotation ${FORCE_SWITCHOVER_ANNOTATION} overrides this for a requested switchover`;
+}
+
+function isLowOnSpace(pod: Pod | undefined): boolean {
+  const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+  return report?.findings?.some(({ reason }) => reason === "VolumeSpaceLow") === true;
 }

@@ -21,6 +21,7 @@ import {
   isInMetadata,
   type OutageFacts,
   stateOf,
+  whyCannotApply,
 } from "../facts.ts";
 import { withPlanHash } from "./recovery-plan.ts";
 
@@ -83,12 +84,14 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
     seed: best?.index,
     complete: completeSeed !== undefined,
     absent: absentMembers(facts, cluster, copies.map(({ server }) => server.data.metadata)),
-    cannotApply: servers.flatMap(({ address, data: { conflict } }) => {
+    cannotApply: servers.flatMap(({ address, data }) => {
       const index = outage.holdings.findIndex((holding) => holding.address === address);
       const gtids = outage.beyond[index]?.[index] ?? "";
-      return gtids === ""
-        ? []
-        : [{ name: podNameOf(facts, address), gtids, conflict: conflict || GTID_RESET_CAUSE }];
+      return gtids === "" ? [] : [{
+        name: podNameOf(facts, address),
+        gtids,
+        conflict: whyCannotApply(data) || GTID_RESET_CAUSE,
+      }];
     }),
     stillInGroup: servers.filter(({ member, data }) => !isOutsideGroup(member, data))
       .map(({ address, member }) => `${podNameOf(facts, address)} (${stateOf(member)})`),

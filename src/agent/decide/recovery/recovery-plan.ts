@@ -38,6 +38,24 @@ export function planReclone(
   });
 }
 
+/**
+ * A plan that discards no data. Its completion changes the next one's hash, so an approval counts
+ * once. It is not offered while status.recovery is needed for an unfinished clone.
+ */
+export function planWithoutLoss(
+  action: RecoveryPlan["action"],
+  cost: string,
+  cluster: ClusterFacts | undefined,
+): RecoveryPlan | undefined {
+  if (
+    cluster === undefined || cluster.lastPlan?.action === "Reclone" && !cluster.lastPlan.isCompleted
+  ) return undefined;
+  return {
+    ...withPlanHash({ action, seed: "", members: [] }, [cluster.uid, cluster.completedPlan ?? ""]),
+    cost,
+  };
+}
+
 /** Whether the plan is approved and has not been completed already. */
 export function isPlanApproved({ hash }: RecoveryPlan, cluster: ClusterFacts): boolean {
   return cluster.approvedPlan === hash && cluster.completedPlan !== hash;

@@ -8,7 +8,7 @@
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import { type Facts, isInMetadata, type ServerWithData } from "../facts.ts";
+import { type Facts, isInMetadata, type ServerWithData, whyCannotApply } from "../facts.ts";
 import type { OutageAssessment } from "./outage.ts";
 
 type Seed = {
@@ -28,9 +28,11 @@ export function decideRebootAction(facts: Facts, seed: Seed): AgentAction {
   // A "misnumbered" member has applied a transaction twice, which used up an extra GTID. So its
   // GTID set looks complete even if it lacks a transaction that its peers have.
   if (local.data.isMisnumbered) return wait("Diverged", MISNUMBERED_SEED);
-  // Apply the relay log first, unless the applier has failed on conflicting rows. In that case the
+  // Apply the relay log first, unless the applier has failed for good. In that case the
   // recovery plan discards the relay log.
-  if (outage.unapplied !== "" && local.data.conflict === "") return { type: "apply-received" };
+  if (outage.unapplied !== "" && whyCannotApply(local.data) === "") {
+    return { type: "apply-received" };
+  }
   const force = mayLoseTransactions(plan) || shellRefusesSafeReboot(facts, seed);
   return { type: "reboot-cluster", force, ...(plan === undefined ? {} : { plan }) };
 }

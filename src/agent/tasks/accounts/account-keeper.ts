@@ -85,6 +85,8 @@ export class AccountRepairTask implements Task {
   readonly #options: AccountRepairTaskOptions;
   readonly #observer: AccountProblemFinder;
   findings: readonly Finding[] = [];
+  /** True if the server refuses both the agents' account and root. */
+  isLockedOut = false;
   /** The account problems that the previous check found, as JSON. */
   #previousState = "";
   #repaired = { state: "", at: -Infinity };
@@ -99,6 +101,7 @@ export class AccountRepairTask implements Task {
     // Keep the warnings while the server is briefly unresponsive: its accounts have not changed.
     if (this.isNeeded(view) || view.local.server === "unusable") return;
     this.findings = [];
+    this.isLockedOut = false;
     this.#previousState = "";
   }
 
@@ -128,6 +131,7 @@ export class AccountRepairTask implements Task {
     const isConfirmed = state === this.#previousState;
     if (state === "[]" && !isConfirmed) this.#options.rootConnector.forgetRefusal();
     this.#previousState = state;
+    this.isLockedOut = isConfirmed && seen === undefined;
     if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return RECHECK_DELAY_MS;
     const isPaused = !round.view.mayWrite;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");

@@ -52,6 +52,8 @@ type PasswordRotatingConnectorOptions = SecretBackedAccount & {
   readonly log: Logger;
   /** The delay before a refused password is tried again. The default is ten minutes. */
   readonly retryMs?: number;
+  /** Opens another account's session, which sets the password if the history was lost. */
+  readonly openRescue?: () => Promise<Session>;
 };
 
 const MAX_HISTORY_LENGTH = 5;
@@ -95,10 +97,7 @@ export class PasswordRotatingConnector {
     const { log, history } = this.#options;
     const login = await this.#options.login();
     const known = await this.#appendToHistory(login);
-    const { isChanged, session } = await this.#logIn(
-      login,
-      previousPasswords(known, login.password),
-    );
+    const { isChanged, session } = await this.#logIn(login, known);
     try {
       const password = login.password.reveal();
       const isListedTwice = known.indexOf(password) < known.length - 1;
@@ -128,9 +127,9 @@ export class PasswordRotatingConnector {
 
   async #logIn(
     login: Login,
-    before: readonly string[],
+    known: readonly string[],
   ): Promise<{ session: Session; isChanged: boolean }> {
-    const { clock, open, retryMs = RETRY_AFTER_REFUSAL_MS } = this.#options;
+    const { clock, open, openRescue, retryMs = RETRY_AFTER_REFUSAL_MS } = this.#options;
     const password = login.password.reveal();
     const refused = this.#refused;
     if (refused?.password === password && clock.monotonic() < refused.until) throw refused.error;
@@ -138,12 +137,18 @@ export class PasswordRotatingConnector {
       return { session: await open(login), isChanged: false };
     } catch (error) {
       if (sqlErrno(error) !== ACCESS_DENIED) throw error;
+      const before = previousPasswords(known, login.password);
       for (const one of before) {
         if (
           await this.#logInAndSetPassword({ ...login, password: new Secret(one) }, login.password)
         ) {
           return { session: await open(login), isChanged: true };
         }
+      }
+      if (openRescue !== undefined && known.length > 1 && before.length === 0) {
+        const rescue = await openRescue();
+        const isSet = await this.#setPassword(rescue, login, true).finally(() => rescue.close());
+        if (isSet) return { session: await open(login), isChanged: true };
       }
       this.#refused = { password, until: clock.monotonic() + retryMs, error };
       throw error;

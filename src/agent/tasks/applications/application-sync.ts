@@ -9,6 +9,7 @@ import type {
 import { formatTime } from "../../../base/clock.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { RootPasswordRotation } from "../accounts/password-rotation.ts";
+import type { PendingRestartChecker } from "../settings/pending.ts";
 import {
   siteRoleOf,
   type SiteRoleOption,
@@ -22,6 +23,7 @@ import { OVERLAP_END } from "./plan-user.ts";
 import type { ApplicationReferences } from "./references.ts";
 
 type ApplicationSyncOptions = Omit<InitSqlOptions, "references"> & SiteRoleOption & {
+  readonly pending: Pick<PendingRestartChecker, "current">;
   readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly references: Pick<ApplicationReferences, keyof ApplicationReferences>;
 };
@@ -73,7 +75,12 @@ export class ApplicationSync implements Task {
   }
 
   rerunKey({ cluster }: TaskView): string {
-    const key = `${cluster?.applicationsRevision} ${siteRoleOf(this.#options)} ${this.#term}`;
+    const key = [
+      cluster?.applicationsRevision,
+      siteRoleOf(this.#options),
+      this.#term,
+      this.#isChangingWildcards,
+    ].join();
     if (key !== this.#key) this.#quickRetries = QUICK_RETRIES;
     return this.#key = key;
   }
@@ -104,6 +111,10 @@ export class ApplicationSync implements Task {
     return isPending && this.#quickRetries-- > 0 ? QUICK_RETRY_MS : SYNC_INTERVAL_MS;
   }
 
+  get #isChangingWildcards(): boolean {
+    return this.#options.pending.current?.names.includes("partial_revokes") === true;
+  }
+
   async #apply(wanted: WantedApplications): Promise<PassResult> {
     const session = await this.#options.root.openSession();
     try {
@@ -111,6 +122,7 @@ export class ApplicationSync implements Task {
         ...this.#options,
         session,
         initSql: this.#initSql,
+        isChangingWildcards: this.#isChangingWildcards,
         verifiedRevision: this.#verified?.revision,
       });
     } finally {

@@ -17,16 +17,18 @@ import {
   type FoundAccounts,
   readApplicationAccounts,
 } from "../../../mysql/accounts/read-accounts.ts";
-import {
-  type FoundDatabase,
-  type NameRules,
-  readDatabases,
-  readNameRules,
-} from "../../../mysql/databases.ts";
+import { type FoundDatabase, readDatabases, readNameRules } from "../../../mysql/databases.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import { siteRoleOf, type SiteRoleOption } from "../task.ts";
+import { classifyUnsafeGrant, type GrantRules } from "./database-patterns.ts";
 import type { InitSqlRunner } from "./init-sql.ts";
-import { classifyAccountConflict, needsPassword, planLocks, planUser } from "./plan-user.ts";
+import {
+  classifyAccountConflict,
+  needsPassword,
+  planLocks,
+  planUser,
+  withRepairedRecords,
+} from "./plan-user.ts";
 import { planDatabase, storedName } from "./plan-database.ts";
 import { type ApplicationReferences, EntryError } from "./references.ts";
 
@@ -35,6 +37,8 @@ export type PassOptions = SiteRoleOption & {
   readonly references: Pick<ApplicationReferences, "readPassword">;
   readonly initSql: Pick<InitSqlRunner, "runOnce">;
   readonly log: Logger;
+  /** True while a change of partial_revokes has yet to reach this member, which is the last. */
+  readonly isChangingWildcards?: boolean;
   /** The revision of this agent's last complete pass. */
   readonly verifiedRevision?: number | undefined;
 };
@@ -49,7 +53,7 @@ export type PassResult = {
 
 type ServerState = FoundAccounts & {
   readonly databases: ReadonlyMap<string, FoundDatabase>;
-  readonly rules: NameRules;
+  readonly rules: GrantRules;
 };
 
 const STATEMENT_TIMEOUT_MS = 60_000;
@@ -70,7 +74,7 @@ export async function applyApplications(
   wanted: WantedApplications,
   options: PassOptions,
 ): Promise<PassResult> {
-  const { session, verifiedRevision = Infinity } = options;
+  const { verifiedRevision = Infinity } = options;
   const pass = new Pass(options);
   const changed = wanted.users.filter(({ since }) => since > verifiedRevision).slice(
     0,
@@ -78,11 +82,15 @@ export async function applyApplications(
   );
   const others = wanted.users.filter((user) => !changed.includes(user));
   if (changed.length > 0) {
-    await pass.apply(wanted, changed, await readServer(session, changed.map(({ name }) => name)));
+    await pass.apply(
+      wanted,
+      changed,
+      await readServer(options, wanted, changed.map(({ name }) => name)),
+    );
   }
-  const before = await readServer(session);
+  const before = await readServer(options, wanted);
   const hasWritten = await pass.apply(wanted, others, before);
-  const after = hasWritten ? await readServer(session) : before;
+  const after = hasWritten ? await readServer(options, wanted) : before;
   await pass.verify(wanted, after);
   const { changes, problems } = pass;
   const lockFailure = problems.get(DELETED_USERS)?.message;
@@ -90,9 +98,20 @@ export async function applyApplications(
   return { changes, problems, lockFailure };
 }
 
-async function readServer(session: Session, names?: readonly string[]): Promise<ServerState> {
+async function readServer(
+  { isChangingWildcards, session }: PassOptions,
+  wanted: WantedApplications,
+  names?: readonly string[],
+): Promise<ServerState> {
   const [rules, databases] = [await readNameRules(session), await readDatabases(session)];
-  return { ...await readApplicationAccounts(session, names), databases, rules };
+  const found = await readApplicationAccounts(session, names);
+  const duringChange = isChangingWildcards ? [...databases.keys()] : undefined;
+  return {
+    ...found,
+    accounts: withRepairedRecords(found, wanted),
+    databases,
+    rules: { ...rules, duringChange },
+  };
 }
 
 class Pass {
@@ -142,7 +161,10 @@ class Pass {
     for (const wanted of users) {
       const { uid } = wanted;
       const found = server.accounts.get(wanted.name);
-      this.#note(uid, classifyAccountConflict(wanted, server));
+      this.#note(
+        uid,
+        classifyAccountConflict(wanted, server) ?? classifyUnsafeGrant(wanted, rules),
+      );
       const password = needsPassword(wanted, found) ? [{ what: "set the password" }] : [];
       this.#expectNone(uid, [...password, ...planUser({ clusterUid, wanted, found, rules })]);
       if (this.problems.has(uid) || wanted.drop || !wanted.secret || !found?.record) continue;

@@ -29,15 +29,15 @@ import {
   type FoundAccount,
   type FoundAccounts,
 } from "../../../mysql/accounts/read-accounts.ts";
-import type { NameRules } from "../../../mysql/databases.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
+import { type GrantRules, spellDatabase } from "./database-patterns.ts";
 import { storedName } from "./plan-database.ts";
 
 export type AccountPlanInput = {
   readonly clusterUid: string;
   readonly wanted: WantedUser;
   readonly found: FoundAccount | undefined;
-  readonly rules: NameRules;
+  readonly rules: GrantRules;
   /** The hash of the Secret's password. It is given if `needsPassword` and the Secret is usable. */
   readonly hash?: string | undefined;
 };
@@ -52,6 +52,37 @@ const attributeClause = (record: Partial<AccountRecord>): string =>
 
 export const renderRecordUpdate = (name: string, record: Partial<AccountRecord>): string =>
   `ALTER USER ${accountOf(name)} ${attributeClause(record)}`;
+
+/**
+ * An account can change its own ATTRIBUTE, but not its PASSWORD_LOCK_TIME, which has no effect with
+ * FAILED_LOGIN_ATTEMPTS 0. So that value marks a Cluster's accounts. It is 4,000 to 32,767 days.
+ */
+export const ownershipMarkOf = (clusterUid: string): number =>
+  4_000 + parseInt(shortHash(clusterUid).slice(0, 8), 16) % 28_768;
+
+/**
+ * Gives each marked account whose record was removed or altered a record that matches no password.
+ * Its init script counts as done, because it must not run twice.
+ */
+export function withRepairedRecords(
+  { accounts }: FoundAccounts,
+  { clusterUid, users }: Pick<WantedApplications, "clusterUid" | "users">,
+): FoundAccounts["accounts"] {
+  const mark = ownershipMarkOf(clusterUid);
+  const owners = new Map(users.map(({ name, uid }) => [name, uid]));
+  return new Map([...accounts].map(([name, found]) => {
+    const isIntact = found.record?.cluster === clusterUid &&
+      (found.isLocked || hasPasswordSetByAgent(found));
+    if (found.lockDays !== mark || isIntact) return [name, found];
+    const init = found.record === undefined ? "done" : found.record.init;
+    const record = {
+      owner: owners.get(name) ?? found.record?.owner ?? "",
+      cluster: clusterUid,
+      ...init && { init },
+    };
+    return [name, { ...found, record }];
+  }));
+}
 
 /** True if the account was created with SQL, and its User does not ask to adopt it. */
 export function isForeignAccount(wanted: WantedUser, found: FoundAccount | undefined): boolean {
@@ -109,7 +140,8 @@ function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
     `WITH MAX_USER_CONNECTIONS ${wanted.maxConnections}`,
     `MAX_QUERIES_PER_HOUR ${wanted.maxQueriesPerHour}`,
     "MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0",
-    "PASSWORD EXPIRE NEVER FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0 ACCOUNT UNLOCK",
+    "PASSWORD EXPIRE NEVER FAILED_LOGIN_ATTEMPTS 0",
+    `PASSWORD_LOCK_TIME ${ownershipMarkOf(record.cluster ?? "")} ACCOUNT UNLOCK`,
     attributeClause(record),
   ];
 }
@@ -134,6 +166,7 @@ function decideLogin(input: AccountPlanInput, found: FoundAccount): LoginChange 
     return { hash, keepsOldPassword: keepsOldPassword(input, found) };
   }
   const isAsWanted = !found.isLocked && !found.hasOtherLimits && sameJson(record, found.record) &&
+    found.lockDays === ownershipMarkOf(input.clusterUid) &&
     found.sslType === (wanted.requireTls ? "ANY" : "") &&
     found.maxConnections === wanted.maxConnections &&
     found.maxQueriesPerHour === wanted.maxQueriesPerHour;
@@ -157,19 +190,18 @@ function planOverlapEnd(
 }
 
 /** The privileges of one grant, as pairs of a scope and a privilege. */
-function privilegesOf(grant: UserGrant, rules: NameRules): Privilege[] {
+function privilegesOf(grant: UserGrant, rules: GrantRules): Privilege[] {
   const { access, privileges = [], table } = grant;
   const database = storedName(grant.database, rules);
-  const pattern = rules.hasWildcards ? database.replace(/[_%]/g, "\\$&") : database;
-  const scope = table === undefined
-    ? `${quoteIdentifier(pattern)}.*`
-    : quoteIdentifier(database, storedName(table, rules));
+  const scopes = table === undefined
+    ? spellDatabase(database, rules).map((one) => `${quoteIdentifier(one)}.*`)
+    : [quoteIdentifier(database, storedName(table, rules))];
   const fitsScope = (name: string): boolean =>
     table === undefined || TABLE_PRIVILEGES.some((one) => one === name);
   const names: readonly string[] = access === undefined ? privileges : ACCESS_LEVELS[access];
   const global = access === "ChangeCapture" ? CHANGE_CAPTURE_PRIVILEGES : [];
   return [
-    ...names.filter(fitsScope).map((name): Privilege => [scope, name]),
+    ...names.filter(fitsScope).flatMap((name) => scopes.map((scope): Privilege => [scope, name])),
     ...global.map((name): Privilege => ["*.*", name]),
   ];
 }

@@ -11,9 +11,12 @@ import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
+import { withRepairedRecords } from "./plan-user.ts";
 
 type Accounts = ReadonlyMap<string, Pick<FoundAccount, "isLocked" | "privileges" | "record">>;
-type Options = ContextFields<"log"> & { readonly local: Pick<LocalServerObserver, "withSession"> };
+type Options = ContextFields<"clusterUid" | "log"> & {
+  readonly local: Pick<LocalServerObserver, "withSession">;
+};
 
 /** Pure: the names of the accounts whose connections must be closed. */
 export function decideRevokedAccounts(before: Accounts, now: Accounts): Set<string> {
@@ -55,11 +58,15 @@ export class RevokedConnectionCloser implements Task {
   }
 
   async #close(session: Session): Promise<void> {
-    const { accounts, otherHosts } = await readApplicationAccounts(session);
+    const found = await readApplicationAccounts(session);
+    const accounts = withRepairedRecords(found, {
+      clusterUid: this.#options.clusterUid,
+      users: [],
+    });
     const revoked = decideRevokedAccounts(this.#accounts, accounts);
     // A connection does not show which of two accounts with the same name it uses.
     const isRevoked = ({ isRemote, user }: ListedClient): boolean =>
-      isRemote && revoked.has(user) && !otherHosts.has(user);
+      isRemote && revoked.has(user) && !found.otherHosts.has(user);
     for (const { id, user } of revoked.size === 0 ? [] : await closeClients(session, isRevoked)) {
       this.#options.log.info("closed a connection of a locked or restricted account", { user, id });
     }

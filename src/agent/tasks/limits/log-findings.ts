@@ -51,6 +51,11 @@ export function binlogsStillNeededWarning(reader: string): Finding {
   );
 }
 
+export const BINLOGS_KEPT_BY_PAUSE_WARNING: Finding = logsRetainedWarning(
+  "the binary logs exceed their size limit, and are not purged while spec.paused is set. Commits " +
+    "stop if the volume fills. End the pause, or run PURGE BINARY LOGS on this member",
+);
+
 export function binlogsKeptByUserSettingWarning(variable: string): Finding {
   return logsRetainedWarning(
     `the volume is almost full, and the agent purges no binary logs because ${variable} is set. ` +

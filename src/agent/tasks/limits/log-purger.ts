@@ -42,6 +42,7 @@ import type { PeerAndArchiveGtidSets, PeerAndArchiveGtidTracker } from "./log-re
 import type { DataVolumeFiles } from "../../observe/volume.ts";
 import {
   binlogPurgeBlockedWarning,
+  BINLOGS_KEPT_BY_PAUSE_WARNING,
   binlogsKeptByUserSettingWarning,
   binlogsPurgedTooEarlyWarning,
   binlogsStillNeededWarning,
@@ -91,7 +92,7 @@ export class BinaryLogPurger implements Task {
   static readonly declaration: TaskDeclaration = {
     name: "binary-log-purge",
     runsOn: "server",
-    whilePaused: "run",
+    whilePaused: "observe",
     writes: [
       "old binary logs, on a full volume even those that a member or the archive needs",
       "the rotation of the relay log",
@@ -133,20 +134,24 @@ export class BinaryLogPurger implements Task {
     ];
   }
 
-  async run({ cluster, local, spec }: ServerView): Promise<number> {
+  async run({ cluster, local, mayWrite, spec }: ServerView): Promise<number> {
     this.#replica = spec?.replica;
     const { clock, log } = this.#options;
     const before = this.#newest;
-    const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
-      const err = describeError(error);
-      if (this.#retained === undefined) log.warn("cannot purge binary logs", { err });
-      return [binlogPurgeBlockedWarning(error)];
-    });
+    const findings = await this.#enforceRetention(local, cluster, mayWrite).catch(
+      (error: unknown) => {
+        const err = describeError(error);
+        if (this.#retained === undefined) log.warn("cannot purge binary logs", { err });
+        return [binlogPurgeBlockedWarning(error)];
+      },
+    );
     const since = this.#retained?.since ?? clock.monotonic();
     this.#retained = findings.length === 0 ? undefined : { since, findings };
-    await this.#rotateRelayLog(local).catch((error: unknown) => {
-      log.warn("cannot rotate the relay log", { err: describeError(error) });
-    });
+    if (mayWrite) {
+      await this.#rotateRelayLog(local).catch((error: unknown) => {
+        log.warn("cannot rotate the relay log", { err: describeError(error) });
+      });
+    }
     const { bytes = 0, number } = this.#newest ?? {};
     const isBusy = number !== before?.number ||
       bytes - (before?.bytes ?? 0) > BUSY_GROWTH_THRESHOLD_BYTES;
@@ -160,6 +165,7 @@ export class BinaryLogPurger implements Task {
   async #enforceRetention(
     view: RunningServer,
     cluster: ClusterFacts | undefined,
+    mayWrite: boolean,
   ): Promise<Finding[]> {
     const { archiver, clock, local, readers, readPeerSite } = this.#options;
     const facts = await this.#observe(view);
@@ -182,6 +188,7 @@ export class BinaryLogPurger implements Task {
         : undefined,
     );
     if (!isDue) return [];
+    if (!mayWrite) return [BINLOGS_KEPT_BY_PAUSE_WARNING];
     return await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "purge");
       const setting = await readUserRetentionSetting(session, await this.#options.readMyCnf());

@@ -15,7 +15,7 @@ export class SettingsSaver implements Task {
   static readonly declaration: TaskDeclaration = {
     name: "save-settings",
     runsOn: "online",
-    whilePaused: "run",
+    whilePaused: "skip",
     writes: ["settings.json on the volume"],
     intervalMs: Infinity,
     retryMs: 5_000,

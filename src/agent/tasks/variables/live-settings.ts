@@ -83,6 +83,11 @@ export class LiveSettings {
     this.#checked = { key: keyOf(change), ...outcome };
   }
 
+  /** An earlier setting may have locked the agent out. A restart can still undo that. */
+  requireRestart(change: PendingSettings): void {
+    this.#checked = { key: keyOf(change), verdict: "impossible", needRestart: change.names };
+  }
+
   get #pending(): PendingSettings | undefined {
     const changed = this.#options.pending.current;
     if (changed === undefined || this.#unconfirmed.length === 0) return changed;

@@ -4,6 +4,7 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Finding } from "../../../api/agent/findings.ts";
+import { hashLiveGroupSettings } from "../../../api/agent/group-settings.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
@@ -16,7 +17,13 @@ import {
   readVariablesWithOrigins,
   type VariableWithOrigin,
 } from "../../../mysql/config/variable-origins.ts";
-import { isConnectionLimitError, type Session } from "../../../mysql/session.ts";
+import {
+  isConnectionLimitError,
+  isMysqlAccessError,
+  type Session,
+  sqlErrno,
+  TOO_MANY_USER_CONNECTIONS,
+} from "../../../mysql/session.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
@@ -81,6 +88,7 @@ export class VariableReconciler implements Task {
   #settled: { readonly key: string; readonly session: unknown; readonly until: number } | undefined;
   #findings: readonly Finding[] = [];
   #overrides: readonly Finding[] = [];
+  #groupSettingsBy: string | undefined;
   #suspected = { messages: [] as readonly string[], at: 0 };
 
   constructor(options: ReconcilerOptions) {
@@ -100,7 +108,11 @@ export class VariableReconciler implements Task {
   }
 
   get report(): InstanceReportTaskFields {
-    return { ...this.#live.report, sizing: this.#sizer.sizing };
+    return {
+      ...this.#live.report,
+      sizing: this.#sizer.sizing,
+      groupSettingsBy: this.#groupSettingsBy,
+    };
   }
 
   /** In a new Pod, writes the options for mysqld's first start. Never throws. */
@@ -185,10 +197,11 @@ export class VariableReconciler implements Task {
     );
     const hasStableOverrides = this.#noteOverrides(variables, view);
     const { isSettled, sizes } = await this.#sizer.plan(session, variables, pod);
+    const group = this.#groupSettings(view);
     const { changes, findings } = planVariables({
       variables: new Map(variables.map((one) => [one.name, one])),
       options: pod.options,
-      group: this.#groupSettings(view),
+      group,
       slowLog: view.spec &&
         {
           file,
@@ -198,6 +211,9 @@ export class VariableReconciler implements Task {
       sizes,
     });
     this.#findings = findings;
+    if (group && view.spec && !changes.some(({ name }) => name.startsWith("group_replication_"))) {
+      this.#groupSettingsBy = hashLiveGroupSettings(view.spec.groupReplication);
+    }
     if (!view.mayWrite) return hasStableOverrides;
     const due = this.#live.findDue(pod.approvedConfig);
     if (due !== undefined) {
@@ -209,7 +225,12 @@ export class VariableReconciler implements Task {
       await this.#write(
         isApproved ? due.names : [],
         (own) => this.#live.advance(own, { ...due, variables, automatic }, isApproved),
-      );
+      ).catch((error: unknown) => {
+        if (!isMysqlAccessError(error) && sqlErrno(error) !== TOO_MANY_USER_CONNECTIONS) {
+          throw error;
+        }
+        this.#live.requireRestart(due);
+      });
       return false; // the plan is for the previous my.cnf
     }
     // One rejected value must not hold up the others.

@@ -4,7 +4,7 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { memoryBytes, type SizingReport } from "../../../api/agent/sizing.ts";
 import { AGENT_USER } from "../../../api/names.ts";
-import { readBufferPoolActivity } from "../../../mysql/buffer-pool.ts";
+import { readBufferPoolActivity, readBufferPoolBytes } from "../../../mysql/buffer-pool.ts";
 import { SIZED_VARIABLES } from "../../../mysql/config/sizing.ts";
 import type { VariableWithOrigin } from "../../../mysql/config/variable-origins.ts";
 import { classifyVariable } from "../../../mysql/config/variables.ts";
@@ -131,7 +131,10 @@ export class ServerSizer {
       memory: memoryBytes(pod.memory),
       state: needsRestart ? "NeedsRestart" : isDone ? "Done" : "Resizing",
       ...(isResizing && { isPoolResizing: true }),
-      values: Object.fromEntries(values),
+      values: {
+        ...Object.fromEntries(values),
+        ...isResizing && { innodb_buffer_pool_size: await readBufferPoolBytes(session) },
+      },
     };
     // InnoDB refuses a new buffer pool size during a resize. On a full disk, changing
     // max_binlog_size would block all other SET statements and new connections.

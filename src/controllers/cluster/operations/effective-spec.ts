@@ -9,6 +9,7 @@ import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
+import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { claimTemplatesWithLiveSizeAndLabels } from "./in-place/expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
@@ -86,6 +87,7 @@ export function computeEffectiveSpec(
     spec: kept === undefined ? spec : { ...spec, version: versionOf(kept.image) },
     members,
     serverImage: kept?.image ?? wantedImage,
+    acceptedSettings: deriveAcceptedSettings(snapshot),
     hasAuthority: hasCertificateAuthority(cluster, spec, running),
     // Keep the existing StatefulSet's cluster domain, because the members' host names contain it.
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },

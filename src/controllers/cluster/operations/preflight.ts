@@ -3,8 +3,10 @@
 // member's volume. This catches an image that cannot be pulled, an unknown option or an invalid
 // value. The Pod also starts the user's sidecars. The result is stored in `status.trial`.
 
+import { ACCEPTED_SETTINGS_KEY } from "../../../api/agent/accepted-settings.ts";
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import {
+  type ConfigMap,
   configMaps,
   type Container,
   type ContainerStatus,
@@ -159,10 +161,10 @@ function hasFailedByItself({ status }: Pod): boolean {
  * preflight check validates. `kubectl rollout restart` changes the template, so it also changes
  * this hash.
  */
-function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
+export function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
   const name = configMapName(snapshot.cluster.metadata.name);
   const config = snapshot.live.get(kindAndNameKey(configMaps.kind, name));
-  const data = (config as { data?: object } | undefined)?.data ?? {};
+  const { [ACCEPTED_SETTINGS_KEY]: _, ...data } = (config as ConfigMap | undefined)?.data ?? {};
   return fingerprint({ pod: spec.template, data, text: snapshot.userText });
 }
 

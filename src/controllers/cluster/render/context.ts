@@ -6,6 +6,7 @@
 // current state come from operations/effective-spec.ts. The member count (`members`) may be used
 // only for the StatefulSet's replicas and the agents' Role.
 
+import type { AcceptedSettings } from "../../../api/agent/accepted-settings.ts";
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusterLabels } from "../../../api/labels.ts";
 import { controllerRef } from "../../../api/owner.ts";
@@ -34,6 +35,7 @@ export type RenderContext = {
   readonly settings: RenderSettings;
   /** True if the agents issue the servers' certificates (model/certificate-authority.ts). */
   readonly hasAuthority?: boolean;
+  readonly acceptedSettings?: AcceptedSettings | undefined;
 };
 
 /** The security context of every container: restricted, with a read-only root file system. */

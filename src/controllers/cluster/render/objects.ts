@@ -3,6 +3,7 @@
 // Secrets with generated passwords.
 
 import { toCidrBlock } from "../../../api/address-block.ts";
+import { ACCEPTED_SETTINGS_KEY } from "../../../api/agent/accepted-settings.ts";
 import { API_GROUP, clusters } from "../../../api/group.ts";
 import {
   type ConfigMap,
@@ -188,7 +189,11 @@ function renderConfigMap(context: RenderContext): ConfigMap {
   };
   return {
     ...renderObjectMetadata(context, { type: configMaps, name: configMapName(name) }),
-    data: { [AGENT_SETTINGS_CONFIG_MAP_KEY]: `${JSON.stringify(settings, null, 2)}\n` },
+    data: {
+      [AGENT_SETTINGS_CONFIG_MAP_KEY]: `${JSON.stringify(settings, null, 2)}\n`,
+      ...(context.acceptedSettings &&
+        { [ACCEPTED_SETTINGS_KEY]: JSON.stringify(context.acceptedSettings) }),
+    },
   };
 }
 

@@ -32,7 +32,9 @@ import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
+  describeLoweredMemory,
   describeOutdatedPods,
+  describePendingGroupSettings,
   describeResizingBufferPools,
   describeSupersededSettings,
   describeUpdateInProgress,
@@ -100,7 +102,7 @@ function describePreflightProblem({ trial }: ClusterConditionInput["plan"]): str
   if (trial?.message === undefined) return [];
   return [
     `The preflight check did not pass: ${trial.message.replace(/\.$/, "")}`,
-    "Correct the change now, because physical backups, restores and new Pods may fail with it",
+    "Correct the change now, because new Pods get a changed image or Pod spec",
   ];
 }
 
@@ -289,11 +291,12 @@ function applied(
     ...(replica?.pending === undefined ? [] : [replica.pending]),
     ...withReason("MembersNotOnline", switchover),
     ...withReason("Updating", pending === undefined ? describeOutdatedPods(snapshot, plan) : []),
+    ...withReason("Updating", describePendingGroupSettings(snapshot)),
     ...withReason("Updating", describeResizingBufferPools(instances)),
     ...withReason("Updating", pending === undefined ? describeSupersededSettings(snapshot) : []),
   ];
   const message = instances.some(({ pod }) => pod !== undefined)
-    ? "The spec is applied to every member"
+    ? ["The spec is applied to every member", ...describeLoweredMemory(snapshot)].join(". ")
     : "No member is running. The settings are checked when the members start";
   if (all[0] === undefined) return yes("AsExpected", message);
   return no(all[0].reason, describeProblems(all));

@@ -44,6 +44,7 @@ const SEVERE_WAIT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
   "Diverged",
+  "MetadataDamaged",
   "ForeignData",
   "CompleteOutage",
   "Replaced",
@@ -63,6 +64,7 @@ export const PERSISTENT_FAULT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
   "Diverged",
+  "MetadataDamaged",
   "ForeignData",
   "DiskFull",
 ];
@@ -139,7 +141,7 @@ export function mostSevereAgentWaitReason(
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
   // Prefer the cause to the symptom. Missing InnoDB Cluster metadata (MetadataDamaged) also makes
-  // the agents report ForeignData, so return MetadataDamaged if both are reported.
+  // older agents report ForeignData, so return MetadataDamaged if both are reported.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }

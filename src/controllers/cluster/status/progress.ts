@@ -3,8 +3,11 @@
 // Helm, Flux and other tools that follow the kstatus convention read the conditions Reconciling and
 // Stalled. At most one of them is True; if neither is, the tools use Ready.
 
+import { hashLiveGroupSettings } from "../../../api/agent/group-settings.ts";
+import { serverMemoryOf } from "../../../api/agent/sizing.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import { APPLY_SETTINGS_ANNOTATION } from "../../../api/labels.ts";
+import { formatBinaryQuantity, quantityValue } from "../../../api/quantity.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
 import { deriveInstances, type Instance } from "../model/instances.ts";
 import { classifyPodChange } from "../operations/in-place/pod-change.ts";
@@ -61,7 +64,8 @@ export function describeUpdateInProgress(
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
   if (expansion !== undefined) return expansion.message;
-  return describeResize(snapshot) ?? describeSupersededSettings(snapshot)[0];
+  return describeResize(snapshot) ?? describeSupersededSettings(snapshot)[0] ??
+    describePendingGroupSettings(snapshot)[0];
 }
 
 function describeResize(snapshot: ClusterSnapshot): string | undefined {
@@ -93,6 +97,34 @@ export function describeSupersededSettings(
     return approved !== undefined && approved !== (configHash ?? approved) &&
       approved === reports.get(name)?.pendingBy;
   }).map(({ metadata }) => `Waiting for the changed ConfigMap to reach ${metadata.name}`);
+}
+
+/** Older agents do not report what they have applied. */
+export function describePendingGroupSettings(
+  { parsed, reports }: Pick<ClusterSnapshot, "parsed" | "reports">,
+): string[] {
+  if (!parsed.ok) return [];
+  const wanted = hashLiveGroupSettings(parsed.spec.groupReplication);
+  const names = [...reports].filter(([, { groupSettingsBy = wanted, state }]) =>
+    state === "Online" && groupSettingsBy !== wanted
+  ).map(([name]) => name).sort();
+  return names.length === 0
+    ? []
+    : [`spec.groupReplication is not yet applied to ${names.join(", ")}`];
+}
+
+/** Names the members whose memory limit an admission policy has lowered. */
+export function describeLoweredMemory(
+  { parsed, pods }: Pick<ClusterSnapshot, "parsed" | "pods">,
+): string[] {
+  const wanted = parsed.ok ? parsed.spec.resources?.server?.limits?.["memory"] : undefined;
+  return pods.flatMap(({ metadata, spec }) => {
+    const { limit = Infinity } = serverMemoryOf(spec.containers);
+    if (limit >= (quantityValue(wanted ?? 0) ?? 0)) return [];
+    return `An admission policy has lowered the memory limit of ${metadata.name} from ${wanted} to ${
+      formatBinaryQuantity(limit)
+    }`;
+  }).sort();
 }
 
 export function describeResizingBufferPools(instances: readonly Instance[]): string[] {

@@ -198,6 +198,6 @@ export const MEMBER: readonly Row[] = [
       local: a.up(a.member(2), a.data({ metadata: undefined })),
       peers: [0, 1].map((n) => a.peer(n, { data: a.data({ metadata: undefined }) })),
     }),
-    expect: wait("ForeignData"),
+    expect: wait("MetadataDamaged"),
   },
 ];

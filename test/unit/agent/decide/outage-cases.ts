@@ -174,7 +174,7 @@ export const OUTAGE: readonly Row[] = [
   {
     name: "the data has no metadata of this Cluster",
     facts: single({ local: a.up(a.outside(0), a.data({ metadata: undefined })) }),
-    expect: wait("ForeignData"),
+    expect: wait("MetadataDamaged"),
   },
   {
     name: "the local volume is new, and the peers have data",

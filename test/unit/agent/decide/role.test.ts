@@ -126,3 +126,19 @@ for (const { name, ordinal, local, recorded, age, labels, service, mayBeElected 
     t.end();
   });
 }
+
+t.test("in a multi-primary upgrade, only writable members get the role primary", async (t) => {
+  for (const [ordinal, superReadOnly, role] of [[0, false, P], [2, true, S]] as const) {
+    const local = a.up(
+      a.member(ordinal, { members: both([0, 1, 2]), hasMixedVersions: true, superReadOnly }),
+    );
+    const { labels } = decideRoleLabels({
+      now: a.NOW,
+      local,
+      identity: a.identity(ordinal),
+      recorded: true,
+      members: 3,
+    });
+    t.strictSame([...labels], [[`main-${ordinal}`, role]]);
+  }
+});

@@ -60,7 +60,7 @@ export const SEED: readonly Row[] = [
   {
     name: "applying the backlog keeps failing: the message has a remedy",
     facts: withBacklog(outage(0, EQUAL, { history: keepsFailing })),
-    expect: { ...wait("ActionFailed"), message: "If the relay log is damaged" },
+    expect: { ...wait("ActionFailed"), message: "find a lock with SHOW PROCESSLIST" },
   },
   {
     name: "a member lacks what the seed has purged: forced",

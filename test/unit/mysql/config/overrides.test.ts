@@ -101,7 +101,15 @@ const CASES: Readonly<Record<string, Case>> = {
     variable: {},
     says: /^max_connections is set to 40, .*member: SET GLOBAL max_connections = 500$/,
   },
-  "adjusted by the server at its start": { variable: { source: "" } },
+  "raised by the server at its start": { variable: { source: "", value: "512" } },
+  "rounded by the server at its start": {
+    variable: { name: "sort_buffer_size", source: "", value: "99328" },
+    spec: { sort_buffer_size: 100_000 },
+  },
+  "lowered by the server at its start": {
+    variable: { source: "" },
+    says: /^max_connections is 40, because mysqld lowered it at startup, but the spec says 500/,
+  },
   "tuned by the agent": {
     variable: { name: "max_binlog_size", setBy: "mysqlagent" },
     spec: { max_binlog_size: "1G" },

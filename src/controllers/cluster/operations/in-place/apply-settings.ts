@@ -1,4 +1,4 @@
-// Applies changed mysqld settings without a restart (see agent/tasks/settings/live-settings.ts).
+// Applies changed mysqld settings without a restart (see agent/tasks/variables/live-settings.ts).
 //
 // 1. The operator announces the new configuration on each Pod. Any change to a Pod makes the
 //    kubelet refresh its mounted ConfigMaps, which otherwise takes up to two minutes.

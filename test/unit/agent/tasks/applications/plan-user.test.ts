@@ -3,7 +3,11 @@
 
 import t from "tap";
 import { buildReport } from "../../../../../src/agent/tasks/applications/application-sync.ts";
-import { OVERLAP_END, planUser } from "../../../../../src/agent/tasks/applications/plan-user.ts";
+import {
+  OVERLAP_END,
+  ownershipMarkOf,
+  planUser,
+} from "../../../../../src/agent/tasks/applications/plan-user.ts";
 import { shortHash } from "../../../../../src/base/hash.ts";
 import type { FoundAccount } from "../../../../../src/mysql/accounts/read-accounts.ts";
 import { wantedUser } from "./builders.ts";
@@ -19,6 +23,7 @@ const FOUND: FoundAccount = {
   ...{ record, plugin: "caching_sha2_password", hash: "old", isLocked: false, isExpired: false },
   ...{ maxConnections: 0, maxQueriesPerHour: 0, sslType: "", overlapSeconds: undefined },
   hasOtherLimits: false,
+  lockDays: ownershipMarkOf("c"),
   privileges: new Set(),
 };
 const rules = { isLowerCase: false, hasWildcards: true };

@@ -1,14 +1,22 @@
 // Changes that need the agent's help instead of a restart: variables, memory and volume size.
 
 import t from "tap";
+import { ACCEPTED_SETTINGS_KEY } from "../../../../../src/api/agent/accepted-settings.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
 import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
-import type { PersistentVolumeClaim, Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
+import type {
+  ConfigMap,
+  PersistentVolumeClaim,
+  Pod,
+  StatefulSet,
+} from "../../../../../src/api/kinds.ts";
 import {
   APPLY_SETTINGS_ANNOTATION,
   MEMORY_TARGET_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
+import { kindAndNameKey } from "../../../../../src/controllers/cluster/model/owned-objects.ts";
 import type { ClusterSnapshot } from "../../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveAcceptedSettings } from "../../../../../src/controllers/cluster/operations/accepted-settings.ts";
 import { deriveGrownVolumeSize } from "../../../../../src/controllers/cluster/operations/in-place/expand-volumes.ts";
 import { describePendingChanges } from "../../../../../src/controllers/cluster/status/pending-changes.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
@@ -242,9 +250,9 @@ t.test("volumeAutoExpansion grows all claims alike, up to maxSize", (t) => {
     return snapshotOf(spec, { pods, claims }, status);
   };
   const patches = (...args: Parameters<typeof snapshot>) =>
-    planCluster(snapshot(...args), OPTIONS).actions.map(({ reason }) =>
-      reason.split("storage ")[1]
-    );
+    planCluster(snapshot(...args), OPTIONS).actions.filter(({ object }) =>
+      object.kind !== "ConfigMap"
+    ).map(({ reason }) => reason.split("storage ")[1]);
   t.strictSame(patches(growing, ["1Gi", "1Gi", "1Gi"]), []);
   t.strictSame(patches(growing, ["1Gi", "1Gi"], 3), ["1Gi → 3Gi", "1Gi → 3Gi"], "all alike");
   t.strictSame(patches(growing, ["3Gi/1Gi", "3Gi/1Gi"], 3), [], "an expansion is running");
@@ -267,4 +275,29 @@ t.test("volumeAutoExpansion grows all claims alike, up to maxSize", (t) => {
     "a backup's temporary volume grows too",
   );
   t.end();
+});
+
+t.test("the settings are accepted once all members run with them, and then replace refused ones", async (t) => {
+  const good = { mysqld: { max_connections: 500 } };
+  const accepted = deriveAcceptedSettings(snapshotOf(good, { pods: all(good, {}) }));
+  t.strictSame(accepted?.mysqld, good.mysqld);
+  const after = (known: object, pods: Pod[], state?: "Running" | "Passed" | "Failed") => {
+    const bad = { mysqld: { typo: 1 } };
+    const of = planCluster(snapshotOf(bad, { pods }), OPTIONS).trial?.of ?? "";
+    const snapshot = snapshotOf(bad, { pods }, state && { trial: { of, state } });
+    const { data = {} } = snapshot.live.get(
+      kindAndNameKey("ConfigMap", "main-config"),
+    ) as ConfigMap;
+    Object.assign(data, { [ACCEPTED_SETTINGS_KEY]: JSON.stringify({ ...accepted, ...known }) });
+    const { mysqld, refused } = deriveAcceptedSettings(snapshot) ?? {};
+    t.strictSame(mysqld, good.mysqld);
+    return refused;
+  };
+  const pending = all(good, { pending: ["typo"] });
+  t.equal(after({}, pending, "Running"), undefined);
+  t.equal(after({}, pending, "Failed"), "now");
+  t.equal(after({}, all(good, { pending: ["lower_case_table_names"] })), "now");
+  t.equal(after({ refused: "now" }, []), "now", "while the Cluster is stopped");
+  t.equal(after({ refused: "now" }, pending, "Passed"), undefined);
+  t.equal(after({ refused: "earlier" }, pending, "Running"), undefined);
 });

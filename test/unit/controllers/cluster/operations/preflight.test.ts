@@ -133,7 +133,7 @@ t.test("members restart only after the preflight check passes", async (t) => {
   t.same(again.actions, [], "no member is evicted");
   const ready = again.after.conditions.find(({ type }) => type === "Ready");
   t.match(ready, { status: "False", reason: "ChangeRefused", message: /unknown variable 'x=1'/ });
-  t.match(ready?.message, /^The preflight check .*'\. Correct the change now, .* backups/);
+  t.match(ready?.message, /^The preflight check .*'\. Correct the change now, .* new Pods/);
 
   const corrected = pass({ trial: trial!, userText: "[mysqld]\n" });
   t.same(corrected.actions, ["create main-trial"], "a corrected change is checked again");

@@ -1,0 +1,29 @@
+import t from "tap";
+import {
+  chooseSwitchoverTarget,
+  describeMissingTarget,
+} from "../../../../../src/agent/act/switchover/target.ts";
+import { anOnlinePod } from "../../../controllers/cluster/builders.ts";
+import * as a from "../../builders.ts";
+
+t.test("a member that is low on space is no target, unless the primary is low too", async (t) => {
+  const choose = (...low: number[]) => {
+    const get = async ({ name }: { name: string }) => {
+      const ordinal = Number(name.split("-")[1]);
+      const findings = low.includes(ordinal) ? [{ reason: "VolumeSpaceLow", message: "" }] : [];
+      return name === "main"
+        ? { status: { primary: "main-0" } }
+        : anOnlinePod(ordinal, 3, { findings });
+    };
+    return chooseSwitchoverTarget(
+      { client: { of: () => ({ get }) } as never, identity: a.identity(0) },
+      [a.row(1), a.row(2)],
+      AbortSignal.abort(),
+    );
+  };
+  t.strictSame((await choose(1)).target, a.row(2));
+  t.strictSame((await choose(0, 1, 2)).target, a.row(1));
+  const none = await choose(1, 2);
+  t.equal(none.target, undefined);
+  t.match(describeMissingTarget(none), "the volume of main-1 is low on space");
+});
