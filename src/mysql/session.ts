@@ -108,6 +108,19 @@ export const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 31
 export const isMysqlAccessError = (error: unknown): boolean =>
   ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
+/**
+ * MySQL errors after which a retry can succeed: server shutdown (1053), lock wait timeout (1205),
+ * read-only server (1290), interrupted query (1317), commit rejected by the group (3100 and 3101),
+ * and switchover in progress (4094).
+ */
+const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
+
+/** True if the server rejects the statement itself, so that a retry is useless. */
+export function isRejection(error: unknown): boolean {
+  const errno = sqlErrno(error);
+  return errno !== undefined && !TRANSIENT_ERRORS.includes(errno);
+}
+
 /** One connection to one server. */
 export class Session {
   readonly #connection: Connection;

@@ -7,8 +7,10 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import {
   changeConnectionLimits,
+  type ConnectionLimits,
   raisedConnectionLimits,
   readConnectionUsage,
+  withoutReserve,
 } from "../../src/mysql/config/connection-limits.ts";
 import { describeOverriddenVariables } from "../../src/mysql/config/overrides.ts";
 import { openSession } from "../../src/mysql/session.ts";
@@ -64,8 +66,8 @@ t.test("overrides by SET GLOBAL, SET PERSIST and SET PERSIST_ONLY are reported w
   const run = async (statements: string) => {
     for (const statement of statements.split("; ")) await server.query(statement);
   };
-  const overrides = async () => {
-    const variables = await readVariablesWithOrigins(agent);
+  const overrides = async (original?: ConnectionLimits) => {
+    const variables = withoutReserve(await readVariablesWithOrigins(agent), original);
     const user = { userText };
     return describeOverriddenVariables({
       variables,
@@ -80,7 +82,9 @@ t.test("overrides by SET GLOBAL, SET PERSIST and SET PERSIST_ONLY are reported w
       await run(/Run on this member: (.*?)(\. |$)/.exec(message)?.[1] ?? "DO 0");
     }
   };
-  t.strictSame(await overrides(), [], "an unmodified server");
+  t.strictSame((await overrides()).map((one) => one.split(", but")[0]), [
+    "thread_cache_size is 16384, because mysqld lowered it at startup",
+  ], "an unmodified server");
 
   const dynamic = Object.keys(SPEC).filter((name) => name !== "innodb_read_io_threads")
     .map((name) => name.replaceAll("-", "_").replace(/^(loose|skip|default)_/, ""));
@@ -89,10 +93,12 @@ t.test("overrides by SET GLOBAL, SET PERSIST and SET PERSIST_ONLY are reported w
   await run("RESET PERSIST; SET SESSION sql_mode = ''; SET GLOBAL wait_timeout = 5");
   t.strictSame(await overrides(), [], "session values, and variables that the spec does not name");
 
+  // After the restart below, this keeps the value from counting as lowered.
+  await run("SET PERSIST thread_cache_size = 16384");
   const original = await readConnectionUsage(agent);
   const raised = raisedConnectionLimits(original);
   await changeConnectionLimits(agent, { from: original, to: raised });
-  t.strictSame(await overrides(), [], "the agent's reserve of connections");
+  t.strictSame(await overrides(original), [], "the agent's reserve of connections");
   await run("SET GLOBAL max_connections = 100");
   await changeConnectionLimits(agent, { from: raised, to: original });
   t.match(await overrides(), [/^max_connections is set to 100/], "an override during the reserve");

@@ -200,6 +200,16 @@ await t.test("any other variable needs a restart, and nothing is applied", async
   t.equal(await offer("wait_timeout = 99", "sql_mode = NO_SUCH_MODE"), "possible");
   t.notOk(await approve(), "a value that mysqld rejects by name");
   t.strictSame(live.report.needRestart, ["sql_mode"]);
+  for (
+    const sql of [
+      "SET GLOBAL partial_revokes = ON",
+      "CREATE USER most",
+      "GRANT SELECT ON *.* TO most",
+      "REVOKE SELECT ON mysql.* FROM most",
+    ]
+  ) await server.query(sql);
+  await offer("wait_timeout = 99", "partial_revokes = OFF");
+  t.notOk(await approve(), "a value that the server's state forbids");
   t.equal(await valueOf("wait_timeout"), "28800");
   await offer();
   await approve();

@@ -29,7 +29,7 @@ export function describeMetadataDamage(
   if (damage === undefined) return undefined;
   return `mysql_innodb_cluster_metadata ${damage}. Switchovers fail and a restarted member cannot ` +
     "rejoin, so do not restart any member. Approve the plan RebuildMetadata in status.plans. If there " +
-    "is none, follow deploy/docs/troubleshooting.md";
+    "is none, end any pause, or follow deploy/docs/troubleshooting.md";
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */

@@ -2,7 +2,7 @@
 // while. Only the accounts that the operator created are changed. Accounts with the same user name
 // at other hosts keep their passwords.
 
-import { type Login, type Session, sqlErrno } from "../session.ts";
+import type { Login, Session } from "../session.ts";
 
 const MANAGED_ACCOUNT_HOSTS = ["%", "localhost"];
 /** How long the old password stays valid, for clients that have not yet loaded the new one. */
@@ -28,19 +28,6 @@ export async function changePassword(
     `ALTER USER IF EXISTS ${MANAGED_ACCOUNT_HOSTS.map(() => clause).join(", ")}`,
     MANAGED_ACCOUNT_HOSTS.flatMap((host) => [user, host, password.reveal()]),
   );
-}
-
-/**
- * MySQL errors after which a retry can succeed: server shutdown (1053), lock wait timeout (1205),
- * read-only server (1290), interrupted query (1317), commit rejected by the group (3100 and 3101),
- * and switchover in progress (4094).
- */
-const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
-
-/** True if the server rejected the password itself, for example because of a password policy. */
-export function isPasswordRejectedError(error: unknown): boolean {
-  const errno = sqlErrno(error);
-  return errno !== undefined && !TRANSIENT_ERRORS.includes(errno);
 }
 
 /**

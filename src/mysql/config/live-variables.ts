@@ -1,7 +1,7 @@
 // Applies changes of my.cnf to a running server. A change qualifies only if SET GLOBAL has the same
 // effect as a restart, apart from the sessions that are already open.
 
-import { type Session, sqlErrno, SqlError, type SqlValue } from "../session.ts";
+import { isRejection, type Session, sqlErrno, type SqlValue } from "../session.ts";
 import { canonicalVariableName, normalizeOptionName } from "./enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 import { roundingStepOf } from "./overrides.ts";
@@ -46,8 +46,6 @@ const IO_MAXIMUM = "innodb_io_capacity_max";
 /** File descriptors that mysqld needs besides those for connections and tablespaces. */
 const SPARE_FILES = 200;
 const ER_UNKNOWN_TIME_ZONE = 1298;
-/** The errors with which the server rejects a variable or its value. */
-const REJECTIONS = new Set([1193, 1210, 1221, 1227, 1228, 1230, 1231, 1232, 1238, 1286, 1621]);
 
 /** Maps each option's name to its last value, without quotes. An option without a value is ON. */
 export function parseOptionValues(text: string): Map<string, string> {
@@ -112,8 +110,8 @@ export async function findStaticVariables(
     try {
       await session.query(`SET GLOBAL ${name} = @@global.${name}, SESSION time_zone = 'none'`);
     } catch (error) {
-      if (isRejection(error)) found.push(name);
-      else if (sqlErrno(error) !== ER_UNKNOWN_TIME_ZONE) throw error;
+      if (!isRejection(error)) throw error;
+      if (sqlErrno(error) !== ER_UNKNOWN_TIME_ZONE) found.push(name);
     }
   }
   return found;
@@ -133,11 +131,6 @@ export async function setVariables(
     return [name === "optimizer_switch" ? `default,${value}` : toSqlValue(value)];
   });
   await session.query(`SET ${clauses.join(", ")}`, values);
-}
-
-/** True if the error means that the server rejects a variable or a value, so a retry is useless. */
-export function isRejection(error: unknown): boolean {
-  return error instanceof SqlError && REJECTIONS.has(error.errno ?? 0);
 }
 
 /** Pure: the names of the assigned variables that do not have their new values. */

@@ -1,7 +1,7 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
 // builds the statements that restore the option file's values. A variable is checked only if a SET
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
-// adjusts some configured values in undocumented ways. The exceptions are a misspelt boolean, and a
+// adjusts some configured values in undocumented ways. The exceptions are a boolean, and a
 // number that mysqld has lowered by more than its rounding could.
 
 import { enforcedSettings } from "./enforced-settings.ts";
@@ -118,6 +118,13 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
           "mysqld's log has the cause. Remove that cause, or lower the value in the spec",
       );
     }
+    if (source === "" && isSwitchedAtStartup(variable, wanted)) {
+      sentences.set(
+        key,
+        `${key} is ${value}, because mysqld overruled the spec at startup. mysqld's log has the cause. ` +
+          "Remove that cause and request a rolling restart, or change the spec",
+      );
+    }
     if (source === "" && isUnrecognizedBoolean(variable, wanted)) {
       sentences.set(
         key,
@@ -135,6 +142,16 @@ function isLoweredAtStartup({ name, value }: VariableWithOrigin, expected: Expec
     running !== undefined && wanted !== undefined && running < wanted &&
     !isEquivalentVariableValue({ name, min: "0", max: "0" }, expected.value, value) &&
     running * 100n < wanted * 99n;
+}
+
+/** For example, mysqld turns partial_revokes on if an account needs it. */
+function isSwitchedAtStartup(
+  variable: VariableWithOrigin,
+  { by, started, value }: ExpectedValue,
+): boolean {
+  return by === "the spec says" && started === value && /^(ON|OFF)$/.test(variable.value) &&
+    /^(on|off|true|false|[01])$/i.test(value) &&
+    !isEquivalentVariableValue(variable, value, variable.value);
 }
 
 /** mysqld takes an unknown word, such as "yes", as OFF, and only logs a warning. */

@@ -96,7 +96,7 @@ export function damagedAccountsWarning(
     : "The agents normally repair the accounts within a minute; do not run FLUSH PRIVILEGES " +
       "meanwhile. If this warning persists, the agents cannot log in as root. In that case, grant " +
       "all privileges to 'root'@'%' and set its password to the value in root's Secret. " +
-      "Alternatively, approve the plan RestartMembers in status.plans";
+      "Alternatively, approve the plan RestartMembers if status.plans has it";
   const cause = "A common cause is loading a dump that includes the mysql schema. After such a " +
     "load, create a new Backup, because point-in-time recovery cannot replay it";
   return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };

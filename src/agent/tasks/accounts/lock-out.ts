@@ -20,7 +20,7 @@ type Options = ContextFields<"clock" | "identity" | "log"> & {
 
 const COST =
   "mysqld restarts on each member that refuses its agent. Clients are refused until the " +
-  "agents have rebooted the group. No data is discarded";
+  "agents have rebooted the group, which needs intact metadata. No data is discarded";
 
 export class LockOutRecovery implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -45,8 +45,10 @@ export class LockOutRecovery implements Task {
     return this.#offered === undefined ? {} : { promotion: this.#offered };
   }
 
-  observe({ cluster }: TaskView): void {
-    const isOffered = this.#options.accounts.isLockedOut && this.#started === undefined;
+  observe({ cluster, findings }: TaskView): void {
+    // Without its metadata, the group could not be rebooted.
+    const isOffered = this.#options.accounts.isLockedOut && this.#started === undefined &&
+      !findings.some(({ reason }) => reason === "MetadataDamaged");
     this.#offered = isOffered ? planWithoutLoss("RestartMembers", COST, cluster) : undefined;
   }
 

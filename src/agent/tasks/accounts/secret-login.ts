@@ -9,12 +9,14 @@ import type { Clock } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
 import { Secret } from "../../../base/secret.ts";
+import { changePassword, discardOldPassword } from "../../../mysql/accounts/password-change.ts";
 import {
-  changePassword,
-  discardOldPassword,
-  isPasswordRejectedError,
-} from "../../../mysql/accounts/password-change.ts";
-import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+  ACCESS_DENIED,
+  isRejection,
+  type Login,
+  type Session,
+  sqlErrno,
+} from "../../../mysql/session.ts";
 
 /**
  * The passwords that a Secret has held, oldest first. The list is stored on the data volume.
@@ -182,7 +184,7 @@ export class PasswordRotatingConnector {
       log.info("password rotated; the previous password stays valid for ten minutes", user);
       return true;
     } catch (error) {
-      if (!isPasswordRejectedError(error)) throw error;
+      if (!isRejection(error)) throw error;
       const err = describeError(error);
       log.error("the server rejected the new password in the Secret", { ...user, err });
       return false;

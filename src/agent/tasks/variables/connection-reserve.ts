@@ -101,7 +101,7 @@ export class ConnectionReserve {
     }
     this.#refusedCount = use.refused;
     const isOpen = original !== undefined;
-    const isNeeded = mayOpen &&
+    const isNeeded = (mayOpen || isOpen) &&
       shouldRaiseMaxConnections({
         isOpen,
         limit,

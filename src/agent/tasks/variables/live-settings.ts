@@ -10,14 +10,13 @@ import {
   type Assignment,
   findStaticVariables,
   findUnappliedVariables,
-  isRejection,
   type LiveChangeInput,
   planLiveChanges,
   replaceOptions,
   setVariables,
 } from "../../../mysql/config/live-variables.ts";
 import { readVariablesWithOrigins } from "../../../mysql/config/variable-origins.ts";
-import type { Session } from "../../../mysql/session.ts";
+import { isRejection, type Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { replaceFile } from "../../init/files.ts";
 import type { PendingRestartChecker, PendingSettings } from "../settings/pending.ts";

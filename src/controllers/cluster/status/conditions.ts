@@ -87,7 +87,7 @@ export function deriveConditions(
     Applied: main.applied,
     Archiving: summary.archiving,
     ...(summary.replica !== undefined && { Replicating: summary.replica.replicating }),
-    ...deriveProgressConditions(main, awaitsApproval || awaitsPromotion),
+    ...deriveProgressConditions(main, awaitsApproval || awaitsPromotion, facts.problems),
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,

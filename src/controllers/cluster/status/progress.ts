@@ -149,11 +149,20 @@ export function deriveProgressConditions(
     Record<"applied" | "progressing" | "ready", ConditionState>
   >,
   awaitsApproval: boolean,
+  problems: readonly { readonly reason: string }[] = [],
 ): { readonly Reconciling: ConditionState; readonly Stalled: ConditionState } {
-  const isOverridden = applied.reason === "SettingOverridden" && progressing.status === "False";
+  // Applied shows only its first reason, which must not hide an override.
+  const isHidden = progressing.reason === "Stable" &&
+    problems.some(({ reason }) => reason === "SettingOverridden");
+  const isOverridden = isHidden ||
+    applied.reason === "SettingOverridden" && progressing.status === "False";
   const needsUserAction = STALLED_REASONS.includes(ready.reason) ||
     awaitsApproval && ready.status === "False";
-  const stall = needsUserAction ? ready : isOverridden ? applied : undefined;
+  const stall = needsUserAction
+    ? ready
+    : isOverridden
+    ? { ...applied, reason: "SettingOverridden" as const }
+    : undefined;
   if (stall !== undefined) {
     return {
       Reconciling: { status: "False", reason: stall.reason, message: "See the condition Stalled" },

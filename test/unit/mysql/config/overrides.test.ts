@@ -110,6 +110,11 @@ const CASES: Readonly<Record<string, Case>> = {
     variable: { source: "" },
     says: /^max_connections is 40, because mysqld lowered it at startup, but the spec says 500/,
   },
+  "overruled by the server at its start": {
+    variable: { name: "partial_revokes", source: "", value: "ON" },
+    spec: { partial_revokes: "OFF" },
+    says: /^partial_revokes is ON, because mysqld overruled/,
+  },
   "tuned by the agent": {
     variable: { name: "max_binlog_size", setBy: "mysqlagent" },
     spec: { max_binlog_size: "1G" },

@@ -3,6 +3,8 @@ import { hashLiveGroupSettings } from "../../../../../src/api/agent/group-settin
 import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
 import { clusterSpecSchema } from "../../../../../src/api/cluster/spec.ts";
 import {
+  type ConditionState,
+  deriveProgressConditions,
   describeLoweredMemory,
   describePendingGroupSettings,
 } from "../../../../../src/controllers/cluster/status/progress.ts";
@@ -33,4 +35,18 @@ t.test("a memory limit that admission has lowered is named", async (t) => {
   t.strictSame(describeLoweredMemory({ parsed, pods }), [
     "An admission policy has lowered the memory limit of main-1 from 2Gi to 1Gi",
   ]);
+});
+
+t.test("another unapplied setting does not hide an override from deployment tools", async (t) => {
+  const no = (reason: string) => ({ status: "False", reason, message: "" }) as ConditionState;
+  const main = {
+    applied: no("SlowLogUnavailable"),
+    progressing: no("Stable"),
+    ready: no("AllMembersOnline"),
+  };
+  t.match(deriveProgressConditions(main, false, [{ reason: "SettingOverridden" }]).Stalled, {
+    status: "True",
+    reason: "SettingOverridden",
+  });
+  t.equal(deriveProgressConditions(main, false, []).Stalled.status, "False");
 });
