@@ -1,6 +1,6 @@
 // Reads global variables with their origin, and the values persisted for the next start.
 
-import type { Session } from "../session.ts";
+import type { Row, Session } from "../session.ts";
 
 export type VariableWithOrigin = {
   readonly name: string;
@@ -30,7 +30,7 @@ const ORIGINS_SQL = `
 const PERSISTED_SQL = `
   SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.persisted_variables v`;
 
-/** All global variables. @throws SqlError */
+/** All global variables, by name. @throws SqlError */
 export async function readVariablesWithOrigins(session: Session): Promise<VariableWithOrigin[]> {
   const byName = async (sql: string) =>
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
@@ -39,11 +39,12 @@ export async function readVariablesWithOrigins(session: Session): Promise<Variab
   const [values] = await session.query(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);
-  return Object.entries(values?.byName ?? {}).map(([name, value]) => {
+  const running = (values?.byName ?? {}) as Row;
+  return Object.keys(running).sort().map((name) => {
     const origin = origins.get(name);
     return {
       name,
-      value: String(value ?? ""),
+      value: String(running[name] ?? ""),
       source: String(origin?.source ?? ""),
       setBy: String(origin?.setBy ?? ""),
       min: String(origin?.min ?? "0"),
