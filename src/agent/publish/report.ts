@@ -45,8 +45,9 @@ export type InstanceReportTaskFields = {
   readonly applications?: InstanceReport["applications"];
   readonly replica?: InstanceReport["replica"];
   readonly replicaBy?: string;
-  /** The plan that would force a cut-over, or that would end a lock-out of the agents. */
+  /** The plan that would force a cut-over. */
   readonly promotion?: InstanceReport["plan"];
+  readonly lockOutPlan?: InstanceReport["plan"];
   readonly switchover?: InstanceReport["switchover"];
   readonly gtidNumbering?: InstanceReport["gtidNumbering"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
@@ -107,6 +108,7 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.archived && { archived: input.archived }),
     ...(waiting === undefined ? {} : { waiting: withStartTime(waiting, input) }),
     ...recoveryPlanField(input),
+    ...(input.lockOutPlan && { plan: input.lockOutPlan }),
   };
 }
 

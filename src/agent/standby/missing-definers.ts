@@ -8,7 +8,7 @@ import { isMysqlAccessError } from "../../mysql/session.ts";
 import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
 import { readMissingDefiners } from "../../mysql/source/definers.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
-import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../tasks/task.ts";
 
 type RootLogin = Pick<RootPasswordRotation, "openSession">;
 
@@ -51,7 +51,9 @@ export class MissingDefinerObserver implements Task {
     return [{ reason: "DefinersMissing", message }];
   }
 
-  readonly isExpected = isMysqlAccessError;
+  isExpected(error: unknown): boolean {
+    return isMysqlAccessError(error) || isLostConnection(error);
+  }
 
   isNeeded({ spec }: TaskView): boolean {
     return spec?.replica !== undefined;

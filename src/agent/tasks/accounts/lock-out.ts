@@ -42,7 +42,7 @@ export class LockOutRecovery implements Task {
   }
 
   get report(): InstanceReportTaskFields {
-    return this.#offered === undefined ? {} : { promotion: this.#offered };
+    return { lockOutPlan: this.#offered };
   }
 
   observe({ cluster, findings }: TaskView): void {

@@ -11,6 +11,6 @@ t.test("no restart is offered to a group that could not reboot", async (t) => {
   ) {
     const task = new LockOutRecovery({ accounts: { isLockedOut: true } } as never);
     task.observe({ cluster: a.cluster(), findings: [{ reason }] } as never);
-    t.equal(task.report.promotion?.action, action);
+    t.equal(task.report.lockOutPlan?.action, action);
   }
 });
