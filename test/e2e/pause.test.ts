@@ -54,6 +54,12 @@ await t.test("a paused Cluster gets no writing statement, and catches up afterwa
   await applyUser("ReadOnly");
   await untilApplied(main, TIMEOUT_MS);
   await untilReported(/"applications"/);
+  // No purge is due while the logs are smaller than two full files.
+  await sql(main, "main-0", "CREATE DATABASE filler");
+  await sql(main, "main-0", "CREATE TABLE filler.t (id SERIAL PRIMARY KEY, b LONGBLOB)");
+  for (let row = 0; row < 5; row++) {
+    await sql(main, "main-0", "INSERT INTO filler.t (b) VALUES (REPEAT('x', 8000000))");
+  }
   await patchSpec(main, { paused: true });
   await untilReported(/^(?!.*"applications")/);
   for (

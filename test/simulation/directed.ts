@@ -157,7 +157,9 @@ const DAYS: readonly Day[] = [
     faults: [
       ["slowApplier", { at: 6_000, ordinal: 1, forMs: 30_000 }],
       ["slowApplier", { at: 6_000, ordinal: 2, forMs: 30_000 }],
-      ...LEFT_BEHIND,
+      ...LEFT_BEHIND.filter(([kind]) => kind !== "deletePod"),
+      // After a longer absence, the catch-up would mask the received transactions.
+      ["deletePod", { at: 11_000, ordinal: 2, forMs: [26_000, 45_000] }],
     ],
   },
   // An approved reboot excludes a member, which returns after its GTIDs have been reused.

@@ -22,8 +22,8 @@ const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
 export const VOLUME_SPACE_LOW_WARNING: Finding = {
   reason: "VolumeSpaceLow",
   message: "the data volume is low on space. If it fills further, the agent purges binary logs " +
-    "that are still needed, and then commits stop. Delete any data.before-* folders that a " +
-    `Restore left in /var/lib/mysql, or ${EXPAND_VOLUME_ADVICE}`,
+    "that are still needed (unless the Cluster is paused), and then commits stop. Delete any " +
+    `data.before-* folders that a Restore left in /var/lib/mysql, or ${EXPAND_VOLUME_ADVICE}`,
 };
 
 export function binlogsPurgedTooEarlyWarning(reader: string): Finding {

@@ -59,6 +59,21 @@ t.test("leave-group of a member in ERROR waits for STOP to finish, for a minute 
   await t.rejects(leave(unanswered, a.outside(0, "ERROR")), /no answer/, "it may not have left");
 });
 
+t.test("add-instance first stops a member in ERROR, which MySQL Shell cannot start", async (t) => {
+  const query = (sql: string) =>
+    sql.startsWith("STOP") ? Promise.reject(new Error(sql)) : Promise.resolve([]);
+  const options = {
+    local: { withSession: (use: (session: unknown) => unknown) => use({ query }) },
+    identity: { endpointOf: () => ({ host: "main-0", port: 3306 }) },
+  } as unknown as ActionDependencies;
+  const permit = permitWithoutLease(() => true, new AbortController().signal);
+  const facts = out({ local: a.up(a.outside(0, "ERROR")) });
+  await t.rejects(
+    perform({ type: "add-instance", via: "main-1:3306" }, facts, { options, permit }),
+    { message: "STOP GROUP_REPLICATION" },
+  );
+});
+
 t.test("create-cluster uses the Cluster's current spec", async (t) => {
   const { groupReplication } = extractClusterFacts({
     ...{ apiVersion: "mysql.oracle.com/v1alpha1", kind: "Cluster", metadata: { name: "main" } },
