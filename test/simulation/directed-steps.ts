@@ -27,6 +27,16 @@ export const STEP_DAYS: readonly Day[] = [
       ["writeByHand", { at: [18_000, 20_500], ordinal: 1 }],
     ],
   },
+  {
+    guards: ["a primary that is not in the metadata contacts no peer"],
+    tries: 6,
+    faults: [
+      ["loseVolume", { at: 9_000, ordinal: 1 }],
+      ["killShell", { at: 15_000, ordinal: 1, step: "before commit addInstance" }],
+      ["freezeAgent", { at: [17_000, 19_000], ordinal: 1, forMs: 12_000 }],
+      ["switchByHand", { at: 27_000, ordinal: 1 }],
+    ],
+  },
   // A switch makes no new view.
   {
     guards: ["the Service moves without a fresh observation"],

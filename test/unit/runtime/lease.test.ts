@@ -212,6 +212,19 @@ t.test("a machine that was suspended has lost the Lease, though its clock stood 
   t.ok(held?.lost.aborted);
 });
 
+t.test("a jump of the wall clock does not expire another holder's Lease", async (t) => {
+  const { clock, server, lock, signal } = start(t);
+  const spec = { holderIdentity: "other", leaseDurationSeconds: 15 };
+  server.put({ metadata: { name: "lock" }, spec } as Lease);
+  void lock("me").acquire(signal);
+  await settle();
+  clock.suspend(3_600_000);
+  await clock.advance(10_000);
+  t.equal(server.lease?.spec?.holderIdentity, "other");
+  await clock.advance(10_000);
+  t.equal(server.lease?.spec?.holderIdentity, "me");
+});
+
 t.test("a Lease that was taken from its holder is lost at once", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
