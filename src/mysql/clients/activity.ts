@@ -23,6 +23,7 @@ export type Client = {
   readonly rowsModified?: number;
 };
 
+/** A running event counts as a client, although its thread shows the user event_scheduler. */
 const THREADS_SQL = `
   SELECT THREAD_ID thread, PROCESSLIST_ID id, PROCESSLIST_USER user, PROCESSLIST_COMMAND command,
          PROCESSLIST_TIME seconds
@@ -30,7 +31,7 @@ const THREADS_SQL = `
    WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
                   'thread/thread_pool/tp_one_connection')
      AND (PROCESSLIST_USER <> ? OR PROCESSLIST_COMMAND = 'clone')
-     AND ${isClientSql()}
+     AND (NAME = 'thread/sql/event_worker' OR ${isClientSql()})
      AND PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
    ORDER BY PROCESSLIST_ID`;
 
