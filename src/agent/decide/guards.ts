@@ -94,7 +94,8 @@ export function decideFencing(input: FencingInput): readonly FencingStep[] {
   if (mayServe && recorded && !leaving && rejectsClients(member)) guards.push("leaveOfflineMode");
   // The agent refuses clients in two ways: with offline_mode and with init_connect. If the user
   // turns offline_mode off in a paused Cluster, lift the init_connect block too.
-  const openedByUser = paused && isOutsideGroup(member) && !member.offlineMode && member.refusing &&
+  const openedByUser = paused && recorded && isOutsideGroup(member) && !member.offlineMode &&
+    member.refusing &&
     !busy;
   if (openedByUser) guards.push("leaveOfflineMode");
   if (paused) return guards;

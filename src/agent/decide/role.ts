@@ -55,7 +55,14 @@ export function decideRoleLabels(input: RoleLabelInput): RoleLabelPlan {
   }
   // During a multi-primary upgrade, the newer members are read-only, which only they can see.
   if (member.hasMixedVersions && primariesOf(member).length > 1) {
-    return labelOwnPod(member.superReadOnly ? "secondary" : "primary");
+    const all = isCoordinatingPrimary(member) ? [...rolesOfMembers(member, input).labels] : [];
+    const lost = all.filter(([, role]) => role === null);
+    return {
+      labels: new Map([...lost, [
+        identity.podName,
+        member.superReadOnly ? "secondary" : "primary",
+      ]]),
+    };
   }
   // In multi-primary mode, only the primary whose host name sorts first labels the other Pods.
   if (!isCoordinatingPrimary(member)) return labelOwnPod("primary");

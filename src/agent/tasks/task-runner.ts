@@ -69,7 +69,7 @@ export class TaskRunner {
   #poll(tasks: readonly ScheduledTask[], input: TaskInput, findings: readonly Finding[]): void {
     const { cluster } = input;
     this.#spec = cluster?.spec ?? this.#spec;
-    // A mistake in the spec must not stop the log purge.
+    // After a mistake in the spec, tasks such as the log purge go on with the last valid one.
     if (cluster !== undefined) this.#isPaused = cluster.paused && !cluster.isOnlyInvalid;
     const full = { ...input, spec: this.#spec, mayWrite: true, findings };
     const limited = this.#isPaused ? { ...full, mayWrite: false } : full;

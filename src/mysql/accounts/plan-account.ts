@@ -89,7 +89,12 @@ export function planLogin(
   const options = policy.isExact ? policy.options : `${policy.options} ACCOUNT UNLOCK`;
   const clauses = `${spellAccount(policy)}${password}${retain} ${options}`;
   if (found !== undefined) {
-    return [{
+    // ALTER USER alone would stop the applier of a member that lacks a damaged system account.
+    const create = {
+      sql: `CREATE USER IF NOT EXISTS ${spellAccount(policy)}${password} ${options}`,
+      what: "create the account where it is missing",
+    };
+    return [...!policy.isExact && hash ? [create] : [], {
       sql: `ALTER USER ${clauses}`,
       what: hash ? "set the password" : "set the account's options",
     }];

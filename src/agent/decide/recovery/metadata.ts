@@ -14,7 +14,8 @@ const COST = "mysql_innodb_cluster_metadata is dropped, and rebuilt from the run
 
 export function overrideOnDamagedMetadata(action: AgentAction, facts: Facts): AgentAction {
   const { cluster, local, now, self } = facts;
-  if (action.type === "idle" || local.server !== "up" || !local.data || !cluster?.bootstrap.at) {
+  const needsNoMetadata = ["idle", "leave-group", "record-recovery"].includes(action.type);
+  if (needsNoMetadata || local.server !== "up" || !local.data || !cluster?.bootstrap.at) {
     return action;
   }
   const { data: { executed, groupName, metadata }, member } = local;

@@ -151,9 +151,14 @@ export class VariableReconciler implements Task {
     if (last?.key !== key || last.session !== session || clock.monotonic() >= last.until) {
       this.#settled = undefined;
       const pod = await this.#readPod(view.spec);
-      const isSettled = session === undefined || await this.#reconcile(session, view, pod);
-      await this.#sizer.writeStartOptions(pod);
-      if (isSettled) this.#settled = { key, session, until: clock.monotonic() + READ_INTERVAL_MS };
+      let settled;
+      try {
+        const isSettled = session === undefined || await this.#reconcile(session, view, pod);
+        if (isSettled) settled = { key, session, until: clock.monotonic() + READ_INTERVAL_MS };
+      } finally {
+        await this.#sizer.writeStartOptions(pod);
+      }
+      this.#settled = settled;
     }
     return this.#reserve.original ? 0 : undefined;
   }
@@ -216,6 +221,13 @@ export class VariableReconciler implements Task {
     }
     if (!view.mayWrite) return hasStableOverrides;
     const due = this.#live.findDue(pod.approvedConfig);
+    // One rejected value must not hold up the others. Only the group's settings are independent of my.cnf.
+    const errors: unknown[] = [];
+    for (
+      const change of changes.filter(({ source }) => !due || source === "spec.groupReplication")
+    ) {
+      await this.#set(change).catch((error) => errors.push(error));
+    }
     if (due !== undefined) {
       const automatic = await this.#sizer.sizesFor(variables, {
         ...pod,
@@ -233,9 +245,6 @@ export class VariableReconciler implements Task {
       });
       return false; // the plan is for the previous my.cnf
     }
-    // One rejected value must not hold up the others.
-    const errors: unknown[] = [];
-    for (const change of changes) await this.#set(change).catch((error) => errors.push(error));
     if (errors.length > 0) throw errors[0];
     return changes.length === 0 && isSettled && hasStableOverrides;
   }

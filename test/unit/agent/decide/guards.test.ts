@@ -240,6 +240,13 @@ const GUARDS: readonly Row[] = [
     expect: [],
   },
   {
+    name: "unfenced by an interrupted creation of the group, and then paused",
+    member: { ...a.outside(0), offlineMode: false, refusing: true },
+    recorded: false,
+    paused: true,
+    expect: [],
+  },
+  {
     name: "outside the group, unfenced by an action that began before the pause",
     member: a.outside(0),
     busy: true,

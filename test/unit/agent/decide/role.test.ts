@@ -142,3 +142,21 @@ t.test("in a multi-primary upgrade, only writable members get the role primary",
     t.strictSame([...labels], [[`main-${ordinal}`, role]]);
   }
 });
+
+t.test("a lost member loses its label during a multi-primary upgrade", async (t) => {
+  const local = a.up(
+    a.member(0, {
+      members: both([0, 1]).slice(0, 2),
+      hasMixedVersions: true,
+      superReadOnly: false,
+    }),
+  );
+  const { labels } = decideRoleLabels({
+    now: a.NOW,
+    local,
+    identity: a.identity(0),
+    recorded: true,
+    members: 3,
+  });
+  t.strictSame([...labels], [["main-2", null], ["main-0", "primary"]]);
+});
