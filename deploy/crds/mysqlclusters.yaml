@@ -779,7 +779,7 @@ spec:
                   maximum: 86400
                 ipAllowlist:
                   type: array
-                  description: "Addresses or CIDR blocks that may connect to the members; include your monitoring. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the network plugin enforces NetworkPolicies. Default: all."
+                  description: "Addresses or CIDR blocks that may connect from outside; for Pods, use allowedClients. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the network plugin enforces NetworkPolicies. Default: all."
                   maxItems: 64
                   items:
                     type: string
@@ -788,6 +788,43 @@ spec:
                         message: this is not a valid IP address or CIDR block; write it as 10.1.2.3, 10.1.0.0/16 or 2001:db8::/32
                     maxLength: 49
                     pattern: ^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(\/[0-9]{1,3})?$
+                allowedClients:
+                  type: array
+                  description: "Pods that may connect, besides ipAllowlist; include your monitoring. Default: all, unless ipAllowlist is set."
+                  maxItems: 64
+                  items:
+                    type: object
+                    description: Pods that match both selectors.
+                    x-kubernetes-validations:
+                      - rule: has(self.namespaceSelector) || has(self.podSelector)
+                        message: the entry selects nothing; set namespaceSelector, podSelector or both
+                    properties:
+                      namespaceSelector:
+                        type: object
+                        description: "Default: the Cluster's namespace."
+                        required:
+                          - matchLabels
+                        properties:
+                          matchLabels:
+                            type: object
+                            description: Labels that must all match.
+                            maxProperties: 16
+                            additionalProperties:
+                              type: string
+                              maxLength: 63
+                      podSelector:
+                        type: object
+                        description: "Default: all Pods."
+                        required:
+                          - matchLabels
+                        properties:
+                          matchLabels:
+                            type: object
+                            description: Labels that must all match.
+                            maxProperties: 16
+                            additionalProperties:
+                              type: string
+                              maxLength: 63
                 services:
                   type: object
                   description: "The Services for clients. Default: ClusterIP Services."
@@ -1338,6 +1375,16 @@ spec:
                 generateCertificates:
                   type: boolean
                   description: "Without sslSecret: true gives the Cluster its own CA, and false self-signed certificates. Default: true for a new Cluster; otherwise no change."
+                certificateNames:
+                  type: array
+                  description: "Further DNS names and IP addresses for generated certificates. Default: none."
+                  maxItems: 32
+                  items:
+                    type: string
+                    x-kubernetes-validations:
+                      - rule: isIP(self) || self.matches('^([*][.])?([A-Za-z0-9][-A-Za-z0-9]*[.])*[A-Za-z][-A-Za-z0-9]*$')
+                        message: this is neither a DNS name nor an IP address; write it as db.example.com or 203.0.113.7, without a port
+                    maxLength: 253
                 sidecars:
                   type: array
                   description: "Containers added to each member's Pod, but not to Jobs. Default: none."
@@ -1563,6 +1610,23 @@ spec:
                 image:
                   type: string
                   description: The desired server image.
+                caReplacement:
+                  type: object
+                  description: Present while the CA is being replaced.
+                  required:
+                    - phase
+                    - message
+                  properties:
+                    phase:
+                      type: string
+                      description: The step that is complete, or Waiting.
+                      enum:
+                        - Waiting
+                        - Prepared
+                        - Switched
+                    message:
+                      type: string
+                      description: What to wait for, or to do next.
                 caSecret:
                   type: string
                   description: The Secret with the generated certificate authority.

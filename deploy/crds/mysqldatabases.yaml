@@ -92,6 +92,9 @@ spec:
                   description: Default for new tables.
                   maxLength: 64
                   pattern: ^[A-Za-z0-9_]+$
+                adopt:
+                  type: boolean
+                  description: Allows altering and dropping a database that already had content.
                 deletionPolicy:
                   type: string
                   description: Delete drops the database and its data when this object is deleted.
@@ -123,7 +126,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Ready, Reconciling, Stalled.
+                        description: One of Ready, Reconciling, Stalled, Warning.
                         maxLength: 64
                       status:
                         type: string
@@ -154,6 +157,18 @@ spec:
                 lastDriftRepair:
                   type: string
                   description: When the agent last undid a change made with SQL.
+                  format: date-time
+                origin:
+                  type: string
+                  description: "Database: Created also if it was found empty, and Existing if it had content."
+                  enum:
+                    - Unknown
+                    - Created
+                    - Existing
+                    - Dropped
+                droppedAt:
+                  type: string
+                  description: "Database: when it was found missing."
                   format: date-time
               default:
                 observedGeneration: -1

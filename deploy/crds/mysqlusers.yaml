@@ -62,10 +62,10 @@ spec:
                   message: spec.cluster is immutable; delete the User and create it again
                 - rule: "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)"
                   message: spec.name is immutable; delete the User and create it again
-                - rule: "has(self.secret) ? has(oldSelf.secret) && self.secret == oldSelf.secret : !has(oldSelf.secret)"
-                  message: spec.secret is immutable; delete the User and create it again
                 - rule: "has(self.passwordSecret) ? has(oldSelf.passwordSecret) && self.passwordSecret == oldSelf.passwordSecret : !has(oldSelf.passwordSecret)"
                   message: spec.passwordSecret is immutable; delete the User and create it again
+                - rule: self.?secret.?name.orValue('') == oldSelf.?secret.?name.orValue('')
+                  message: spec.secret.name is immutable; delete the User and create it again
               required:
                 - cluster
               properties:
@@ -99,12 +99,12 @@ spec:
                     type: object
                     description: Privileges on one database or table.
                     x-kubernetes-validations:
+                      - rule: "has(self.access) && self.access == 'Monitor' ? !has(self.database) && !has(self.table) : has(self.database)"
+                        message: "Monitor covers the whole server, and every other grant needs a database; write { access: Monitor } alone, or name a database"
                       - rule: has(self.access) != has(self.privileges)
                         message: a grant needs either access or privileges; set exactly one of them
                       - rule: '!has(self.table) || !has(self.privileges) || self.privileges.all(name, name in ["ALTER","CREATE","CREATE VIEW","DELETE","DROP","INDEX","INSERT","REFERENCES","SELECT","SHOW VIEW","TRIGGER","UPDATE"])'
                         message: one of the privileges applies only to a whole database; move it to a grant without a table
-                    required:
-                      - database
                     properties:
                       database:
                         type: string
@@ -129,6 +129,7 @@ spec:
                           - ReadWrite
                           - ReadOnly
                           - ChangeCapture
+                          - Monitor
                       privileges:
                         type: array
                         description: "Instead of access: a list such as [SELECT, INSERT]."
@@ -176,7 +177,7 @@ spec:
                   default: false
                 secret:
                   type: object
-                  description: "The connection Secret: name, labels and annotations. Immutable."
+                  description: "The connection Secret: name (immutable), labels and annotations."
                   properties:
                     name:
                       type: string
@@ -234,6 +235,9 @@ spec:
                       description: Key of the script.
                       default: init.sql
                       maxLength: 253
+                schemaMigrations:
+                  type: boolean
+                  description: Allows CALL mysql.disable_generated_keys(), to add or change primary keys.
                 adopt:
                   type: boolean
                   description: Takes over an account that was created with SQL.
@@ -269,7 +273,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Ready, Reconciling, Stalled.
+                        description: One of Ready, Reconciling, Stalled, Warning.
                         maxLength: 64
                       status:
                         type: string
@@ -310,6 +314,9 @@ spec:
                     name:
                       type: string
                       description: Name of the Secret.
+                caHash:
+                  type: string
+                  description: "User: identifies the CA certificates in its Secret."
                 secretVersion:
                   type: string
                   description: "User: the resourceVersion of the Secret whose password is in effect."

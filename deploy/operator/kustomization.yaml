@@ -9,6 +9,7 @@ resources:
   - service-account.yaml
   - rbac-users.yaml
   - agents.yaml
+  - secrets.yaml
   - guard.yaml
   - deployment.yaml
 # Sets the image of both the operator and the agents, unless an overlay uses ../minimal.

@@ -7,7 +7,7 @@
 
 {{- /* Lists the files to render, each with the namespace for its objects. */}}
 {{- $files := list }}
-{{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/deployment.yaml" }}
+{{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/secrets.yaml" "operator/deployment.yaml" }}
 {{- $names = append $names (ternary "everywhere/rbac.yaml" "namespaced/leader.yaml" (empty .Values.watchNamespaces)) }}
 {{- if and .Values.watchNamespaces .Values.readNodes }}
 {{- $names = append $names "read-nodes/role.yaml" }}

@@ -26,6 +26,11 @@ export function toCidrBlock(text: string): string {
   return `${compress(masked.map((group) => group.toString(16)).join(":"))}/${length}`;
 }
 
+/** The 4 or 16 bytes of an IP address, or undefined for any other text. */
+export function parseAddressBytes(text: string): number[] | undefined {
+  return parseV4(text) ?? parseV6(text)?.flatMap((group) => [group >> 8, group & 255]);
+}
+
 function parseV4(address: string): number[] | undefined {
   const groups = address.split(".").map(Number);
   const isValid = /^\d+(\.\d+){3}$/.test(address) && groups.every((group) => group < 256);

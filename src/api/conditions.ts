@@ -158,6 +158,7 @@ const OPERATOR_REASONS = {
   MembersNotSpread: "the failure of one zone or node would cost the group its quorum",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   SourceNotVerified: "without replica.source.caBundle, an impostor could obtain the password",
+  ReplacingCa: "the replacement of the CA is unfinished; the message names the next step",
   MixedVersions: "the members run different versions",
 } as const;
 

@@ -126,6 +126,12 @@ export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
 export const APPLICATIONS_REVISION_ANNOTATION = "mysql.oracle.com/applications-revision";
 /** On a connection Secret: hash of the CA certificate that the Secret contains. */
 export const CA_HASH_ANNOTATION = "mysql.oracle.com/ca-hash";
+/** On a connection Secret: the keys of the labels and annotations that came from `spec.secret`. */
+export const MANAGED_METADATA_ANNOTATION = "mysql.oracle.com/managed-metadata";
+/** On a Cluster, set by the user to "prepare" and then "switch", and removed to finish. */
+export const REPLACE_CA_ANNOTATION = "mysql.oracle.com/replace-ca";
+/** On a Database, set by the user to its `status.droppedAt`. */
+export const ACKNOWLEDGE_DROP_ANNOTATION = "mysql.oracle.com/acknowledge-drop";
 /** On a Database or User with `deletionPolicy: Delete`, until the agent has dropped it in MySQL. */
 export const DROP_FINALIZER = "mysql.oracle.com/drop";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */

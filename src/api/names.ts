@@ -54,6 +54,7 @@ export const statefulSetName = (clusterName: string): string => clusterName;
 export const headlessServiceName = (clusterName: string): string => clusterName;
 export const primaryServiceName = (clusterName: string): string => `${clusterName}-primary`;
 export const replicasServiceName = (clusterName: string): string => `${clusterName}-replicas`;
+export const readableServiceName = (clusterName: string): string => `${clusterName}-readable`;
 export const agentSecretName = (clusterName: string): string => `${clusterName}-agent`;
 export const exporterSecretName = (clusterName: string): string => `${clusterName}-exporter`;
 export const caSecretName = (clusterName: string): string => `${clusterName}-operator-ca`;

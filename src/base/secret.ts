@@ -60,3 +60,8 @@ export function isCredentialFieldName(name: string): boolean {
   return /^(.*(password|passwd|privatekey)|(access|bearer|session)?[-_]?token|authorization)$/i
     .test(name);
 }
+
+/** Removes the final line break that editors and echo leave after a password. */
+export function passwordFromSecret(text: string): string {
+  return text.replace(/\r?\n$/, "");
+}

@@ -27,3 +27,12 @@ export async function readNameRules(session: Session): Promise<NameRules> {
   // With partial_revokes, "_" and "%" in a grant's database name are ordinary characters.
   return { isLowerCase: Number(row?.lower) !== 0, hasWildcards: Number(row?.part) === 0 };
 }
+
+/** True if the database has a table, view, routine or event. @throws SqlError */
+export async function hasContent(session: Session, name: string): Promise<boolean> {
+  const tests = ["TABLE", "ROUTINE", "EVENT"].map((kind) =>
+    `EXISTS (SELECT 1 FROM information_schema.${kind}S WHERE ${kind}_SCHEMA = ?)`
+  );
+  const [row] = await session.query(`SELECT ${tests.join(" OR ")} found`, [name, name, name]);
+  return Number(row?.found) === 1;
+}

@@ -161,7 +161,9 @@ export class Session {
       };
       const abandon = (): void => finish(new SqlError("the connection is closed", {}));
       const cancel = this.#options.clock.setTimer(effectiveTimeoutMs, () => {
-        finish(new SqlError(`no answer within ${effectiveTimeoutMs} ms`, { timedOut: true }));
+        finish(
+          new SqlError(`no answer within ${Math.round(effectiveTimeoutMs)} ms`, { timedOut: true }),
+        );
       });
       this.#abandon.add(abandon);
       const encode = <T>(one: T): T | string =>
@@ -177,13 +179,13 @@ export class Session {
   }
 
   /**
-   * Yields the results as they arrive. The query timeout limits each wait for more. Leaving the loop
+   * Yields the results as they arrive. The timeout limits each wait for more. Leaving the loop
    * before the server has finished closes the session.
    * @throws SqlError
    */
-  async *stream(sql: string): AsyncGenerator<RowBatch> {
+  async *stream(sql: string, timeoutMs = this.#options.queryTimeoutMs): AsyncGenerator<RowBatch> {
     if (this.#broken) throw new SqlError("the connection is closed", {});
-    const { clock, queryTimeoutMs } = this.#options;
+    const { clock } = this.#options;
     const results = new ResultStream();
     const fail = (error: SqlError): void => {
       results.end(error);
@@ -203,7 +205,7 @@ export class Session {
       .on("end", () => results.end());
     try {
       for (;;) {
-        const batches = await results.take().finally(clock.setTimer(queryTimeoutMs, expire));
+        const batches = await results.take().finally(clock.setTimer(timeoutMs, expire));
         if (batches.length === 0) return;
         yield* batches;
         if (!this.#broken) this.#connection.resume();

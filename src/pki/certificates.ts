@@ -13,6 +13,8 @@ export type ServerCertificateRequest = {
   readonly authority: Authority;
   readonly key: Secret;
   readonly dnsNames: readonly string[];
+  /** IP addresses as bytes, besides 127.0.0.1. */
+  readonly addresses?: readonly (readonly number[])[];
   readonly now: number;
 };
 
@@ -38,6 +40,12 @@ const TAG = { version: 0xa0, extensions: 0xa3, keyId: 0x80, dnsName: 0x82, addre
 const DIGITAL_SIGNATURE = der.bitString(Buffer.of(0x80), 7);
 const CERTIFICATE_SIGNING = der.bitString(Buffer.of(0x04), 2);
 
+/** Splits a PEM bundle. Each certificate ends with a newline. */
+export function splitCertificates(bundle: string): string[] {
+  const found = bundle.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  return found.map((pem) => `${pem}\n`);
+}
+
 export function generateKey(): Secret {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
   return new Secret(String(privateKey.export({ type: "pkcs8", format: "pem" })));
@@ -59,13 +67,15 @@ export function generateAuthority(now: number): Authority {
 export function issueServerCertificate(request: ServerCertificateRequest): string {
   const { authority: { key: issuer }, dnsNames, key, now } = request;
   const names = dnsNames.map((name) => der.element(TAG.dnsName, Buffer.from(name)));
-  const loopback = der.element(TAG.address, Buffer.of(127, 0, 0, 1));
+  const addresses = [[127, 0, 0, 1], ...request.addresses ?? []].map((bytes) =>
+    der.element(TAG.address, Buffer.from(bytes))
+  );
   const uses = [OID.serverAuth, OID.clientAuth].map(der.objectId);
   const extensions = [
     extension(OID.basicConstraints, der.sequence(), true),
     extension(OID.keyUsage, DIGITAL_SIGNATURE, true),
     extension(OID.extendedKeyUsage, der.sequence(...uses)),
-    extension(OID.subjectAltName, der.sequence(...names, loopback)),
+    extension(OID.subjectAltName, der.sequence(...names, ...addresses)),
     extension(OID.authorityKeyId, der.sequence(der.element(TAG.keyId, keyIdOf(issuer)))),
   ];
   const subject = nameOf(dnsNames[0] ?? "");

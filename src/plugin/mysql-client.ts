@@ -2,7 +2,8 @@
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { rootPasswordSecretName } from "../api/names.ts";
-import { passwordFromSecret, renderOptionFile } from "../mysql/accounts/accounts.ts";
+import { passwordFromSecret } from "../base/secret.ts";
+import { renderOptionFile } from "../mysql/accounts/accounts.ts";
 import type { Kubectl } from "./kubectl.ts";
 
 /**

@@ -1,15 +1,11 @@
 // Databases and Users on a real mysqld: what the agent's reconcile changes, what it refuses, and
-// that a second reconcile writes nothing. The Secrets and ConfigMaps are plain maps here.
+// that a second reconcile writes nothing.
 
 import t from "tap";
-import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { applyApplications } from "../../src/agent/tasks/applications/apply-applications.ts";
-import { InitSqlRunner } from "../../src/agent/tasks/applications/init-sql.ts";
 import { ownershipMarkOf } from "../../src/agent/tasks/applications/plan-user.ts";
-import { EntryError } from "../../src/agent/tasks/applications/references.ts";
 import { RevokedConnectionCloser } from "../../src/agent/tasks/applications/revoked-connections.ts";
-import type { WantedDatabase, WantedUser } from "../../src/api/agent/applications.ts";
-import { systemClock as clock } from "../../src/base/clock.ts";
+import type { WantedUser } from "../../src/api/agent/applications.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import {
@@ -18,73 +14,17 @@ import {
 } from "../../src/mysql/accounts/read-accounts.ts";
 import { acquireAgentTaskLock } from "../../src/mysql/binlog/binary-logs.ts";
 import { tryLockHold } from "../../src/mysql/clients/hold.ts";
-import {
-  ACCESS_DENIED,
-  ACCOUNT_LOCKED,
-  type Login,
-  type Session,
-  sqlErrno,
-} from "../../src/mysql/session.ts";
+import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session } from "../../src/mysql/session.ts";
 import { tryLockChannel } from "../../src/mysql/source/channel.ts";
 import { wantedDatabase, wantedUser } from "../unit/agent/tasks/applications/builders.ts";
-import { openTestSession, withSession } from "./mysql-session.ts";
+import { openApplicationsStage } from "./applications-stage.ts";
+import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(180_000);
 const [DATABASE_DENIED, TABLE_DENIED] = [1044, 1142];
 
-const server = await startMysqld({ port: 14_651, serverId: 1 });
-t.teardown(() => server.destroy());
-const root = await openTestSession(server, clock);
-t.teardown(() => root.close());
-const asRoot = async (...statements: string[]) => {
-  for (const statement of statements) await root.query(statement);
-};
-const valueOf = async (sql: string) => String(Object.values((await root.query(sql))[0] ?? {})[0]);
-
-const scripts = new Map<string, string>();
-/** In these tests, a Secret's resourceVersion is also its password. */
-const references = {
-  readPassword: ({ secret }: WantedUser) =>
-    Promise.resolve(new Secret(secret?.resourceVersion ?? "")),
-  readScript: ({ configMap }: { configMap: string }) =>
-    scripts.has(configMap)
-      ? Promise.resolve(scripts.get(configMap) ?? "")
-      : Promise.reject(new EntryError("ReferenceMissing", "no script")),
-};
-const openAs = (login: Login) => openTestSession(server, clock, login);
-const initSql = new InitSqlRunner({ clock, log, references, openAs });
-
-/** Runs a pass, checks that the next one writes nothing, and returns the problems. */
-async function sync(
-  users: WantedUser[],
-  databases: WantedDatabase[] = [],
-  clusterUid = "c",
-): Promise<string[]> {
-  const wanted = { clusterUid, revision: 1, users, databases };
-  const pass = () => applyApplications(wanted, { session: root, references, initSql, log });
-  const first = await pass();
-  const gtids = await valueOf("SELECT @@gtid_executed");
-  const second = await pass();
-  if (gtids !== await valueOf("SELECT @@gtid_executed")) {
-    throw new Error(`the second pass wrote: ${JSON.stringify([...second.changes])}`);
-  }
-  return [...first.problems.values()].map(({ message, reason }) => `${reason}: ${message}`);
-}
-
-/** "ok", or the number of the error. */
-async function attempt(user: string, password: string, sql = "DO 1") {
-  try {
-    const session = await openAs({ user, password: new Secret(password) });
-    await session.query(sql).finally(() => session.close());
-    return "ok";
-  } catch (error) {
-    return sqlErrno(error) ?? String(error);
-  }
-}
-
-const owner = (database: string) => ({ grants: [{ database, access: "Owner" as const }] });
-const grantsOf = async (name: string) =>
-  (await root.query("SHOW GRANTS FOR ?", [name])).map((row) => Object.values(row)[0]);
+const { asRoot, attempt, grantsOf, openAs, options, owner, root, scripts, server, sync, valueOf } =
+  await openApplicationsStage(14_651);
 
 await t.test("special characters in names and passwords are quoted, and a grant covers only its database", async (t) => {
   await asRoot("CREATE DATABASE shopXa", "CREATE TABLE shopXa.t (id INT PRIMARY KEY)");
@@ -308,7 +248,7 @@ await t.test("a changed User is applied first, and the same reconcile repairs th
   ];
   const { changes, problems } = await applyApplications(
     { clusterUid: "c", revision: 2, users, databases: [wantedDatabase("added", { since: 2 })] },
-    { session: root, references, initSql, log, verifiedRevision: 1 },
+    { ...options, verifiedRevision: 1 },
   );
   t.strictSame([...problems], []);
   t.strictSame([...changes.keys()], [
@@ -348,6 +288,7 @@ for (const forged of [null, { owner: "x" }, { cluster: "other" }]) {
     };
     t.equal(await loginAfter([user]), ACCESS_DENIED, "its own password gets no overlap");
     t.equal(await loginAfter([]), ACCOUNT_LOCKED);
+    t.equal(await loginAfter([{ ...user, uid: "successor", secret: undefined }]), ACCOUNT_LOCKED);
     t.equal(await loginAfter([{ ...user, drop: true }]), ACCESS_DENIED);
   });
 }
@@ -363,14 +304,15 @@ await t.test("an account of the previous release gets the mark, which never lock
 });
 
 await t.test("a change of partial_revokes neither widens nor interrupts access", async (t) => {
-  await asRoot("CREATE DATABASE my_db", "CREATE DATABASE IF NOT EXISTS shop_a");
+  await asRoot(
+    "CREATE DATABASE my_db",
+    "CREATE DATABASE `%`",
+    "CREATE DATABASE IF NOT EXISTS shop_a",
+  );
   const users = ["my_db", "%", "shop_a"].map((name, n) => wantedUser(`wild${n}`, "p", owner(name)));
   for (const value of ["ON", "OFF"]) {
     await applyApplications({ clusterUid: "c", revision: 1, users, databases: [] }, {
-      session: root,
-      references,
-      initSql,
-      log,
+      ...options,
       isChangingWildcards: true,
     });
     await asRoot(`SET GLOBAL partial_revokes = ${value}`);

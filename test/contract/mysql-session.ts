@@ -5,6 +5,7 @@ import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { type DataFacts, readGtidsAndMetadata } from "../../src/mysql/queries.ts";
 import { openSession, type Session } from "../../src/mysql/session.ts";
+import type { Endpoint } from "../../src/mysql/shell/request.ts";
 
 export const login = { user: "root", password: new Secret("rootpw") };
 const limits = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
@@ -16,7 +17,7 @@ export async function dataOf(server: Mysqld): Promise<DataFacts> {
 
 /** A session as its agent has them; the caller closes it. */
 export function openTestSession(
-  { host, port }: Mysqld,
+  { host, port }: Endpoint,
   clock: Clock,
   as = login,
 ): Promise<Session> {
@@ -25,7 +26,7 @@ export function openTestSession(
 
 /** Does something as its agent would. */
 export async function withSession<T>(
-  server: Mysqld,
+  server: Endpoint,
   use: (session: Session) => Promise<T>,
 ): Promise<T> {
   const session = await openTestSession(server, systemClock);

@@ -1,8 +1,10 @@
 // Databases and Users on a three-member Cluster, applied together with it. long/applications.test.ts
-// adds 500 Users, a complete outage and a restore.
+// adds 500 Users, a complete outage and a restore. With E2E_MULTI_PRIMARY=1, every member is a primary.
 
+import process from "node:process";
 import t from "tap";
 import {
+  acknowledgeDrop,
   addressesOf,
   credentialsOf,
   databaseManifest,
@@ -15,7 +17,7 @@ import {
   userManifest,
 } from "./applications.ts";
 import { secret } from "./backups.ts";
-import { type Database, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
+import { type Database, getCluster, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { killServer } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { askOnce, connect } from "./mysql.ts";
@@ -24,8 +26,10 @@ import { waitFor } from "./wait.ts";
 
 const namespace = await restrictedNamespace(t, "applications");
 const main: Database = { namespace, name: "main" };
+const multiPrimary = process.env["E2E_MULTI_PRIMARY"] === "1";
 const run = (...args: string[]) => kubectl(["-n", namespace, ...args], { limitMs: 120_000 });
-const onPrimary = async (statement: string) => sql(main, await primaryOf(main), statement);
+const actingPrimary = async () => multiPrimary ? "main-0" : await primaryOf(main);
+const onPrimary = async (statement: string) => sql(main, await actingPrimary(), statement);
 const agentMayGet = (name: string) =>
   run(
     "auth",
@@ -48,7 +52,7 @@ await t.test("one apply creates the Cluster, the database, the account and its t
     databaseManifest(main, "shop", { name: "shop_db" }),
     userManifest(main, "odd", { name: "o'd\"d` ü%", ...grant("shop_db", "ChangeCapture") }),
     { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "schema", namespace }, data },
-    manifest(main),
+    manifest(main, { multiPrimary }),
   );
   await waitUntilRight(main, 3, 300_000);
   for (const object of ["mysqldatabases/shop", "mysqlusers/shop", "mysqlusers/odd"]) {
@@ -63,7 +67,7 @@ await t.test("one apply creates the Cluster, the database, the account and its t
   t.equal((await getObject(main, "mysqlusers/shop")).status?.binding?.name, "shop-connection");
 });
 
-await t.test("a client verifies both Services with its connection Secret, across a renewal", async (t) => {
+await t.test("a client verifies the Services with its connection Secret, across a renewal", async (t) => {
   const { values } = await readSecret(main, "shop-connection");
   const write = (name: string, input = "") =>
     kubectl(["-n", namespace, "exec", "-i", "main-0", "-c", "mysql", "--", "tee", `/tmp/${name}`], {
@@ -76,7 +80,7 @@ await t.test("a client verifies both Services with its connection Secret, across
       ...["exec", "main-0", "-c", "mysql", "--", "mysql", "--defaults-file=/tmp/login", "-h", host],
       ...["--ssl-mode=VERIFY_IDENTITY", "-Ne", "SHOW STATUS LIKE 'Ssl_server_not_after'"],
     );
-  const hosts = [values["host"], values["replicaHost"]];
+  const hosts = [values["host"], values["replicaHost"], values["readHost"]];
   const before = [await expiryAt(hosts[0]), await expiryAt(hosts[1]), await expiryAt(hosts[1])];
   await t.rejects(expiryAt((await addressesOf(main))[1]), { message: /SSL connection error/ });
   for (const pod of ["main-0", "main-1", "main-2"]) {
@@ -98,6 +102,8 @@ await t.test("Users with reserved, invalid or duplicate names or grants are refu
     [{ name: "Root" }, /belongs to MySQL or to the operator/],
     [grant("mysql", "ReadOnly"), /belongs to MySQL or to the operator/],
     [{ grants: [{ database: "d", privileges: ["SUPER"] }] }, /Unsupported value/],
+    [grant("d", "Monitor"), /covers the whole server/],
+    [{ grants: [{ access: "Owner" }] }, /needs a database/],
     [{ name: "a😀" }, /cannot store emoji/],
     [grant("a😀", "ReadOnly"), /cannot store emoji/],
     [{ grants: [{ database: "d" }] }, /either access or privileges/],
@@ -126,6 +132,54 @@ await t.test("a User gives no access to an unrelated Secret", async (t) => {
   await untilReason(main, "mysqlusers/own");
   await untilEveryMember(main, { user: "own", password: "a private password" }, "SELECT 1", /^1$/);
   await run("delete", "mysqlusers", "own", "thief");
+});
+
+await t.test("the connection Secret follows the spec and an edited password", async (t) => {
+  const typo = (database: string, secret: object) =>
+    userManifest(main, "typo", {
+      grants: [{ access: "Monitor" }, { database, access: "ReadOnly" }],
+      schemaMigrations: true,
+      secret,
+    });
+  await apply(typo("shpo", { labels: { a: "1" } }));
+  await run("wait", "mysqluser/typo", "--for=condition=Warning");
+  const login = await credentialsOf(main, "typo");
+  await untilEveryMember(main, login, "CALL mysql.disable_generated_keys()", /^$/);
+  await untilEveryMember(main, login, "SHOW BINARY LOGS", /^binlog/);
+  await apply(typo("shop_db", { annotations: { b: "2" } }));
+  await untilReason(main, "mysqlusers/typo");
+  t.has((await readSecret(main, "typo-connection")).values, {
+    database: "shop_db",
+    password: login.password,
+  });
+  t.equal(
+    await run(
+      "get",
+      "secret/typo-connection",
+      "-o=jsonpath={.metadata.labels.a}{.metadata.annotations.b}",
+    ),
+    "2",
+  );
+  await t.rejects(apply(typo("shop_db", { name: "other" })), { message: /immutable/ });
+  const edit = (name: string, ...flags: string[]) =>
+    run("patch", "secret", name, "-p", '{"stringData":{"password":"a@b"}}', ...flags);
+  const asOperator = "--as=system:serviceaccount:mysql-operator:mysql-operator";
+  await t.rejects(edit("private", asOperator), { message: /only connection Secrets/ });
+  await t.rejects(edit("typo-connection", asOperator), { message: /may not change a password/ });
+  await edit("typo-connection");
+  await untilPasswordIsSet(main, "typo");
+  t.match((await readSecret(main, "typo-connection")).values["uri"], "//typo:a%40b@");
+  await run("delete", "mysqluser/typo");
+});
+
+await t.test("a dropped database is reported until the user acknowledges it", async (t) => {
+  await apply(databaseManifest(main, "lost"));
+  await untilReason(main, "mysqldatabases/lost");
+  await onPrimary("DROP DATABASE lost");
+  await untilReason(main, "mysqldatabases/lost", /^DatabaseDropped/);
+  t.strictSame(await onPrimary("SHOW DATABASES LIKE 'lost'"), []);
+  await acknowledgeDrop(main, "lost");
+  t.strictSame(await onPrimary("SHOW DATABASES LIKE 'lost'"), ["lost"]);
 });
 
 await t.test("no login fails during a password rotation", async (t) => {
@@ -157,9 +211,13 @@ await t.test("no login fails during a password rotation", async (t) => {
 
 await t.test("a new primary repairs drift and applies a revocation everywhere", async (t) => {
   const login = await credentialsOf(main, "shop");
-  const first = await primaryOf(main);
+  const first = await actingPrimary();
   await killServer(main, first);
-  await waitFor("a failover", 120_000, async () => await primaryOf(main) !== first || first);
+  await waitFor(
+    "a failover",
+    120_000,
+    async () => (await getCluster(main)).status?.primary?.includes(first) === false || first,
+  );
   await waitUntilRight(main, 3, 240_000);
   await untilReason(main, "mysqlusers/shop");
   await onPrimary("GRANT SUPER ON *.* TO shop");
@@ -188,7 +246,7 @@ await t.test("a deleted User is locked and disconnected, and data is dropped onl
   t.strictSame(await onPrimary(COUNT), ["1"]);
 
   const policy = { deletionPolicy: "Delete" };
-  await apply(databaseManifest(main, "shop", { name: "shop_db", ...policy }));
+  await apply(databaseManifest(main, "shop", { name: "shop_db", adopt: true, ...policy }));
   await run("patch", "mysqluser/shop", "--type=merge", "-p", JSON.stringify({ spec: policy }));
   for (const object of ["mysqldatabases/shop", "mysqlusers/shop"]) await untilReason(main, object);
   await run("delete", "mysqluser/shop", "mysqldatabase/shop");

@@ -112,3 +112,12 @@ export async function timeNewUser(cluster: Database, name: string): Promise<numb
   await untilReason(cluster, `mysqlusers/${name}`);
   return ms;
 }
+
+/** Runs the command in the condition DatabaseDropped, and waits until the Database is Ready. */
+export async function acknowledgeDrop(cluster: Database, name: string): Promise<void> {
+  const object = `mysqldatabases/${name}`;
+  await untilReason(cluster, object, /^DatabaseDropped/);
+  const [, command = ""] = reasonOf(await getObject(cluster, object)).split("kubectl ");
+  await kubectl(["-n", cluster.namespace, ...command.split(" ")]);
+  await untilReason(cluster, object);
+}

@@ -8,6 +8,7 @@ import { currentPrefix } from "./local-cluster.ts";
 import { relayCommand } from "./relay.ts";
 
 export type Server = {
+  readonly verify?: { readonly ca: string; readonly host: string };
   readonly address: string;
   /** Default: root. */
   readonly user?: string;
@@ -55,7 +56,7 @@ export async function askOnce(server: Server, statement: string): Promise<string
 }
 
 export async function connect(
-  { address, password, user = "root" }: Server,
+  { address, password, user = "root", verify }: Server,
   ended: () => void,
 ): Promise<Connection> {
   const [file = "", ...args] = await relayCommand(address, 3306);
@@ -67,7 +68,9 @@ export async function connect(
     stream: Duplex.from({ readable: child.stdout, writable: child.stdin }),
     user,
     password,
-    ssl: { rejectUnauthorized: false },
+    ...verify
+      ? { host: verify.host, ssl: { ca: verify.ca, verifyIdentity: true } }
+      : { ssl: { rejectUnauthorized: false } },
     connectTimeout: CONNECT_MS,
     dateStrings: true,
     supportBigNumbers: true,

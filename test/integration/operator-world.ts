@@ -56,6 +56,7 @@ const FILES = [
   "operator/namespace.yaml",
   "operator/service-account.yaml",
   "operator/agents.yaml",
+  "operator/secrets.yaml",
   "crds/mysqlbackups.yaml",
   "crds/mysqlbackupschedules.yaml",
   "crds/mysqlrestores.yaml",

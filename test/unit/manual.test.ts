@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import t from "tap";
-import { manualBlocks, parseBlocks, sectionsWithCommands } from "../e2e/manual.ts";
+import { type Block, manualBlocks, parseBlocks, sectionsWithCommands } from "../e2e/manual.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -30,7 +30,12 @@ t.test("the long tests name exactly the sections that have commands", async (t) 
 
 t.test("no command escapes by its block's language or a wrong mark", async (t) => {
   const blocks = manualBlocks();
-  const unchecked = blocks.filter(({ language }) => !["sh", "yaml", "mermaid"].includes(language));
+  // e2e/long/manual-clients runs the programs.
+  const isProgram = ({ language, section }: Block) =>
+    section.includes("/connect.md#") && ["go", "java", "js", "python"].includes(language);
+  const unchecked = blocks.filter((block) =>
+    !["sh", "yaml", "mermaid"].includes(block.language) && !isProgram(block)
+  );
   t.strictSame(unchecked, []);
   const marked = blocks.flatMap(({ text }) => text.split("\n"))
     .filter((line) => line.endsWith("# needs Docker"));

@@ -8,8 +8,8 @@ import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Logger } from "../../base/log.ts";
+import { passwordFromSecret } from "../../base/secret.ts";
 import {
-  passwordFromSecret,
   renderAgentSql,
   renderInitSql,
   renderOptionFile,

@@ -37,6 +37,7 @@ export type InstanceReportTaskFields = {
   readonly needRestart?: readonly string[] | undefined;
   readonly sizing?: InstanceReport["sizing"];
   readonly groupSettingsBy?: string | undefined;
+  readonly caHash?: string | undefined;
   readonly warmingUp?: boolean;
   readonly neededVolumeBytes?: number | undefined;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
@@ -119,6 +120,7 @@ function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> 
     ...(needRestart !== undefined && { needRestart: [...needRestart] }),
     ...(sizing !== undefined && { sizing }),
     ...(input.groupSettingsBy ? { groupSettingsBy: input.groupSettingsBy } : {}),
+    ...(input.caHash ? { caHash: input.caHash } : {}),
     ...(warmingUp && { warmingUp }),
     ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
   };

@@ -10,9 +10,8 @@ import {
 } from "../../api/cluster/replica-fields.ts";
 import { secrets } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
-import { Secret } from "../../base/secret.ts";
+import { passwordFromSecret, Secret } from "../../base/secret.ts";
 import { decodeText } from "../../base/text.ts";
-import { passwordFromSecret } from "../../mysql/accounts/accounts.ts";
 import type { Login } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";

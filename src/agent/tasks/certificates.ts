@@ -8,9 +8,12 @@
 
 import { readFile, rename, writeFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
+import { shortHash } from "../../base/hash.ts";
 import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
+import { splitCertificates } from "../../pki/certificates.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 export type CertificateReloaderOptions = {
@@ -19,7 +22,7 @@ export type CertificateReloaderOptions = {
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
   /** Renews the files first, if the agent issues the certificate itself. */
-  readonly renewCertificate?: () => Promise<void>;
+  readonly renewCertificate?: (extraNames: readonly string[] | undefined) => Promise<void>;
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
@@ -30,7 +33,6 @@ export type CertificateReloaderOptions = {
  * Secret takes to reach every Pod.
  */
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
-const PEM_CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
 export class CertificateReloader implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -45,6 +47,7 @@ export class CertificateReloader implements Task {
       "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
     testedBy: "contract/mysql-certificates.test.ts",
   };
+  report: InstanceReportTaskFields = {};
   readonly #options: CertificateReloaderOptions;
   /** The contents of ca.crt, tls.crt and tls.key at the last successful reload. */
   #loaded: string | undefined;
@@ -60,9 +63,13 @@ export class CertificateReloader implements Task {
     return this.#options.tlsDirectory !== undefined;
   }
 
-  async run({ local: { server } }: TaskView): Promise<void> {
+  rerunKey({ local, spec }: TaskView): string {
+    return [local.server, spec?.certificateNames].join();
+  }
+
+  async run({ local: { server }, spec }: TaskView): Promise<void> {
     const { local, log, renewCertificate, tlsDirectory: directory } = this.#options;
-    await renewCertificate?.();
+    await renewCertificate?.(spec && (spec.certificateNames ?? []));
     const names = ["ca.crt", "tls.crt", "tls.key"];
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
     await this.#updateCaFile(files[0] ?? "");
@@ -72,29 +79,26 @@ export class CertificateReloader implements Task {
     await local.withSession(reloadTls);
     if (this.#loaded !== undefined) log.info("server reloaded the renewed certificates");
     this.#loaded = text;
+    this.report = { caHash: shortHash(files[0] ?? "") };
   }
 
   async #updateCaFile(current: string): Promise<void> {
     const { caFile: file, clock } = this.#options;
     const now = clock.monotonic();
     const known = await readFile(file, "utf8").catch(() => ""); // a missing file is created below
-    for (const pem of certificatesOf(known)) {
+    for (const pem of splitCertificates(known)) {
       if (!this.#trusted.has(pem)) this.#trusted.set(pem, now);
     }
-    for (const pem of certificatesOf(current)) this.#trusted.set(pem, now);
+    for (const pem of splitCertificates(current)) this.#trusted.set(pem, now);
     for (const [pem, at] of this.#trusted) {
       if (now - at > OLD_CA_TRUST_DURATION_MS) this.#trusted.delete(pem);
     }
     // The most recently seen certificate comes first.
-    const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([pem]) => `${pem}\n`).join(
+    const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([pem]) => pem).join(
       "",
     );
     if (all === known) return;
     await writeFile(`${file}.new`, all, { mode: 0o644 });
     await rename(`${file}.new`, file);
   }
-}
-
-function certificatesOf(text: string): string[] {
-  return text.match(PEM_CERTIFICATE_PATTERN) ?? [];
 }

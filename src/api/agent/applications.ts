@@ -10,9 +10,9 @@
 
 import { z } from "zod";
 import { parseJson, sameJson } from "../../base/json.ts";
-import { databaseSpecSchema } from "../application/database.ts";
+import { databaseSpecSchema, databaseStatusSchema } from "../application/database.ts";
 import { accountNameSchema, databaseNameSchema } from "../application/privileges.ts";
-import { userSpecSchema } from "../application/user.ts";
+import { databaseGrantSchema, userSpecSchema } from "../application/user.ts";
 
 export const APPLICATIONS_KEY = "applications.json";
 
@@ -26,19 +26,29 @@ const entry = {
   drop: z.boolean().optional(),
 };
 
-const { characterSet, collation } = databaseSpecSchema.shape;
+const { droppedAt, origin } = databaseStatusSchema.shape;
+const { adopt, characterSet, collation } = databaseSpecSchema.shape;
 const wantedDatabaseSchema = z.object({
   ...entry,
   name: databaseNameSchema,
   characterSet,
   collation,
+  adopt,
+  /** What the agents have found out. Absent in an entry of release 0.3, which owned every database. */
+  origin,
+  droppedAt,
+  /** The `droppedAt` that the user has last acknowledged. */
+  acknowledged: z.string().optional(),
 });
 
 const user = userSpecSchema.shape;
 const wantedUserSchema = z.object({
   ...entry,
   name: accountNameSchema,
-  grants: user.grants,
+  grants: z.array(databaseGrantSchema),
+  /** The access level Monitor. Among the grants, it would make older agents reject the whole list. */
+  monitor: z.boolean().optional(),
+  schemaMigrations: user.schemaMigrations,
   maxConnections: user.maxConnections,
   maxQueriesPerHour: user.maxQueriesPerHour,
   requireTls: user.requireTls,
@@ -102,6 +112,7 @@ export const applicationsReportSchema = z.object({
     uids: z.array(z.string()),
     reason: z.enum([
       "Pending",
+      "InvalidSpec",
       "NameConflict",
       "ReferenceMissing",
       "StatementFailed",
@@ -109,9 +120,21 @@ export const applicationsReportSchema = z.object({
     ]),
     message: z.string(),
   })),
+  /** Remarks that leave an entry Ready. Agents of release 0.3 lack this field and the next. */
+  notes: z.array(
+    z.object({
+      uids: z.array(z.string()),
+      reason: z.enum(["Hint", "Warning"]),
+      message: z.string(),
+    }),
+  ).optional(),
+  /** By UID, the origins that differ from the entry's. */
+  origins: z.record(z.string(), origin.unwrap()).optional(),
   /** The latest repairs of changes that were made with SQL. */
   repairs: z.array(z.object({ uid: z.string(), at: z.string(), what: z.string() })),
 });
 
 export type ApplicationsReport = z.infer<typeof applicationsReportSchema>;
 export type ApplicationProblem = Omit<ApplicationsReport["problems"][number], "uids">;
+export type ApplicationNote = Omit<NonNullable<ApplicationsReport["notes"]>[number], "uids">;
+export type DatabaseOrigin = NonNullable<WantedDatabase["origin"]>;

@@ -90,6 +90,7 @@ const instanceReportSchema = z.object({
   liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
   needRestart: z.array(z.string()).optional(), // the `pending` settings that make it "impossible"
   groupSettingsBy: z.string().optional(), // hashLiveGroupSettings() of the values that mysqld has
+  caHash: z.string().optional(), // shortHash() of the ca.crt that mysqld has loaded
   sizing: sizingReportSchema.optional(),
   warmingUp: z.boolean().optional(), // true while mysqld reloads its buffer pool after a restart
   neededVolumeBytes: z.number().optional(), // set when spec.volumeAutoExpansion should expand

@@ -15,6 +15,8 @@ export const APPLICATION_CONDITION_REASONS = {
   ReferenceMissing: "a Secret or ConfigMap is missing or unusable",
   StatementFailed: "MySQL refused a statement, which is retried",
   InitSqlFailed: "the init SQL failed or was interrupted",
+  DatabaseDropped: "the database has disappeared, and that is not acknowledged yet",
+  NeedsAttention: "for Warning: the spec is applied, but may not do what you expect",
   Deleting: "the database or account is being dropped",
   ReconcileFailed: "an API server request failed and is retried",
 } as const;
@@ -23,7 +25,7 @@ export type ApplicationReason = keyof typeof APPLICATION_CONDITION_REASONS;
 
 export const applicationStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
-  conditions: conditionsSchema({ Ready: true, Reconciling: true, Stalled: true }),
+  conditions: conditionsSchema({ Ready: true, Reconciling: true, Stalled: true, Warning: true }),
   lastDriftRepair: timestampSchema("When the agent last undid a change made with SQL.").optional(),
 });
 

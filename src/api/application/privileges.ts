@@ -51,6 +51,12 @@ export const ACCESS_LEVELS = {
 /** The global privileges that the access level ChangeCapture adds, for reading the binary log. */
 export const CHANGE_CAPTURE_PRIVILEGES = ["REPLICATION CLIENT", "REPLICATION SLAVE"] as const;
 
+/** The access level Monitor, as pairs of a scope and a privilege. */
+export const MONITOR_PRIVILEGES = [["*.*", "PROCESS"], ["*.*", "REPLICATION CLIENT"], [
+  "`performance_schema`.*",
+  "SELECT",
+]] as const;
+
 /** No control characters, backslashes or outer spaces. */
 const NAME_PATTERN = String.raw`^[^\x00-\x20\x7f\\]([^\x00-\x1f\x7f\\]*[^\x00-\x20\x7f\\])?$`;
 

@@ -15,22 +15,34 @@ import {
 } from "./privileges.ts";
 
 const MAX_GRANTS = 64;
+const DATABASE_ACCESS = ["Owner", "ReadWrite", "ReadOnly", "ChangeCapture"] as const;
 const objectName = localObjectReferenceSchema("").shape.name;
 const limit = z.int().min(0).max(2 ** 31 - 1);
 const metadataMap = stringMapSchema({ maxEntries: 32, maxLength: 1024 });
 const tablePrivileges: readonly string[] = TABLE_PRIVILEGES;
 
+export const databaseGrantSchema = z.object({
+  database: databaseNameSchema.describe("Name in MySQL, without wildcards."),
+  table: sqlNameSchema(64).describe("Limits the grant to one existing table.").optional(),
+  access: z.enum(DATABASE_ACCESS).optional(),
+  privileges: z.array(z.enum(DATABASE_PRIVILEGES).describe("A MySQL privilege."))
+    .min(1).max(DATABASE_PRIVILEGES.length)
+    .describe("Instead of access: a list such as [SELECT, INSERT].").optional(),
+});
+
 const grantSchema = withValidationRules(
-  z.object({
-    database: databaseNameSchema.describe("Name in MySQL, without wildcards."),
-    table: sqlNameSchema(64).describe("Limits the grant to one existing table.").optional(),
-    access: z.enum(["Owner", "ReadWrite", "ReadOnly", "ChangeCapture"])
-      .describe("A set of privileges.").optional(),
-    privileges: z.array(z.enum(DATABASE_PRIVILEGES).describe("A MySQL privilege."))
-      .min(1).max(DATABASE_PRIVILEGES.length)
-      .describe("Instead of access: a list such as [SELECT, INSERT].").optional(),
+  databaseGrantSchema.extend({
+    database: databaseGrantSchema.shape.database.optional(),
+    access: z.enum([...DATABASE_ACCESS, "Monitor"]).describe("A set of privileges.").optional(),
   }),
   [{
+    cel:
+      "has(self.access) && self.access == 'Monitor' ? !has(self.database) && !has(self.table) : has(self.database)",
+    check: ({ access, database, table }) =>
+      access === "Monitor" ? (database ?? table) === undefined : database !== undefined,
+    message: "Monitor covers the whole server, and every other grant needs a database",
+    remedy: "write { access: Monitor } alone, or name a database",
+  }, {
     cel: "has(self.access) != has(self.privileges)",
     check: ({ access, privileges }) => (access === undefined) !== (privileges === undefined),
     message: "a grant needs either access or privileges",
@@ -59,7 +71,7 @@ export const userSpecSchema = withValidationRules(
       name: objectName.describe("Default: metadata.name with the suffix -connection.").optional(),
       labels: metadataMap.describe("Labels of the Secret.").optional(),
       annotations: metadataMap.describe("Annotations of the Secret.").optional(),
-    }).describe("The connection Secret: name, labels and annotations. Immutable.").optional(),
+    }).describe("The connection Secret: name (immutable), labels and annotations.").optional(),
     passwordSecret: localObjectReferenceSchema(
       `Your own Secret with the key password and the label ${PASSWORD_FOR_LABEL}=CLUSTER. ` +
         "Immutable.",
@@ -71,27 +83,39 @@ export const userSpecSchema = withValidationRules(
       key: z.string().max(253).describe("Key of the script.").default("init.sql"),
     }).describe("A script that runs once, as this account: configMap, and key (default init.sql).")
       .optional(),
+    schemaMigrations: z.boolean().describe(
+      "Allows CALL mysql.disable_generated_keys(), to add or change primary keys.",
+    ).optional(),
     adopt: z.boolean().describe("Takes over an account that was created with SQL.").default(false),
     deletionPolicy: z.enum(DELETION_POLICIES)
       .describe("When this object is deleted, Retain locks the account and Delete drops it.")
       .default("Retain"),
   }),
   [],
-  ["cluster", "name", "secret", "passwordSecret"].map((field) => immutableFieldRule(field, "User")),
+  [...["cluster", "name", "passwordSecret"].map((field) => immutableFieldRule(field, "User")), {
+    ...immutableFieldRule("secret.name", "User"),
+    cel: "self.?secret.?name.orValue('') == oldSelf.?secret.?name.orValue('')",
+  }],
 ).describe("The account to manage. It can connect from any host.");
 
 export const userStatusSchema = applicationStatusSchema.extend({
   binding: z.object({ name: z.string().describe("Name of the Secret.") })
     .describe("User: the connection Secret, for Service Binding.").optional(),
+  caHash: z.string().describe("User: identifies the CA certificates in its Secret.").optional(),
   secretVersion: z.string()
     .describe("User: the resourceVersion of the Secret whose password is in effect.").optional(),
 }).describe("Observed state. Read-only.");
 
 export type UserSpec = z.output<typeof userSpecSchema>;
-export type UserGrant = z.output<typeof grantSchema>;
+export type UserGrant = z.output<typeof databaseGrantSchema>;
 export type UserStatus = z.infer<typeof userStatusSchema>;
 
 export interface User extends KubeObject {
   spec?: z.input<typeof userSpecSchema>;
   status?: UserStatus;
+}
+
+/** The grants other than Monitor. */
+export function databaseGrantsOf({ grants }: UserSpec): UserGrant[] {
+  return grants.filter((grant): grant is UserGrant => grant.access !== "Monitor");
 }

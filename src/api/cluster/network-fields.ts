@@ -1,6 +1,7 @@
 // The fields of Cluster.spec that control how clients reach the members.
 
 import { z } from "zod";
+import { parseAddressBytes } from "../address-block.ts";
 import { stringMapSchema, withValidationRules } from "../rule.ts";
 
 const ADDRESS_PATTERN = "^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(/[0-9]{1,3})?$";
@@ -43,7 +44,47 @@ export const ipAllowlistSchema = z.array(withValidationRules(
   }],
 )).max(64).meta({ "x-kubernetes-list-type": "atomic" })
   .describe(
-    "Addresses or CIDR blocks that may connect to the members; include your monitoring. " +
+    "Addresses or CIDR blocks that may connect from outside; for Pods, use allowedClients. " +
       "Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the " +
       "network plugin enforces NetworkPolicies. Default: all.",
   );
+
+const labelsSchema = stringMapSchema({ maxEntries: 16, maxLength: 63 });
+const selectorSchema = (description: string) =>
+  z.object({ matchLabels: labelsSchema.describe("Labels that must all match.") }).describe(
+    description,
+  ).optional();
+
+export const allowedClientsSchema = z.array(
+  withValidationRules(
+    z.object({
+      namespaceSelector: selectorSchema("Default: the Cluster's namespace."),
+      podSelector: selectorSchema("Default: all Pods."),
+    }),
+    [{
+      cel: "has(self.namespaceSelector) || has(self.podSelector)",
+      check: (peer) => (peer.namespaceSelector ?? peer.podSelector) !== undefined,
+      message: "the entry selects nothing",
+      remedy: "set namespaceSelector, podSelector or both",
+    }],
+  ).describe("Pods that match both selectors."),
+).max(64).describe(
+  "Pods that may connect, besides ipAllowlist; include your monitoring. Default: all, unless ipAllowlist is set.",
+);
+
+const DNS_NAME_PATTERN = "^([*][.])?([A-Za-z0-9][-A-Za-z0-9]*[.])*[A-Za-z][-A-Za-z0-9]*$";
+
+export const certificateNamesSchema = z.array(withValidationRules(z.string().max(253), [{
+  cel: `isIP(self) || self.matches('${DNS_NAME_PATTERN}')`,
+  check: (name) => parseAddressBytes(name) !== undefined || new RegExp(DNS_NAME_PATTERN).test(name),
+  message: "this is neither a DNS name nor an IP address",
+  remedy: "write it as db.example.com or 203.0.113.7, without a port",
+}])).max(32).describe(
+  "Further DNS names and IP addresses for generated certificates. Default: none.",
+);
+
+export function restrictsClients(
+  spec: { readonly allowedClients?: unknown; readonly ipAllowlist?: unknown },
+): boolean {
+  return (spec.ipAllowlist ?? spec.allowedClients) !== undefined;
+}

@@ -18,7 +18,12 @@ import {
 import { binlogArchiveSchema, initFromSchema } from "./backup-fields.ts";
 import * as extension from "./extension-fields.ts";
 import { groupReplicationSchema, recoveryPolicySchema } from "./group-fields.ts";
-import { ipAllowlistSchema, servicesSchema } from "./network-fields.ts";
+import {
+  allowedClientsSchema,
+  certificateNamesSchema,
+  ipAllowlistSchema,
+  servicesSchema,
+} from "./network-fields.ts";
 import { replicaSchema } from "./replica-fields.ts";
 import { logsSchema, volumeAutoExpansionSchema } from "./tuning-fields.ts";
 import {
@@ -148,6 +153,7 @@ const fields = {
       "or 120 with sidecars.",
   ).optional(),
   ipAllowlist: ipAllowlistSchema.optional(),
+  allowedClients: allowedClientsSchema.optional(),
   services: servicesSchema,
   recovery: recoveryPolicySchema,
   groupReplication: groupReplicationSchema,
@@ -170,6 +176,7 @@ const fields = {
     "Without sslSecret: true gives the Cluster its own CA, and false self-signed certificates. " +
       "Default: true for a new Cluster; otherwise no change.",
   ).optional(),
+  certificateNames: certificateNamesSchema.optional(),
   sidecars: extension.sidecarsSchema.optional(),
   volumes: extension.volumesSchema.optional(),
   server: extension.serverExtensionsSchema.optional(),

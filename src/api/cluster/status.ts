@@ -144,6 +144,12 @@ export const clusterStatusSchema = z.object({
     .optional(),
   version: z.string().describe('The running MySQL version, or "mixed".').optional(),
   image: z.string().describe("The desired server image.").optional(),
+  caReplacement: z.object({
+    phase: z.enum(["Waiting", "Prepared", "Switched"]).describe(
+      "The step that is complete, or Waiting.",
+    ),
+    message: z.string().describe("What to wait for, or to do next."),
+  }).describe("Present while the CA is being replaced.").optional(),
   caSecret: z.string().describe("The Secret with the generated certificate authority.").optional(),
   volumeSize: z.string().describe("Size of the data volumes, if they have outgrown the spec.")
     .optional(),

@@ -60,7 +60,8 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     slowLogFile: `${POD_PATHS.slowLog}/slow.log`,
     tlsDirectory: tls ? config.tlsDirectory : issuedTlsDirectory(config),
     caFile: caBundlePath(agentDirectoryOf(config)),
-    renewCertificate: () => renewServerCertificate({ ...config, ...components }, clock.now()),
+    renewCertificate: (extraNames: readonly string[] | undefined) =>
+      renewServerCertificate({ ...config, ...components, extraNames }, clock.now()),
     readMyCnf: () => readFile(`${runDirectory}/my.cnf`, "utf8"),
     openAs,
     /** Connects to `spec.replica.source`. `open` connects only to members. */

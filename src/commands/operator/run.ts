@@ -12,6 +12,7 @@ import { type Clock, startDeadline, untilAborted } from "../../base/clock.ts";
 import { createAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { MetricRegistry } from "../../base/metrics.ts";
+import { createAuthorityController } from "../../controllers/authority/controller.ts";
 import { isMinimalImage, OPERATOR_VERSION, type OperatorConfig } from "../config.ts";
 import {
   ClusterCountMetrics,
@@ -157,6 +158,7 @@ export async function runOperator(
       createScheduleController(controllerOptions),
       createRestoreController(controllerOptions),
       createVerificationController(controllerOptions),
+      createAuthorityController(controllerOptions),
       createApplicationsController({ ...controllerOptions, settings }),
     ];
 

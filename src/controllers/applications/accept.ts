@@ -5,6 +5,12 @@ import type { WantedApplications } from "../../api/agent/applications.ts";
 import { type DatabaseSpec, databaseSpecSchema } from "../../api/application/database.ts";
 import { accountNameSchema, databaseNameSchema } from "../../api/application/privileges.ts";
 import { type UserSpec, userSpecSchema } from "../../api/application/user.ts";
+import {
+  agentSecretName,
+  caSecretName,
+  exporterSecretName,
+  rootPasswordSecretName,
+} from "../../api/names.ts";
 import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
 import { memoizeByIdentity } from "./memoize.ts";
 import {
@@ -59,11 +65,11 @@ const DATABASE_RULES: KindRules<DatabaseSpec> = {
 };
 const USER_RULES: KindRules<UserSpec> = {
   validate: memoizeByIdentity((object) =>
-    validate(object, {
+    refuseReservedSecret(validate(object, {
       resource: "mysqluser",
       specSchema: userSpecSchema,
       nameSchema: accountNameSchema,
-    })
+    }))
   ),
   conflictKey: (name) => name,
 };
@@ -137,5 +143,15 @@ function validate<S extends { name?: string | undefined }>(
   if (issue === undefined) return { object, spec: parsed.spec, name };
   const message = `metadata.name cannot be the name in MySQL (${issue}). ` +
     `Create the ${object.kind} again, with spec.name`;
+  return { reason: "InvalidSpec", message };
+}
+
+function refuseReservedSecret(user: Accepted<UserSpec> | Verdict): Accepted<UserSpec> | Verdict {
+  if ("reason" in user || isDeleting(user.object)) return user;
+  const { cluster, secret } = user.spec;
+  const reserved = [agentSecretName, caSecretName, exporterSecretName, rootPasswordSecretName];
+  if (!reserved.some((nameOf) => nameOf(cluster.name) === secret?.name)) return user;
+  const message = `The Cluster needs the name ${secret?.name} for a Secret of its own. ` +
+    "Create the User again with another spec.secret.name";
   return { reason: "InvalidSpec", message };
 }

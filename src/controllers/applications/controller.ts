@@ -44,7 +44,7 @@ type Memory = {
   published?: WantedApplications | undefined;
 };
 
-const BY_CLUSTER = "cluster";
+export const APPLICATIONS_BY_CLUSTER = "cluster";
 /** A switchover or failover takes less, so it does not change the status of every object. */
 const REPORT_GRACE_MS = 30_000;
 
@@ -53,7 +53,7 @@ const clusterKeyOf = ({ metadata, spec }: ApplicationObject): string[] =>
 
 /** The watches are optional, because the CRDs and permissions may be those of an older release. */
 export function kindsWatchedForApplications(namespaces: readonly string[]): WatchedKind[] {
-  const indexes = { [BY_CLUSTER]: clusterKeyOf };
+  const indexes = { [APPLICATIONS_BY_CLUSTER]: clusterKeyOf };
   return [databases, users].map((type) => ({ namespaces, isOptional: true, type, indexes }));
 }
 
@@ -101,7 +101,7 @@ function observe(key: string, memory: Memory, context: Context): ApplicationsSna
     return stored && recent.latest(stored);
   };
   const list = <T extends KubeObject>(type: ResourceType<T>): T[] =>
-    stores.of(type).byIndex(BY_CLUSTER, key).map((one) => recent.latest(one));
+    stores.of(type).byIndex(APPLICATIONS_BY_CLUSTER, key).map((one) => recent.latest(one));
   const cluster = get(clusters, key);
   // A Restore or reclone replaces the accounts, so nothing that was verified before it still holds.
   const isRestoring = cluster?.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined ||

@@ -32,14 +32,21 @@ export async function publishToAgents(
   previous: WantedApplications | undefined,
   context: PublishContext,
 ): Promise<Publication> {
-  const { cluster, now } = snapshot;
+  const { cluster, now, report } = snapshot;
   const { settings, signal, tracker } = context;
   await confirmDeletions(snapshot, previous, context);
   const acceptance = decideAcceptance(snapshot, previous);
   const secrets = await tracker.refresh(cluster, acceptance.users, signal);
   const passwords = new Map([...secrets].map(([uid, { password }]) => [uid, password]));
   const clusterUid = uidOf(cluster);
-  const wanted = buildWantedApplications({ clusterUid, acceptance, passwords, previous, now });
+  const wanted = buildWantedApplications({
+    clusterUid,
+    acceptance,
+    passwords,
+    previous,
+    report,
+    now,
+  });
   const writes: KubeWrite[] = [];
   for (const object of renderAgentObjects({ cluster, settings }, wanted)) {
     writes.push(...await planApply(object, cluster, context));

@@ -1,13 +1,14 @@
-// Pure: renders a User's connection Secret, and the objects through which a Cluster's agents get
-// its Databases and Users.
+// Pure: renders the objects through which a Cluster's agents get its Databases and Users.
 
 import {
   APPLICATIONS_KEY,
+  type ApplicationsReport,
   type WantedApplications,
+  type WantedDatabase,
   type WantedUser,
 } from "../../api/agent/applications.ts";
-import { MYSQL_PORT } from "../../api/agent/pod-paths.ts";
-import type { UserSpec } from "../../api/application/user.ts";
+import type { Database } from "../../api/application/database.ts";
+import { databaseGrantsOf } from "../../api/application/user.ts";
 import {
   type ConfigMap,
   configMaps,
@@ -15,73 +16,18 @@ import {
   type RoleBinding,
   roleBindings,
   roles,
-  type Secret,
 } from "../../api/kinds.ts";
-import { APP_MANAGED_BY_LABEL, CA_HASH_ANNOTATION, MANAGED_BY_VALUE } from "../../api/labels.ts";
-import {
-  agentServiceAccountName,
-  applicationsName,
-  connectionSecretName,
-  PASSWORD_KEY,
-  primaryServiceName,
-  replicasServiceName,
-} from "../../api/names.ts";
-import { controllerRef } from "../../api/owner.ts";
-import { shortHash } from "../../base/hash.ts";
+import { ACKNOWLEDGE_DROP_ANNOTATION } from "../../api/labels.ts";
+import { agentServiceAccountName, applicationsName } from "../../api/names.ts";
+import { formatTime } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
-import type { Secret as SecretValue } from "../../base/secret.ts";
 import { type RenderContext, renderObjectMetadata } from "../cluster/render/context.ts";
 import { withSortedKeys } from "../write/fingerprint.ts";
 import type { Acceptance, Accepted } from "./accept.ts";
 import { isDeleting, uidOf } from "./snapshot.ts";
 
 type Context = Pick<RenderContext, "cluster" | "settings">;
-type Entry = { readonly uid: string; readonly name: string; readonly since: number };
-
-export const connectionSecretNameOf = ({ object, spec }: Accepted<UserSpec>): string =>
-  spec.secret?.name ?? connectionSecretName(object.metadata.name);
-
-/** The Secret follows the Service Binding specification. It is created once and never updated. */
-export function renderConnectionSecret(
-  user: Accepted<UserSpec>,
-  generated: SecretValue,
-  ca: string | undefined,
-): Secret {
-  const { name: username, object, spec } = user;
-  const { namespace = "" } = object.metadata;
-  const host = `${primaryServiceName(spec.cluster.name)}.${namespace}.svc`;
-  const database = spec.grants[0]?.database;
-  const password = generated.reveal();
-  const uri = `mysql://${encodeURIComponent(username)}:${password}@${host}:${MYSQL_PORT}/` +
-    encodeURIComponent(database ?? "");
-  return {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: {
-      name: connectionSecretNameOf(user),
-      namespace,
-      labels: { [APP_MANAGED_BY_LABEL]: MANAGED_BY_VALUE, ...spec.secret?.labels },
-      annotations: {
-        ...spec.secret?.annotations,
-        ...(ca && { [CA_HASH_ANNOTATION]: shortHash(ca) }),
-      },
-      // A blocking owner reference would need a further permission.
-      ownerReferences: [{ ...controllerRef(object), blockOwnerDeletion: false }],
-    },
-    type: "servicebinding.io/mysql",
-    stringData: {
-      type: "mysql",
-      provider: MANAGED_BY_VALUE,
-      host,
-      replicaHost: `${replicasServiceName(spec.cluster.name)}.${namespace}.svc`,
-      port: String(MYSQL_PORT),
-      username,
-      ...(database !== undefined && { database }),
-      ...(ca && { certificates: ca }),
-      ...(spec.passwordSecret === undefined && { [PASSWORD_KEY]: password, uri }),
-    },
-  };
-}
+type Entry = Pick<WantedDatabase, "name" | "origin" | "since" | "uid">;
 
 export type WantedInput = {
   readonly clusterUid: string;
@@ -89,6 +35,7 @@ export type WantedInput = {
   /** The usable Secrets with passwords, by the UID of their User. */
   readonly passwords: ReadonlyMap<string, WantedUser["secret"]>;
   readonly previous: WantedApplications | undefined;
+  readonly report?: ApplicationsReport | undefined;
   readonly now: number;
 };
 
@@ -103,17 +50,31 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
     name,
     ...(isDeleting(object) && { drop: true }),
   });
+  const published = new Map(previous?.databases.map((entry) => [entry.uid, entry]));
   const databases = acceptance.databases.map((one) => ({
     ...common(one),
     characterSet: one.spec.characterSet,
     collation: one.spec.collation,
+    adopt: one.spec.adopt,
+    ...deriveOrigin(one.object, published.get(uidOf(one.object)), input),
   }));
   const users = acceptance.users.map((one) => {
-    const { adopt, grants, initSql, passwordOverlapMinutes } = one.spec;
+    const { adopt, initSql, passwordOverlapMinutes, schemaMigrations } = one.spec;
     const { maxConnections, maxQueriesPerHour, requireTls } = one.spec;
     const options = { maxConnections, maxQueriesPerHour, requireTls, passwordOverlapMinutes };
     const secret = passwords.get(uidOf(one.object));
-    return { ...common(one), grants, ...options, initSql, adopt, secret };
+    const grants = databaseGrantsOf(one.spec);
+    const monitor = grants.length < one.spec.grants.length || undefined;
+    return {
+      ...common(one),
+      grants,
+      monitor,
+      schemaMigrations,
+      ...options,
+      initSql,
+      adopt,
+      secret,
+    };
   });
   const wanted = {
     clusterUid,
@@ -124,6 +85,28 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
   return previous && sameJson({ ...wanted, revision: previous.revision }, previous)
     ? previous
     : wanted;
+}
+
+/** The ConfigMap remembers a database's origin. The status takes over if the ConfigMap is lost. */
+function deriveOrigin(
+  { metadata, status }: Database,
+  published: WantedDatabase | undefined,
+  { clusterUid, now, previous, report }: WantedInput,
+): Pick<WantedDatabase, "acknowledged" | "droppedAt" | "origin"> {
+  if (previous !== undefined && previous.clusterUid !== clusterUid) return { origin: "Unknown" };
+  const { acknowledged, since = Infinity, uid = "" } = published ?? {};
+  const { droppedAt, origin } = published ?? { origin: "Unknown" as const, ...status };
+  if (origin === "Dropped") {
+    return metadata.annotations?.[ACKNOWLEDGE_DROP_ANNOTATION] === droppedAt
+      ? { origin: "Unknown", acknowledged: droppedAt }
+      : { origin, droppedAt, acknowledged };
+  }
+  const reported = report && since <= report.revision ? report.origins?.[uid] : undefined;
+  return {
+    origin: reported ?? origin,
+    acknowledged,
+    ...(reported === "Dropped" && { droppedAt: formatTime(now) }),
+  };
 }
 
 /**
@@ -139,7 +122,10 @@ function mergeEntries<E extends Entry>(
   const names = new Set(entries.map(({ name }) => name));
   const current = entries.map((entry) => {
     const old = byUid.get(entry.uid);
-    return old && sameJson({ ...entry, since: old.since }, old) ? old : entry;
+    // A new origin needs no verification, because it comes from the agent.
+    return old && sameJson({ ...entry, since: old.since, origin: old.origin }, old)
+      ? { ...entry, since: old.since }
+      : entry;
   });
   const kept = previous.filter(({ name, uid }) =>
     refusals.get(uid)?.reason === "InvalidSpec" && !names.has(name)

@@ -1,9 +1,15 @@
 // Pure: derives the status of a Database or User, and decides whether it needs its finalizer.
 
-import type { WantedApplications, WantedUser } from "../../api/agent/applications.ts";
+import type {
+  ApplicationNote,
+  WantedApplications,
+  WantedDatabase,
+  WantedUser,
+} from "../../api/agent/applications.ts";
+import type { DatabaseStatus } from "../../api/application/database.ts";
 import type { UserStatus } from "../../api/application/user.ts";
 import { findCondition, type NewCondition, setCondition } from "../../api/conditions.ts";
-import { DROP_FINALIZER } from "../../api/labels.ts";
+import { ACKNOWLEDGE_DROP_ANNOTATION, DROP_FINALIZER } from "../../api/labels.ts";
 import type { EventContent } from "../write/recorder.ts";
 import {
   type ApplicationObject,
@@ -26,13 +32,17 @@ export type Publication = {
 
 export type ObjectPlan = {
   readonly object: ApplicationObject;
-  readonly status: UserStatus | undefined;
+  readonly status: (DatabaseStatus & UserStatus) | undefined;
   readonly events: readonly EventContent[];
   readonly needsFinalizer: boolean;
 };
 
-type Entry = Pick<WantedUser, "since" | "drop" | "secret">;
-type Facts = { readonly object: ApplicationObject; readonly entry: Entry | undefined };
+type Entry = WantedDatabase & Pick<WantedUser, "monitor" | "schemaMigrations" | "secret">;
+type Facts = {
+  readonly object: ApplicationObject;
+  readonly entry: Entry | undefined;
+  readonly notes: readonly ApplicationNote[];
+};
 
 const APPLIED: Verdict = { reason: "Applied", message: "The primary matches the spec" };
 const KEEP_DATA = "To delete this object without the drop, set spec.deletionPolicy to Retain";
@@ -65,23 +75,62 @@ export function planObjects(
   const problems = new Map(
     snapshot.report?.problems.flatMap(({ uids, ...verdict }) => uids.map((uid) => [uid, verdict])),
   );
+  const reported = Map.groupBy(
+    snapshot.report?.notes?.flatMap(({ uids, ...note }) => uids.map((uid) => ({ uid, ...note }))) ??
+      [],
+    ({ uid }) => uid,
+  );
   return [...snapshot.databases, ...snapshot.users].map((object) => {
     const uid = uidOf(object);
-    const facts = { object, entry: entries.get(uid) };
     const secret = publication.secrets?.get(uid);
+    const entry = entries.get(uid);
+    const warnings = secret?.warnings ?? warnOfKeptDatabase(object, entry);
+    const notes = [
+      ...warnings.map((message) => ({ reason: "Warning", message } as const)),
+      ...reported.get(uid) ?? [],
+    ];
+    const facts = { object, entry, notes };
     const verdict = publication.failure ?? publication.refusals?.get(uid) ?? secret?.problem ??
       classifyByReport(facts, snapshot, problems.get(uid));
     const needsFinalizer = decideFinalizer(object, verdict, snapshot);
     const isLeaving = isDeleting(object) && !needsFinalizer;
-    const before: UserStatus | undefined = object.status;
     if (isLeaving || keepsStatus(facts, verdict, snapshot)) {
-      const events = isLeaving && skipsDrop(object, snapshot) ? [DROP_SKIPPED] : [];
-      return { object, status: before, events, needsFinalizer };
+      const events = isLeaving ? describeSkippedDrop(facts, snapshot) : [];
+      return { object, status: object.status, events, needsFinalizer };
     }
-    const binding = secret ? secret.binding && { name: secret.binding } : before?.binding;
     const { events, status } = deriveStatus(facts, verdict, snapshot);
-    return { object, status: { ...status, ...(binding && { binding }) }, events, needsFinalizer };
+    return {
+      object,
+      status: { ...status, ...deriveKindFields(facts, secret, snapshot) },
+      events,
+      needsFinalizer,
+    };
   });
+}
+
+/** These fields keep their values while nothing is published. The origin ends with the Cluster. */
+function deriveKindFields(
+  { entry, object }: Facts,
+  secret: UserSecretState | undefined,
+  { cluster }: ApplicationsSnapshot,
+): ObjectPlan["status"] {
+  const before: DatabaseStatus & UserStatus = object.status ?? {};
+  const { droppedAt, origin } = cluster && (entry ?? before) || {};
+  const name = secret ? secret.binding : before.binding?.name;
+  return {
+    droppedAt,
+    origin,
+    ...(name && { binding: { name }, caHash: (secret ?? before).caHash }),
+  };
+}
+
+function warnOfKeptDatabase({ spec }: ApplicationObject, entry: Entry | undefined): string[] {
+  const isForeign = entry?.origin === "Existing" && !entry.adopt && !entry.drop;
+  return isForeign && spec?.deletionPolicy === "Delete"
+    ? [
+      "The database already had content, so deletionPolicy: Delete has no effect without spec.adopt",
+    ]
+    : [];
 }
 
 function classifyByReport(
@@ -89,10 +138,23 @@ function classifyByReport(
   { clusterName, report }: ApplicationsSnapshot,
   problem: Verdict | undefined,
 ): Verdict {
+  if (entry?.origin === "Dropped" && !entry.drop) {
+    const message =
+      "The database was dropped, or a restore has removed it. Restore its data if you need it. " +
+      "Then acknowledge this, which creates an empty database if there is none: kubectl annotate " +
+      `--overwrite mysqldatabase ${entry.object} ${ACKNOWLEDGE_DROP_ANNOTATION}=${entry.droppedAt}`;
+    return { reason: "DatabaseDropped", message };
+  }
   if (report === undefined) {
     const message = `No writable primary of the Cluster ${clusterName} has verified this object. ` +
       "See the Cluster's conditions";
     return { reason: "ClusterNotReady", message };
+  }
+  if (report.notes === undefined && !entry?.drop && (entry?.monitor || entry?.schemaMigrations)) {
+    return {
+      reason: "Pending",
+      message: "Monitor and schemaMigrations wait for the upgrade of the primary's agent",
+    };
   }
   if (entry !== undefined && entry.since <= report.revision) return problem ?? APPLIED;
   const reason = entry?.drop ? "Deleting" : "Pending";
@@ -134,24 +196,41 @@ function decideFinalizer(
   return hasFinalizer(object) && !["Applied", "NameConflict", "InvalidSpec"].includes(reason);
 }
 
-function skipsDrop(object: ApplicationObject, { cluster }: ApplicationsSnapshot): boolean {
-  return hasFinalizer(object) && object.spec?.deletionPolicy === "Delete" &&
-    !dropsOnDeletion(object, cluster);
+function describeSkippedDrop(
+  { notes, object }: Facts,
+  { cluster }: ApplicationsSnapshot,
+): EventContent[] {
+  if (!hasFinalizer(object) || object.spec?.deletionPolicy !== "Delete") return [];
+  if (!dropsOnDeletion(object, cluster)) return [DROP_SKIPPED];
+  return notes.map(({ message }) => ({ type: "Warning", reason: "Deleting", message }));
 }
 
 function deriveStatus(
-  { entry, object }: Facts,
+  { entry, notes, object }: Facts,
   verdict: Verdict,
   { now, report }: ApplicationsSnapshot,
 ): Pick<ObjectPlan, "events" | "status"> {
   const before: UserStatus | undefined = object.status;
   const { generation: observedGeneration = 0, uid } = object.metadata;
   const { reason } = verdict;
-  const message = isDeleting(object) ? `${verdict.message}. ${KEEP_DATA}` : verdict.message;
   const isReady = reason === "Applied";
-  const conditions = conditionStatuses(reason).reduce(
-    (all, one) => setCondition(all, { ...one, reason, message, observedGeneration }, now),
-    before?.conditions ?? [],
+  const textsOf = (level: ApplicationNote["reason"]): string[] =>
+    notes.filter((one) => isReady && one.reason === level).map((one) => one.message);
+  const message = [verdict.message, ...isDeleting(object) ? [KEEP_DATA] : textsOf("Hint")].join(
+    ". ",
+  );
+  const warning = {
+    type: "Warning",
+    reason: "NeedsAttention",
+    message: textsOf("Warning").join(". "),
+  } as const;
+  const wanted = [
+    ...conditionStatuses(reason).map((one) => ({ ...one, reason, message })),
+    ...warning.message ? [{ ...warning, status: "True" } as const] : [],
+  ];
+  const conditions = wanted.reduce(
+    (all, one) => setCondition(all, { ...one, observedGeneration }, now),
+    before?.conditions?.filter(({ type }) => wanted.some((one) => one.type === type)) ?? [],
   );
   const repair = report?.repairs.find((one) => one.uid === uid);
   const previous = findCondition(before?.conditions, "Ready");
@@ -160,6 +239,9 @@ function deriveStatus(
     const isNormal = isReady || reason === "Pending" || reason === "Deleting";
     events.push({ type: isNormal ? "Normal" : "Warning", reason, message });
   }
+  if (
+    warning.message && warning.message !== findCondition(before?.conditions, "Warning")?.message
+  ) events.push(warning);
   if (repair !== undefined && repair.at !== before?.lastDriftRepair) {
     const message = `The server differed from the spec, so the agent had to: ${repair.what}`;
     events.push({ type: "Warning", reason: "DriftRepaired", message });
@@ -176,7 +258,9 @@ function deriveStatus(
 function conditionStatuses(reason: Verdict["reason"]): Pick<NewCondition, "type" | "status">[] {
   const statusOf = (holds: boolean): "True" | "False" => holds ? "True" : "False";
   const isReady = reason === "Applied";
-  const isStalled = ["InvalidSpec", "NameConflict", "InitSqlFailed"].includes(reason);
+  const isStalled = ["InvalidSpec", "NameConflict", "InitSqlFailed", "DatabaseDropped"].includes(
+    reason,
+  );
   return [
     { type: "Ready", status: reason === "ClusterNotReady" ? "Unknown" : statusOf(isReady) },
     { type: "Reconciling", status: statusOf(!isReady && !isStalled) },

@@ -1,25 +1,35 @@
-// Creates the Users' connection Secrets, and finds the Secret that holds each User's password.
+// Creates and updates the Users' connection Secrets, and finds the Secret that holds each password.
 //
-// The operator may neither list nor watch Secrets, so it polls them in turn. It requests only their
-// metadata, and never sees a password that it has not just generated.
+// The operator may neither list nor watch Secrets, so it polls them in turn, and keeps none of their
+// values. Of a Secret in spec.passwordSecret, it requests only the metadata.
 
 import type { WantedUser } from "../../api/agent/applications.ts";
 import type { UserSpec } from "../../api/application/user.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { secrets } from "../../api/kinds.ts";
+import { type Secret, secrets } from "../../api/kinds.ts";
 import { CA_HASH_ANNOTATION, PASSWORD_FOR_LABEL } from "../../api/labels.ts";
 import { caSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
-import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { shortHash } from "../../base/hash.ts";
-import { ApiError } from "../../kube/api-error.ts";
-import type { KubeClient } from "../../kube/client.ts";
+import { ApiError, isAlreadyExists } from "../../kube/api-error.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { metadataOnly } from "../../kube/resource.ts";
+import { generateAuthority, splitCertificates } from "../../pki/certificates.ts";
+import { findLoadedAuthorities } from "../authority/loaded.ts";
 import { generatePassword } from "../cluster/passwords.ts";
+import type { RenderSettings } from "../cluster/render/context.ts";
+import { renderAuthoritySecret } from "../cluster/render/objects.ts";
+import type { ControllerOptions } from "../options.ts";
+import { decodeSecret } from "../secret-data.ts";
 import type { Accepted } from "./accept.ts";
-import { connectionSecretNameOf, renderConnectionSecret } from "./render.ts";
+import {
+  connectionSecretNameOf,
+  listEditedAddresses,
+  planSecretUpdate,
+  renderConnectionSecret,
+  type Trust,
+} from "./connection-secret.ts";
 import { isDeleting, uidOf, type Verdict } from "./snapshot.ts";
 
 export type UserSecretState = {
@@ -27,46 +37,58 @@ export type UserSecretState = {
   readonly password?: WantedUser["secret"];
   /** The name of the connection Secret, if it belongs to the User. */
   readonly binding?: string | undefined;
+  readonly caHash?: string | undefined;
+  readonly warnings?: readonly string[];
   readonly problem?: Verdict | undefined;
 };
 
 export const POLL_INTERVAL_MS = 10_000;
 const USERS_PER_POLL = 50;
 
+type Options = Pick<ControllerOptions, "client" | "clock" | "stores"> & {
+  readonly settings: RenderSettings;
+};
+
 type FoundSecrets = {
-  /** The metadata of the two Secrets that a User can name. */
-  readonly connection: KubeObject | undefined;
+  readonly connection: Secret;
+  /** The metadata of spec.passwordSecret. */
   readonly own: KubeObject | undefined;
-  /** The certificate of the Cluster's authority, if it has one; "" while its Secret is missing. */
-  readonly ca?: string | undefined;
+  /** An update of the connection Secret that the API server has refused. */
+  readonly refused?: { readonly cause: string; readonly outdated: readonly string[] } | undefined;
 };
 
 /** Pure. */
 export function classifyUserSecrets(
   user: Accepted<UserSpec>,
-  { ca, connection, own }: FoundSecrets,
+  { connection, own, refused }: FoundSecrets,
 ): UserSecretState {
   const { cluster, passwordSecret } = user.spec;
   const name = connectionSecretNameOf(user);
-  const isOurs = connection !== undefined && isControlledBy(connection, user.object);
+  const isOurs = isControlledBy(connection, user.object);
   const isAllowed = own?.metadata.labels?.[PASSWORD_FOR_LABEL] === cluster.name;
   const source = passwordSecret ? isAllowed && own : isOurs && connection;
   const state = {
     password: source ? versionOf(source) : undefined,
     binding: isOurs ? name : undefined,
+    caHash: connection.metadata.annotations?.[CA_HASH_ANNOTATION],
   };
   if (!isOurs) {
     const message = `The Secret ${name} exists and does not belong to this User. Delete it, ` +
       "or create the User again with another spec.secret.name";
     return { ...state, problem: { reason: "NameConflict", message } };
   }
-  const caHash = connection.metadata.annotations?.[CA_HASH_ANNOTATION];
-  if (caHash !== undefined && ca !== "" && caHash !== shortHash(ca ?? "")) {
-    const message = `The Secret ${name} has a CA certificate that the Cluster no longer uses. ` +
-      "Delete that Secret to get a new one";
-    return { ...state, problem: { reason: "ReferenceMissing", message } };
+  const failure = refused &&
+    `Cannot update ${
+        refused.outdated.join(", ") || "anything"
+      } in the Secret ${name}: ${refused.cause}. ` +
+      "Remove the cause, or delete the Secret to get a new one with a new password";
+  if (failure && refused.outdated.length > 0) {
+    return { ...state, problem: { reason: "ReferenceMissing", message: failure } };
   }
-  if (source) return state;
+  const edits = listEditedAddresses(user, decodeSecret(connection)).map((key) =>
+    `The key ${key} of the Secret ${name} was edited. Remove the key to get the Cluster's value`
+  );
+  if (source) return { ...state, warnings: edits.concat(failure ?? []) };
   const message = `spec.passwordSecret needs a Secret ${passwordSecret?.name} with the label ` +
     `${PASSWORD_FOR_LABEL}=${cluster.name}`;
   return { ...state, problem: { reason: "ReferenceMissing", message } };
@@ -82,19 +104,17 @@ const hasChanged = ({ object }: Accepted<UserSpec>): boolean =>
 
 /** Tracks the Secrets of one Cluster's Users. */
 export class UserSecretTracker {
-  readonly #client: KubeClient;
-  readonly #clock: Clock;
+  readonly #options: Options;
   /** By User UID, least recently checked first. */
-  readonly #states = new Map<string, UserSecretState>();
+  readonly #states = new Map<string, UserSecretState & { generation: number | undefined }>();
   #polledAt = -Infinity;
   #isPollPostponed = false;
 
-  constructor({ client, clock }: { readonly client: KubeClient; readonly clock: Clock }) {
-    this.#client = client;
-    this.#clock = clock;
+  constructor(options: Options) {
+    this.#options = options;
   }
 
-  /** Checks all new Users, and others if a poll is due. @throws if the API server is unavailable */
+  /** Checks all new and changed Users, and others if a poll is due. @throws if the API server is unavailable */
   async refresh(
     cluster: Cluster,
     users: readonly Accepted<UserSpec>[],
@@ -103,58 +123,89 @@ export class UserSecretTracker {
     const living = users.filter(({ object }) => !isDeleting(object));
     const byUid = new Map(living.map((user) => [uidOf(user.object), user]));
     for (const uid of this.#states.keys()) if (!byUid.has(uid)) this.#states.delete(uid);
-    const due = [...byUid.keys()].filter((uid) => !this.#states.has(uid));
-    const isPollDue = this.#clock.monotonic() - this.#polledAt >= POLL_INTERVAL_MS;
+    const due = [...byUid].filter(([uid, { object }]) =>
+      this.#states.get(uid)?.generation !== object.metadata.generation
+    ).map(([uid]) => uid);
+    const isPollDue = this.#options.clock.monotonic() - this.#polledAt >= POLL_INTERVAL_MS;
     // A changed User does not wait for the poll. Its status update triggers the next reconcile.
     this.#isPollPostponed = isPollDue && !this.#isPollPostponed && users.some(hasChanged);
     if (isPollDue && !this.#isPollPostponed) {
-      this.#polledAt = this.#clock.monotonic();
+      this.#polledAt = this.#options.clock.monotonic();
       due.push(...[...this.#states.keys()].slice(0, USERS_PER_POLL));
     }
-    const ca = due.length === 0 ? undefined : await this.#readAuthority(cluster, signal);
+    if (due.length === 0) return this.#states;
+    const trust = await this.#readTrust(cluster, signal);
     for (const user of due.flatMap((uid) => byUid.get(uid) ?? [])) {
-      const state = await this.#check(user, ca, signal);
+      const state = await this.#check(user, trust, signal);
       this.#states.delete(uidOf(user.object));
-      this.#states.set(uidOf(user.object), state);
+      this.#states.set(uidOf(user.object), {
+        ...state,
+        generation: user.object.metadata.generation,
+      });
     }
     return this.#states;
   }
 
-  /** Returns undefined if the Cluster has no authority, and "" if its Secret is missing. */
-  async #readAuthority(
-    { metadata, status }: Cluster,
-    signal: AbortSignal,
-  ): Promise<string | undefined> {
-    if (status?.caSecret === undefined) return undefined;
+  async #readTrust(cluster: Cluster, signal: AbortSignal): Promise<Trust> {
+    const { client, clock, settings, stores } = this.#options;
+    const { metadata, spec, status } = cluster;
     // The name in the status is not used, because the agents can write the status.
-    const ref = { namespace: metadata.namespace, name: caSecretName(metadata.name) };
-    const encoded = (await this.#client.of(secrets).get(ref, signal))?.data?.["ca.crt"];
-    return Buffer.from(encoded ?? "", "base64").toString();
+    const name = spec?.sslSecret?.name ?? (status?.caSecret && caSecretName(metadata.name));
+    if (!name) return { ca: undefined };
+    let found = await client.of(secrets).get({ namespace: metadata.namespace, name }, signal);
+    if (found === undefined && spec?.sslSecret === undefined) {
+      // The Cluster's controller would notice the loss only at its next resync.
+      const created = renderAuthoritySecret({ cluster, settings }, generateAuthority(clock.now()));
+      found = await client.of(secrets).create(created, signal).catch((error: unknown) => {
+        if (!isAlreadyExists(error) && !isRefusal(error)) throw error;
+        return undefined;
+      });
+    }
+    const text = decodeSecret(found)["ca.crt"] ?? "";
+    const loaded = [...findLoadedAuthorities(cluster, stores).values()];
+    // Only certificates are passed on, in case a user's ca.crt also has a key.
+    return {
+      ca: splitCertificates(text).join(""),
+      isChanging: loaded.some((hash) => hash !== undefined && hash !== shortHash(text)),
+    };
   }
 
   async #check(
     user: Accepted<UserSpec>,
-    ca: string | undefined,
+    trust: Trust,
     signal: AbortSignal,
   ): Promise<UserSecretState> {
-    const { namespace } = user.object.metadata;
-    const get = (name: string): Promise<KubeObject | undefined> =>
-      this.#client.of(metadataOnly(secrets)).get({ namespace, name }, signal);
-    let connection = await get(connectionSecretNameOf(user));
-    if (connection === undefined && ca === "") {
-      const message = "The connection Secret waits for the Cluster's certificate authority";
+    const { client } = this.#options;
+    const ref = { namespace: user.object.metadata.namespace, name: connectionSecretNameOf(user) };
+    let connection = await client.of(secrets).get(ref, signal);
+    if (connection === undefined && trust.ca === "") {
+      const message =
+        "The connection Secret waits for the Cluster's ca.crt. See the Cluster's conditions";
       return { problem: { reason: "ReferenceMissing", message } };
     }
+    const update = connection && isControlledBy(connection, user.object) &&
+      planSecretUpdate(user, connection, trust);
+    let refused: FoundSecrets["refused"];
     try {
-      const create = () => renderConnectionSecret(user, generatePassword(), ca);
-      connection ??= await this.#client.of(secrets).create(create(), signal);
+      if (update) connection = await client.of(secrets).patch(ref, { body: update.body }, signal);
+      connection ??= await client.of(secrets).create(
+        renderConnectionSecret(user, generatePassword(), trust),
+        signal,
+      );
     } catch (error) {
-      // A refusal, such as a quota or an invalid label, concerns only this User.
-      const isRefusal = error instanceof ApiError && [400, 403, 422].includes(error.httpStatus);
-      if (!isRefusal) throw error;
-      return { problem: { reason: "ReconcileFailed", message: describeError(error) } };
+      if (!isRefusal(error)) throw error;
+      const cause = describeError(error);
+      if (!update || !connection) return { problem: { reason: "ReconcileFailed", message: cause } };
+      refused = { cause, outdated: update.outdated };
     }
-    const own = user.spec.passwordSecret && await get(user.spec.passwordSecret.name);
-    return classifyUserSecrets(user, { ca, connection, own });
+    const { passwordSecret } = user.spec;
+    const own = passwordSecret &&
+      await client.of(metadataOnly(secrets)).get({ ...ref, ...passwordSecret }, signal);
+    return classifyUserSecrets(user, { connection, own, refused });
   }
+}
+
+/** A refusal, such as a quota or an invalid label, must not hold up the other Users. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof ApiError && [400, 403, 422].includes(error.httpStatus);
 }

@@ -66,7 +66,8 @@ function belongsToDeletedCluster(object: KubeObject, cluster: KubeObject): boole
 }
 
 function describeObject({ kind, metadata }: KubeObject): string {
-  return `${kind} ${metadata.namespace}/${metadata.name}`;
+  const user = metadata.ownerReferences?.find((owner) => owner.kind === "User");
+  return `${kind} ${metadata.namespace}/${metadata.name}${user ? ` of the User ${user.name}` : ""}`;
 }
 
 function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | undefined {

@@ -43,6 +43,7 @@ import {
   unreadySidecarWarnings,
 } from "./operations/unready-sidecars.ts";
 import { planAgentUpgrade } from "./operations/upgrade-agents.ts";
+import { renderReadableService } from "./render/network.ts";
 
 type OperationInput = {
   readonly snapshot: ClusterSnapshot;
@@ -186,6 +187,16 @@ const OPERATIONS: readonly Operation[] = [
     name: "apply the ServiceMonitor",
     plan: ({ snapshot, effective }) => ({
       actions: planServiceMonitorApply(snapshot, effective.context),
+    }),
+  },
+  {
+    // No Pod depends on this Service, so a quota that refuses it must hold up nothing else.
+    name: "apply the read Service",
+    plan: ({ snapshot, effective }) => ({
+      actions: planApplyIfDifferent(
+        snapshot,
+        renderReadableService(effective.context, snapshot.pods),
+      ),
     }),
   },
 ];

@@ -209,11 +209,6 @@ function renderUnloggedSqlFile(statements: readonly string[]): string {
   return ["SET SESSION sql_log_bin = 0", ...statements].map((one) => `${one};\n`).join("");
 }
 
-/** Removes the final line break that editors and echo leave after a password. */
-export function passwordFromSecret(text: string): string {
-  return text.replace(/\r?\n$/, "");
-}
-
 /**
  * The option file with which mysqladmin, mysql and MySQL Shell log in as the agent. It must hold
  * only options that all three know: an unknown one, such as `protocol`, makes MySQL Shell fail.

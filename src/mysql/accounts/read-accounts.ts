@@ -19,8 +19,12 @@ const recordSchema = z.object({
   secret: z.string().optional(),
   /** A hash of the authentication string that the agent set. */
   fingerprint: z.string().optional(),
+  /** True if a final newline in that Secret was ignored. */
+  newline: z.boolean().optional(),
   /** "done", or the hash of an init script that has started but not completed. */
   init: z.string().optional(),
+  /** Hashes of the init statements that may have changed rows, until a script completes. */
+  applied: z.array(z.string()).optional(),
 });
 
 export type AccountRecord = z.infer<typeof recordSchema>;

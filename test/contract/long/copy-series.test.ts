@@ -1,16 +1,12 @@
 // Copies a plain MySQL 8.4 under write load: to 8.4 by both methods, and to the next series by dump.
 
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
 import t from "tap";
 import { assertFollowsExactly, runSql, SOURCE_DATA, underLoad } from "../copy-source.ts";
 import { CopyPod, requestFor } from "../copy-stage.ts";
+import { installServer } from "../other-series.ts";
 
 t.setTimeout(1_200_000);
-const GET = new URL("../../../fixtures/get-package.sh", import.meta.url).pathname;
-const { stdout } = await promisify(execFile)(GET, ["mysql-server", "8.4.2"], { timeout: 300_000 });
-const base = stdout.trim();
-const program = { command: [`${base}/bin/mysqld`], base, plugins: `${base}/lib/plugin` };
+const program = await installServer("8.4.2");
 
 const plain = await CopyPod.start(t, { port: 14_880, program });
 // A plain server has the X plugin, which a member lacks.

@@ -1,21 +1,17 @@
 // Compares a standby with a plain MySQL 8.4, whose series is older, as the manual's account.
 
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
 import t from "tap";
 import { EVERY_KIND } from "../../../fixtures/mysqld/every-kind.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { runSql } from "../copy-source.ts";
 import { CopyPod } from "../copy-stage.ts";
 import { openStage } from "../mysqlsh-stage.ts";
+import { installServer } from "../other-series.ts";
 import { CHANGE_CASES, CREATE_CASES, expectedLines } from "../verify-cases.ts";
 import { accessTo, follow, linesOf, verify } from "../verify-stage.ts";
 
 t.setTimeout(1_200_000);
-const GET = new URL("../../../fixtures/get-package.sh", import.meta.url).pathname;
-const { stdout } = await promisify(execFile)(GET, ["mysql-server", "8.4.2"], { timeout: 300_000 });
-const base = stdout.trim();
-const program = { command: [`${base}/bin/mysqld`], base, plugins: `${base}/lib/plugin` };
+const program = await installServer("8.4.2");
 
 await t.test("an older source is equal until it is changed", { timeout: 1_200_000 }, async (t) => {
   const plain = await CopyPod.start(t, { port: 14_887, program });

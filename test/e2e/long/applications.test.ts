@@ -3,6 +3,7 @@
 
 import t from "tap";
 import {
+  acknowledgeDrop,
   createUsers,
   credentialsOf,
   databaseManifest,
@@ -54,6 +55,7 @@ await t.test("Users match their specs after a restore to before they were create
   t.strictSame(await onPrimary("SELECT User FROM mysql.user WHERE User = 'late'"), ["late"]);
   await waitUntilComplete(main, ["mysqlrestores", "back"], LIMIT_MS);
   await waitUntilRight(main, 3, LIMIT_MS);
+  await acknowledgeDrop(main, "shop");
   await untilEveryMember(main, await credentialsOf(main, "late"), "USE shop", /^$/);
   await untilEveryMember(main, await credentialsOf(main, "early"), "SHOW GRANTS", /SHOW VIEW ON/);
   await untilEveryMember(main, removed, "DO 1", /Account is locked/);

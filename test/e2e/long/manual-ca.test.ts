@@ -1,38 +1,73 @@
-// The commands of deploy/docs/connect.md that replace a Cluster's CA, and put the old one back.
+// The runbook of deploy/docs/connect.md that replaces a Cluster's CA, while verifying clients connect.
 
 import t from "tap";
+import { addressesOf, credentialsOf, readSecret } from "../applications.ts";
 import { manifest, waitUntilRight } from "../database.ts";
 import { apply } from "../kubectl.ts";
 import { scriptOf } from "../manual.ts";
+import { askOnce } from "../mysql.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { waitForOperatorRollout } from "../operator.ts";
 import { lives } from "../versions.ts";
+import { waitFor } from "../wait.ts";
 import { openTerminal } from "./manual-terminal.ts";
 
 const TIMEOUT_MS = 1_800_000;
-const VERIFIED_LOGIN = /^shop@%$/m;
-
+const ALIAS = "db.example.com";
 t.setTimeout(TIMEOUT_MS);
-t.test("replace the CA, and return to the old one", { timeout: TIMEOUT_MS }, async (t) => {
+
+t.test("no connection fails while the CA is replaced", { timeout: TIMEOUT_MS }, async (t) => {
   const main = { namespace: await restrictedNamespace(t, "manual-ca"), name: "main" };
   const type = await openTerminal(t, main.namespace);
-  const follow = (section: string): Promise<string> =>
-    type(scriptOf(section).replace("OPERATOR_NAMESPACE", "mysql-operator"));
-  const clientCa = (): Promise<string> =>
-    type("kubectl get secret shop-connection -o jsonpath='{.data.certificates}'");
+  const follow = (section: string): Promise<string> => type(scriptOf(section));
+  const readCa = async () =>
+    (await readSecret(main, "shop-connection")).values["certificates"] ?? "";
 
-  await apply(manifest(main, { members: 1 }));
-  await waitUntilRight(main, 1, 300_000);
+  await apply(manifest(main, { certificateNames: [ALIAS] }));
+  await waitUntilRight(main, 3, 300_000);
   await follow("deploy/docs/connect.md#create-a-user");
-  const [oldCa, containers] = [await clientCa(), await lives(main)];
+  const [oldCa, containers, addresses, login] = await Promise.all([
+    readCa(),
+    lives(main),
+    addressesOf(main),
+    credentialsOf(main, "shop"),
+  ]);
+  const logIn = (address: string, ca: string) =>
+    askOnce({ address, ...login, verify: { ca, host: ALIAS } }, "DO 1");
+  const countAccepted = async (ca: string) =>
+    (await Promise.allSettled(addresses.map((one) => logIn(one, ca)))).filter(({ status }) =>
+      status === "fulfilled"
+    ).length;
 
-  await follow("deploy/docs/connect.md#replace-the-ca");
-  await waitForOperatorRollout();
-  t.match(await follow("deploy/docs/connect.md#give-clients-the-ca"), VERIFIED_LOGIN);
-  t.not(await clientCa(), oldCa, "the client has verified the server with a new CA");
+  // Like an application, the clients read their Secret only when the runbook restarts them.
+  let [ca, logins, isDone] = [oldCa, 0, false];
+  const failures: string[] = [];
+  const clients = addresses.map(async (address) => {
+    for (; !isDone; logins++) {
+      await logIn(address, ca).catch((error) => failures.push(String(error)));
+    }
+  });
+  try {
+    await follow("deploy/docs/connect.md#replace-the-ca");
+    ca = await readCa();
+    await follow("deploy/docs/connect.md#switch-the-servers");
+    t.equal(await countAccepted(oldCa), 0, "every member has switched");
+    await follow("deploy/docs/connect.md#replace-the-ca");
+    t.equal(await countAccepted(oldCa), 3, "the way back");
+    await follow("deploy/docs/connect.md#switch-the-servers");
+    await follow("deploy/docs/connect.md#withdraw-the-unused-ca");
+  } finally {
+    isDone = true;
+    await Promise.all(clients);
+  }
+  t.strictSame(failures, [], `${logins} logins`);
+  const newCa = await readCa();
+  t.equal(oldCa + newCa, ca, "only the new CA is left");
+  t.equal(await countAccepted(newCa), 3);
 
-  await follow("deploy/docs/connect.md#return-to-the-old-ca");
-  t.match(await follow("deploy/docs/connect.md#give-clients-the-ca"), VERIFIED_LOGIN);
-  t.equal(await clientCa(), oldCa, "the client has verified the server with the old CA");
+  await type("kubectl delete secret main-operator-ca");
+  await type("kubectl wait secret/main-operator-ca --for=create --timeout=30s");
+  await waitFor("a third CA", 30_000, async () => await readCa() !== newCa || "the second");
+  t.equal(await countAccepted(await readCa()), 3, "the Secret stays usable after the CA is lost");
+  t.ok((await credentialsOf(main, "shop")).password === login.password, "the password has stayed");
   t.strictSame(await lives(main), containers, "no container has restarted");
 });

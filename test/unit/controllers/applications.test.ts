@@ -5,11 +5,17 @@ import t from "tap";
 import {
   APPLICATIONS_KEY,
   type ApplicationsReport,
+  type DatabaseOrigin,
   parseWantedApplications,
   type WantedApplications,
 } from "../../../src/api/agent/applications.ts";
 import type { User } from "../../../src/api/application/user.ts";
-import { CA_HASH_ANNOTATION, DROP_FINALIZER, PASSWORD_FOR_LABEL } from "../../../src/api/labels.ts";
+import { findCondition } from "../../../src/api/conditions.ts";
+import {
+  ACKNOWLEDGE_DROP_ANNOTATION,
+  DROP_FINALIZER,
+  PASSWORD_FOR_LABEL,
+} from "../../../src/api/labels.ts";
 import { controllerRef } from "../../../src/api/owner.ts";
 import { decideAcceptance } from "../../../src/controllers/applications/accept.ts";
 import {
@@ -148,12 +154,6 @@ t.test("agents may read only a User's own Secret or one labelled for their Clust
   const rows = [
     [{}, ours, undefined, ["a-connection", undefined]],
     [{}, labelled("main"), undefined, [undefined, "NameConflict"]],
-    [
-      {},
-      secret("a-connection", { ...ours.metadata, annotations: { [CA_HASH_ANNOTATION]: "old" } }),
-      undefined,
-      ["a-connection", "ReferenceMissing"],
-    ],
     [own, ours, undefined, [undefined, "ReferenceMissing"]],
     [own, ours, secret("own", {}), [undefined, "ReferenceMissing"]],
     [own, ours, labelled("other"), [undefined, "ReferenceMissing"]],
@@ -168,7 +168,7 @@ t.test("agents may read only a User's own Secret or one labelled for their Clust
 });
 
 const report = (more: Partial<ApplicationsReport> = {}): ApplicationsReport => (
-  { revision: 100, problems: [], repairs: [], ...more }
+  { revision: 100, notes: [], problems: [], repairs: [], ...more }
 );
 
 function planFor(user: User, more: Partial<ApplicationsSnapshot> = {}, publication?: Publication) {
@@ -194,6 +194,9 @@ t.test("an object is Ready only while the primary's report covers it", async (t)
     ["False StatementFailed", ready, { report: report({ problems }) }],
     ["False Pending", ready, {}, rotated],
     ["Unknown ClusterNotReady", ready, { report: undefined }],
+    ["False Pending", aUser("a", { schemaMigrations: true }), {
+      report: report({ notes: undefined }),
+    }],
     ["True Applied", ready, gap],
     ["Unknown ClusterNotReady", fresh, gap],
     ["Unknown ClusterNotReady", edited, gap],
@@ -285,4 +288,61 @@ t.test("a changed User postpones the poll of the Secrets by one reconcile", asyn
   now += POLL_INTERVAL_MS;
   t.strictSame(await readsFor(old, aUser("new")), ["new"]);
   t.strictSame(await readsFor(old, aUser("new")), ["old", "new"], "even if changes continue");
+});
+
+t.test("a User cannot take the name of one of its Cluster's Secrets", async (t) => {
+  const users = ["main-exporter", "main-operator-ca", "log-agent"].map((name) =>
+    aUser(name, { secret: { name } })
+  );
+  t.strictSame(
+    [...decideAcceptance({ cluster, databases: [], users }, undefined).refusals.keys()],
+    ["main-exporter", "main-operator-ca"],
+  );
+});
+
+t.test("a warning is a condition while it holds, and an Event once", async (t) => {
+  const warned = { report: report({ notes: [{ uids: ["a"], reason: "Warning", message: "m" }] }) };
+  const { events, status } = planFor(aUser("a"), warned);
+  t.match(findCondition(status?.conditions, "Warning"), { status: "True", message: "m" });
+  t.match(events, [{ reason: "Applied" }, { reason: "NeedsAttention" }]);
+  const user = { ...aUser("a"), status } as User;
+  t.strictSame(planFor(user, warned).events, []);
+  t.equal(planFor(user).status?.conditions?.length, 3);
+  t.match(planFor(aUser("a", DELETE, DELETING), warned), {
+    needsFinalizer: false,
+    events: [{ reason: "Deleting", message: "m" }],
+  });
+});
+
+t.test("a database's origin outlasts reports and the ConfigMap, until a drop is acknowledged", async (t) => {
+  let previous: WantedApplications | undefined;
+  const step = (reported?: DatabaseOrigin, metadata = {}, status = {}, revision = 999) => {
+    const acceptance = decideAcceptance({
+      cluster,
+      databases: [{ ...aUser("d", {}, metadata), status }],
+      users: [],
+    }, previous);
+    const latest = report({ revision, origins: reported && { d: reported } });
+    previous = buildWantedApplications({
+      clusterUid: "c",
+      acceptance,
+      passwords: new Map(),
+      previous,
+      report: latest,
+      now: 100,
+    });
+    return previous.databases[0]!;
+  };
+  const acknowledge = (value?: string) => ({
+    annotations: { [ACKNOWLEDGE_DROP_ANNOTATION]: value },
+  });
+  t.has(step(), { origin: "Unknown" });
+  t.has(step("Created"), { origin: "Created", since: 100 });
+  t.has(step(), { origin: "Created" });
+  const { droppedAt, origin } = step("Dropped");
+  t.has(step("Created", acknowledge("an earlier drop")), { origin: "Dropped" });
+  previous = undefined;
+  t.has(step(undefined, {}, { droppedAt, origin }), { origin: "Dropped", droppedAt });
+  t.has(step("Dropped", acknowledge(droppedAt)), { origin: "Unknown" });
+  t.has(step("Dropped", acknowledge(droppedAt), {}, 100), { origin: "Unknown" }, "an older report");
 });

@@ -52,7 +52,7 @@ const own: Rule[] = [
   rule(users.group, `${users.plural}/status`, "patch"),
   rule(users.group, `${databases.plural}/status`, "patch"),
   rule("batch", "jobs", "get", "list", "watch", "create", "patch"), // patch: its deadline
-  rule("", "secrets", "get", "create"),
+  rule("", "secrets", "get", "create", "patch"),
   rule("", "nodes", "get"), // a Role cannot grant it: limited to namespaces the operator does without
   rule("", "events", "list", "create"),
   rule("coordination.k8s.io", "leases", "get", "create", "update"), // leader election
@@ -97,7 +97,7 @@ t.test("the permissions have no wildcard, delete only three kinds, and cannot li
     t.notOk(never.includes(right.split(" ")[1] ?? "") && !isOurs, right);
   }
   const secrets = [...rightsOf(rules)].filter((right) => right.startsWith("/secrets"));
-  t.strictSame(secrets, ["/secrets get", "/secrets create"]);
+  t.strictSame(secrets, ["/secrets get", "/secrets create", "/secrets patch"]);
 });
 
 t.test("deploy/docs/security.md explains every permission", async (t) => {

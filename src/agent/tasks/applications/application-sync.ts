@@ -2,13 +2,12 @@
 // primary, as root, because the agents' account has no privileges on application databases.
 
 import type {
-  ApplicationProblem,
   ApplicationsReport,
+  DatabaseOrigin,
   WantedApplications,
 } from "../../../api/agent/applications.ts";
 import { formatTime } from "../../../base/clock.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
-import type { RootPasswordRotation } from "../accounts/password-rotation.ts";
 import type { PendingRestartChecker } from "../settings/pending.ts";
 import {
   siteRoleOf,
@@ -24,7 +23,6 @@ import type { ApplicationReferences } from "./references.ts";
 
 type ApplicationSyncOptions = Omit<InitSqlOptions, "references"> & SiteRoleOption & {
   readonly pending: Pick<PendingRestartChecker, "current">;
-  readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly references: Pick<ApplicationReferences, keyof ApplicationReferences>;
 };
 
@@ -35,6 +33,7 @@ const QUICK_RETRIES = 2;
 /** These limits keep the report within the size limit of a Pod's annotations. */
 const MAX_MESSAGES = 40;
 const MAX_MESSAGE_LENGTH = 500;
+const MAX_NOTES = 1_000;
 const MAX_REPAIRS = 10;
 
 export class ApplicationSync implements Task {
@@ -45,6 +44,7 @@ export class ApplicationSync implements Task {
     writes: [
       "the databases of Databases, which it can drop",
       "the accounts of Users",
+      "the procedure mysql.disable_generated_keys",
       "whatever a User's initSql changes",
     ],
     intervalMs: SYNC_INTERVAL_MS,
@@ -57,6 +57,7 @@ export class ApplicationSync implements Task {
   readonly #initSql: InitSqlRunner;
   /** Counts the times that this agent stopped acting, so that a late result can be ignored. */
   #term = 0;
+  readonly #knownOrigins = new Map<string, DatabaseOrigin>();
   #key = "";
   #quickRetries = 0;
   #verified: ApplicationsReport | undefined;
@@ -79,6 +80,7 @@ export class ApplicationSync implements Task {
       cluster?.applicationsRevision,
       siteRoleOf(this.#options),
       this.#term,
+      this.#initSql.endedScripts,
       this.#isChangingWildcards,
     ].join();
     if (key !== this.#key) this.#quickRetries = QUICK_RETRIES;
@@ -122,6 +124,7 @@ export class ApplicationSync implements Task {
         ...this.#options,
         session,
         initSql: this.#initSql,
+        knownOrigins: this.#knownOrigins,
         isChangingWildcards: this.#isChangingWildcards,
         verifiedRevision: this.#verified?.revision,
       });
@@ -134,7 +137,7 @@ export class ApplicationSync implements Task {
 /** Pure. A change counts as a repair if the previous report had verified the same entry. */
 export function buildReport(
   { databases, revision, users }: WantedApplications,
-  { changes, problems }: Pick<PassResult, "changes" | "problems">,
+  { changes, notes, origins, problems }: Omit<PassResult, "lockFailure">,
   { before, time }: { readonly before: ApplicationsReport | undefined; readonly time: string },
 ): ApplicationsReport {
   const hadProblem = new Set(before?.problems.flatMap(({ uids }) => uids));
@@ -147,15 +150,21 @@ export function buildReport(
   const older = (before?.repairs ?? []).filter(({ uid }) => repairs.every((r) => r.uid !== uid));
   return {
     revision,
-    problems: groupProblems(problems),
+    problems: groupByMessage(problems),
+    notes: groupByMessage(
+      notes.toSorted(([, a], [, b]) => b.reason.localeCompare(a.reason)).slice(0, MAX_NOTES),
+    ),
+    origins: Object.fromEntries(origins),
     repairs: [...older, ...repairs].slice(-MAX_REPAIRS),
   };
 }
 
-function groupProblems(
-  problems: ReadonlyMap<string, ApplicationProblem>,
-): ApplicationsReport["problems"] {
-  const groups = new Map<string, ApplicationsReport["problems"][number]>();
+type Group<R> = { uids: string[]; reason: R; message: string };
+
+function groupByMessage<R extends string>(
+  problems: Iterable<readonly [string, Omit<Group<R>, "uids">]>,
+): Group<R>[] {
+  const groups = new Map<string, Group<R>>();
   for (const [uid, { message: full, reason }] of problems) {
     const short = full.slice(0, MAX_MESSAGE_LENGTH);
     const message = groups.size < MAX_MESSAGES || groups.has(reason + short)

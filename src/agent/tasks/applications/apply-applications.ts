@@ -5,38 +5,48 @@
 // wait for the drift check of all other Users.
 
 import type {
+  ApplicationNote,
   ApplicationProblem,
+  DatabaseOrigin,
   WantedApplications,
+  WantedDatabase,
   WantedUser,
 } from "../../../api/agent/applications.ts";
 import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
 import type { PlannedStatement } from "../../../mysql/accounts/plan-account.ts";
-import {
-  type FoundAccounts,
-  readApplicationAccounts,
-} from "../../../mysql/accounts/read-accounts.ts";
-import { type FoundDatabase, readDatabases, readNameRules } from "../../../mysql/databases.ts";
+import { hasContent } from "../../../mysql/databases.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import { readDefinedObjects } from "../../../mysql/source/definers.ts";
 import { siteRoleOf, type SiteRoleOption } from "../task.ts";
-import { classifyUnsafeGrant, type GrantRules } from "./database-patterns.ts";
+import { classifyUnsafeGrant } from "./database-patterns.ts";
 import type { InitSqlRunner } from "./init-sql.ts";
+import { CREATE_KEY_PROCEDURE } from "./key-procedure.ts";
 import {
+  type AccountPlanInput,
   classifyAccountConflict,
   needsPassword,
   planLocks,
   planUser,
-  withRepairedRecords,
 } from "./plan-user.ts";
-import { planDatabase, storedName } from "./plan-database.ts";
+import {
+  classifyDatabaseConflict,
+  decideOrigin,
+  planDatabase,
+  storedName,
+} from "./plan-database.ts";
+import { type ApplicationServer, readApplicationServer } from "./read-server.ts";
 import { type ApplicationReferences, EntryError } from "./references.ts";
+import { classifyWildcard, reviewGrants } from "./review-grants.ts";
 
 export type PassOptions = SiteRoleOption & {
   readonly session: Session;
   readonly references: Pick<ApplicationReferences, "readPassword">;
   readonly initSql: Pick<InitSqlRunner, "runOnce">;
   readonly log: Logger;
+  /** The origins that this agent has found, until the operator has recorded them. A pass adds to it. */
+  readonly knownOrigins: Map<string, DatabaseOrigin>;
   /** True while a change of partial_revokes has yet to reach this member, which is the last. */
   readonly isChangingWildcards?: boolean;
   /** The revision of this agent's last complete pass. */
@@ -45,15 +55,13 @@ export type PassOptions = SiteRoleOption & {
 
 export type PassResult = {
   readonly problems: ReadonlyMap<string, ApplicationProblem>;
+  readonly notes: readonly (readonly [uid: string, ApplicationNote])[];
+  /** By UID, the origins that differ from the entry's. */
+  readonly origins: ReadonlyMap<string, DatabaseOrigin>;
   /** By UID, what was changed. */
   readonly changes: ReadonlyMap<string, readonly string[]>;
   /** The first failure to lock the account of a deleted User. */
   readonly lockFailure: string | undefined;
-};
-
-type ServerState = FoundAccounts & {
-  readonly databases: ReadonlyMap<string, FoundDatabase>;
-  readonly rules: GrantRules;
 };
 
 const STATEMENT_TIMEOUT_MS = 60_000;
@@ -68,6 +76,18 @@ const AWAITS_SOURCE: ApplicationProblem = {
   message:
     "The Cluster is a standby, so it gets its databases from the source. Make the change there",
 };
+
+const DATABASE_KEPT = "The database is kept, because this object neither created nor adopted it";
+const ACCOUNT_KEPT =
+  "The account is locked instead of dropped. Drop it with SQL once its objects have another definer, such as";
+const DEFINER_RESTRICTED =
+  "The account has lost privileges. Check the objects that run with them, such as";
+const NEWLINE_IGNORED =
+  "The password in the Secret ends with a newline, which the account's password lacks. " +
+  "Remove it, or an application that sends the exact value gets error 1045";
+
+/** An acknowledged drop starts a new history. */
+const originKeyOf = ({ acknowledged, uid }: WantedDatabase): string => `${uid} ${acknowledged}`;
 
 /** @throws if the server or the API server is unavailable */
 export async function applyApplications(
@@ -85,38 +105,26 @@ export async function applyApplications(
     await pass.apply(
       wanted,
       changed,
-      await readServer(options, wanted, changed.map(({ name }) => name)),
+      await readApplicationServer(options, wanted, changed.map(({ name }) => name)),
     );
   }
-  const before = await readServer(options, wanted);
+  const before = await readApplicationServer(options, wanted);
   const hasWritten = await pass.apply(wanted, others, before);
-  const after = hasWritten ? await readServer(options, wanted) : before;
+  const after = hasWritten ? await readApplicationServer(options, wanted) : before;
   await pass.verify(wanted, after);
-  const { changes, problems } = pass;
+  const { changes, notes, origins, problems } = pass;
   const lockFailure = problems.get(DELETED_USERS)?.message;
   problems.delete(DELETED_USERS);
-  return { changes, problems, lockFailure };
-}
-
-async function readServer(
-  { isChangingWildcards, session }: PassOptions,
-  wanted: WantedApplications,
-  names?: readonly string[],
-): Promise<ServerState> {
-  const [rules, databases] = [await readNameRules(session), await readDatabases(session)];
-  const found = await readApplicationAccounts(session, names);
-  const duringChange = isChangingWildcards ? [...databases.keys()] : undefined;
-  return {
-    ...found,
-    accounts: withRepairedRecords(found, wanted),
-    databases,
-    rules: { ...rules, duringChange },
-  };
+  return { changes, notes, origins, problems, lockFailure };
 }
 
 class Pass {
   readonly problems = new Map<string, ApplicationProblem>();
   readonly changes = new Map<string, string[]>();
+  readonly notes: [string, ApplicationNote][] = [];
+  readonly origins = new Map<string, DatabaseOrigin>();
+  /** The UIDs of deleted Users whose accounts define stored objects. */
+  readonly #definers = new Set<string>();
   readonly #options: PassOptions;
   #writes = 0;
 
@@ -128,54 +136,115 @@ class Pass {
   async apply(
     all: WantedApplications,
     users: readonly WantedUser[],
-    server: ServerState,
+    server: ApplicationServer,
   ): Promise<boolean> {
     const { clusterUid, databases } = all;
     const writesBefore = this.#writes;
-    const { rules } = server;
+    const isActive = siteRoleOf(this.#options) === "active";
     await this.#run(DELETED_USERS, planLocks(all, server));
-    for (const database of databases.filter(({ uid }) => !this.problems.has(uid))) {
-      const found = server.databases.get(storedName(database.name, rules));
+    for (const entry of databases.filter(({ uid }) => !this.problems.has(uid))) {
+      const found = server.databases.get(storedName(entry.name, server.rules));
+      const database = await this.#withOrigin(entry, server);
       const steps = planDatabase(database, found);
-      if (siteRoleOf(this.#options) === "active") await this.#run(database.uid, steps);
-      else if (steps.length > 0) this.#note(database.uid, AWAITS_SOURCE);
+      if (isActive) await this.#run(entry.uid, steps);
+      else if (steps.length > 0) this.#note(entry.uid, AWAITS_SOURCE);
+      // An application may fill the new database before the next read.
+      if (!found && this.changes.has(entry.uid) && !entry.drop) this.#setOrigin(entry, "Created");
     }
+    const migrator = users.find(({ schemaMigrations }) => schemaMigrations);
+    const createsProcedure = migrator !== undefined && isActive && !server.hasKeyProcedure;
+    if (createsProcedure) await this.#run(migrator.uid, [CREATE_KEY_PROCEDURE]);
+    const hasKeyProcedure = server.hasKeyProcedure || createsProcedure;
     for (const wanted of users) {
-      const found = server.accounts.get(wanted.name);
-      const hash = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
-      await this.#run(wanted.uid, planUser({ clusterUid, wanted, found, rules, hash }));
+      await this.#applyUser({
+        ...server,
+        clusterUid,
+        wanted,
+        found: server.accounts.get(wanted.name),
+        hasKeyProcedure,
+      });
     }
     return this.#writes > writesBefore;
   }
 
   async verify(
     { clusterUid, databases, users }: WantedApplications,
-    server: ServerState,
+    server: ApplicationServer,
   ): Promise<void> {
-    const { initSql, session } = this.#options;
     const { rules } = server;
-    for (const database of databases) {
-      const found = server.databases.get(storedName(database.name, rules));
-      this.#expectNone(database.uid, planDatabase(database, found));
+    for (const entry of databases) {
+      const found = server.databases.get(storedName(entry.name, rules));
+      const database = await this.#withOrigin(entry, server);
+      this.#note(entry.uid, classifyDatabaseConflict(database, found));
+      this.#expectNone(entry.uid, planDatabase(database, found));
+      if (entry.drop && found) this.#warn(entry.uid, DATABASE_KEPT);
     }
     for (const wanted of users) {
       const { uid } = wanted;
       const found = server.accounts.get(wanted.name);
       this.#note(
         uid,
-        classifyAccountConflict(wanted, server) ?? classifyUnsafeGrant(wanted, rules),
+        classifyAccountConflict(wanted, server) ?? classifyWildcard(wanted, server) ??
+          classifyUnsafeGrant(wanted, rules),
       );
       const password = needsPassword(wanted, found) ? [{ what: "set the password" }] : [];
-      this.#expectNone(uid, [...password, ...planUser({ clusterUid, wanted, found, rules })]);
+      const isDefiner = this.#definers.has(uid);
+      this.#expectNone(uid, [
+        ...password,
+        ...planUser({ ...server, clusterUid, wanted, found, isDefiner }),
+      ]);
       if (this.problems.has(uid) || wanted.drop || !wanted.secret || !found?.record) continue;
-      await initSql.runOnce(session, wanted, found.record)
+      for (const note of reviewGrants(wanted, server)) this.notes.push([uid, note]);
+      if (found.record.newline) this.#warn(uid, NEWLINE_IGNORED);
+      await this.#options.initSql.runOnce(this.#options.session, wanted, found.record)
         .catch((error: unknown) => this.#fail(uid, "start the init SQL", error));
     }
   }
 
-  async #readHash(user: WantedUser): Promise<string | undefined> {
+  async #withOrigin(entry: WantedDatabase, server: ApplicationServer): Promise<WantedDatabase> {
+    const { knownOrigins, session } = this.#options;
+    const name = storedName(entry.name, server.rules);
+    const known = entry.origin === "Dropped"
+      ? entry.origin
+      : knownOrigins.get(originKeyOf(entry)) ?? entry.origin;
+    const exists = server.databases.has(name);
+    const origin = decideOrigin({ ...entry, origin: known }, {
+      exists,
+      hasContent: exists && known === "Unknown" && await hasContent(session, name),
+      isActive: siteRoleOf(this.#options) === "active",
+    });
+    if (origin !== undefined && origin !== entry.origin) this.#setOrigin(entry, origin);
+    else knownOrigins.delete(originKeyOf(entry));
+    return { ...entry, origin };
+  }
+
+  #setOrigin(entry: WantedDatabase, origin: DatabaseOrigin): void {
+    this.#options.knownOrigins.set(originKeyOf(entry), origin);
+    this.origins.set(entry.uid, origin);
+  }
+
+  async #applyUser(input: AccountPlanInput): Promise<void> {
+    const { found, wanted } = input;
+    const { drop, name, uid } = wanted;
+    const password = needsPassword(wanted, found) ? await this.#readHash(wanted) : undefined;
+    const takesAway = planUser({ ...input, ...password }).some(({ sql }) =>
+      /^(DROP|REVOKE) /.test(sql)
+    );
+    const objects = takesAway ? await readDefinedObjects(this.#options.session, `${name}@%`) : [];
+    const isDefiner = objects.length > 0;
+    if (isDefiner) {
+      this.#definers.add(uid);
+      this.#warn(uid, `${drop ? ACCOUNT_KEPT : DEFINER_RESTRICTED}: ${objects.join(", ")}`);
+    }
+    await this.#run(uid, planUser({ ...input, ...password, isDefiner }));
+  }
+
+  async #readHash(
+    user: WantedUser,
+  ): Promise<Pick<AccountPlanInput, "hash" | "newline"> | undefined> {
     try {
-      return hashPassword((await this.#options.references.readPassword(user)).reveal(), user.uid);
+      const { newline, password } = await this.#options.references.readPassword(user);
+      return { hash: hashPassword(password.reveal(), user.uid), newline };
     } catch (error) {
       this.#fail(user.uid, "read the password", error);
       return undefined;
@@ -210,6 +279,10 @@ class Pass {
     if (step === undefined) return;
     const message = `The change "${step.what}" did not take effect, or another client undid it`;
     this.#note(uid, { reason: "StatementFailed", message });
+  }
+
+  #warn(uid: string, message: string): void {
+    this.notes.push([uid, { reason: "Warning", message }]);
   }
 
   /** Keeps each entry's first problem, because it is the cause of the later ones. */

@@ -8,6 +8,7 @@ import type {
 import {
   ACCESS_LEVELS,
   CHANGE_CAPTURE_PRIVILEGES,
+  MONITOR_PRIVILEGES,
   TABLE_PRIVILEGES,
 } from "../../../api/application/privileges.ts";
 import type { UserGrant } from "../../../api/application/user.ts";
@@ -31,7 +32,15 @@ import {
 } from "../../../mysql/accounts/read-accounts.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { type GrantRules, spellDatabase } from "./database-patterns.ts";
+import { KEY_PROCEDURE_PRIVILEGE } from "./key-procedure.ts";
 import { storedName } from "./plan-database.ts";
+
+/** A routine on which its definer has privileges. MySQL grants those when it is created. */
+export type OwnRoutine = {
+  readonly user: string;
+  readonly database: string;
+  readonly scope: string;
+};
 
 export type AccountPlanInput = {
   readonly clusterUid: string;
@@ -40,6 +49,12 @@ export type AccountPlanInput = {
   readonly rules: GrantRules;
   /** The hash of the Secret's password. It is given if `needsPassword` and the Secret is usable. */
   readonly hash?: string | undefined;
+  readonly newline?: boolean | undefined;
+  readonly ownRoutines?: readonly OwnRoutine[];
+  /** A standby lacks the procedure until its source creates it. */
+  readonly hasKeyProcedure?: boolean;
+  /** True if stored objects run as this account, so that they would fail without it. */
+  readonly isDefiner?: boolean;
 };
 
 const accountOf = (name: string): string => `${quoteIdentifier(name)}@\`%\``;
@@ -69,7 +84,8 @@ export function withRepairedRecords(
   { clusterUid, users }: Pick<WantedApplications, "clusterUid" | "users">,
 ): FoundAccounts["accounts"] {
   const mark = ownershipMarkOf(clusterUid);
-  const owners = new Map(users.map(({ name, uid }) => [name, uid]));
+  // Any other User must take the account over, because it may be a successor with the same name.
+  const owners = new Map(users.filter(({ drop }) => drop).map(({ name, uid }) => [name, uid]));
   return new Map([...accounts].map(([name, found]) => {
     const isIntact = found.record?.cluster === clusterUid &&
       (found.isLocked || hasPasswordSetByAgent(found));
@@ -110,10 +126,18 @@ export function planUser(input: AccountPlanInput): PlannedStatement[] {
     user: wanted.name,
     host: "%",
     options: settingClauses(wanted, recordOf(input)).join(" "),
-    privileges: wanted.grants.flatMap((grant) => privilegesOf(grant, rules)),
+    privileges: [
+      ...wanted.grants.flatMap((grant) => privilegesOf(grant, rules)),
+      ...wanted.monitor ? MONITOR_PRIVILEGES : [],
+      ...wanted.schemaMigrations && input.hasKeyProcedure ? [KEY_PROCEDURE_PRIVILEGE] : [],
+      ...automaticPrivilegesOf(input),
+    ],
     grantOption: false,
     isExact: true,
   };
+  if (wanted.drop && input.isDefiner) {
+    return isOwn && !found.isLocked ? [lockStep(wanted.name)] : [];
+  }
   if (wanted.drop) return isOwn ? planDrop(policy) : [];
   // An account is neither created nor taken over until its password is known.
   if (isForeignAccount(wanted, found) || !isOwn && hash === undefined) return [];
@@ -128,9 +152,15 @@ export function planUser(input: AccountPlanInput): PlannedStatement[] {
   ];
 }
 
-function recordOf({ clusterUid, found, hash, wanted }: AccountPlanInput): AccountRecord {
+function recordOf(
+  { clusterUid, found, hash, newline = false, wanted }: AccountPlanInput,
+): AccountRecord {
   const password = hash !== undefined &&
-    { secret: secretVersionOf(wanted), fingerprint: shortHash(hash) };
+    {
+      secret: secretVersionOf(wanted),
+      fingerprint: shortHash(hash),
+      ...((newline || found?.record?.newline) && { newline }),
+    };
   return { ...found?.record, owner: wanted.uid, cluster: clusterUid, ...password };
 }
 
@@ -206,6 +236,19 @@ function privilegesOf(grant: UserGrant, rules: GrantRules): Privilege[] {
   ];
 }
 
+/** An account keeps what MySQL has granted on its own routines, while it may create them. */
+function automaticPrivilegesOf(
+  { found, ownRoutines = [], rules, wanted }: AccountPlanInput,
+): Privilege[] {
+  const databases = wanted.grants.filter(({ privileges }) => privileges?.includes("CREATE ROUTINE"))
+    .map(({ database }) => storedName(database, rules));
+  return ownRoutines.filter(({ database, user }) =>
+    user === wanted.name && databases.includes(database)
+  )
+    .flatMap(({ scope }): Privilege[] => [[scope, "EXECUTE"], [scope, "ALTER ROUTINE"]])
+    .filter(([scope, name]) => found?.privileges.has(`${name} ON ${scope}`));
+}
+
 /** Locks the accounts whose User has been deleted. */
 export function planLocks(
   { clusterUid, users }: WantedApplications,
@@ -216,12 +259,14 @@ export function planLocks(
     .filter(([name, found]) =>
       isManagedBy(clusterUid, found) && !found.isLocked && owners.get(name) !== found.record?.owner
     )
-    .map(([name]) => ({
-      sql: `ALTER USER ${accountOf(name)} ACCOUNT LOCK`,
-      what: `lock the account ${accountOf(name)}`,
-      isOptional: true,
-    }));
+    .map(([name]) => lockStep(name));
 }
+
+const lockStep = (name: string): PlannedStatement => ({
+  sql: `ALTER USER ${accountOf(name)} ACCOUNT LOCK`,
+  what: `lock the account ${accountOf(name)}`,
+  isOptional: true,
+});
 
 /** The conflict with an account that was created with SQL, if there is one. */
 export function classifyAccountConflict(

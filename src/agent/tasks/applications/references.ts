@@ -11,11 +11,10 @@ import {
 import { configMapText } from "../../../api/config-map-text.ts";
 import { configMaps, secrets } from "../../../api/kinds.ts";
 import { applicationsName, PASSWORD_KEY } from "../../../api/names.ts";
-import { Secret } from "../../../base/secret.ts";
+import { passwordFromSecret, Secret } from "../../../base/secret.ts";
 import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { ResourceType } from "../../../kube/resource.ts";
-import { passwordFromSecret } from "../../../mysql/accounts/accounts.ts";
 import { MAX_PASSWORD_BYTES } from "../../../mysql/accounts/password-hash.ts";
 import type { ContextFields } from "../../context.ts";
 
@@ -51,7 +50,7 @@ export class ApplicationReferences {
   }
 
   /** @throws EntryError */
-  async readPassword({ secret }: WantedUser): Promise<Secret> {
+  async readPassword({ secret }: WantedUser): Promise<{ password: Secret; newline?: boolean }> {
     const found = secret && await this.#get(secrets, secret.name);
     // The operator has checked the owner and the labels of this version only.
     const isChecked = found?.metadata.uid === secret?.uid &&
@@ -61,7 +60,7 @@ export class ApplicationReferences {
     const password = passwordFromSecret(bytes.toString());
     const length = Buffer.byteLength(password);
     if (length > 0 && length <= MAX_PASSWORD_BYTES && !/[\0\ufffd]/.test(password)) {
-      return new Secret(password);
+      return { password: new Secret(password), newline: length < bytes.length };
     }
     throw new EntryError(
       "ReferenceMissing",

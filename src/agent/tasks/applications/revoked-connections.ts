@@ -18,6 +18,9 @@ type Options = ContextFields<"clusterUid" | "log"> & {
   readonly local: Pick<LocalServerObserver, "withSession">;
 };
 
+/** MySQL checks these privileges at each use, and removes them when the routine is dropped. */
+const ON_ROUTINE = /^[A-Z ]+ ON (PROCEDURE|FUNCTION) /;
+
 /** Pure: the names of the accounts whose connections must be closed. */
 export function decideRevokedAccounts(before: Accounts, now: Accounts): Set<string> {
   const locked = [...now].filter(([, { isLocked, record }]) => record !== undefined && isLocked);
@@ -26,7 +29,8 @@ export function decideRevokedAccounts(before: Accounts, now: Accounts): Set<stri
     if (current === undefined) return record !== undefined;
     const hasNewOwner = record !== undefined && record.owner !== current.record?.owner;
     return current.record !== undefined &&
-      (hasNewOwner || [...privileges].some((one) => !current.privileges.has(one)));
+      (hasNewOwner ||
+        [...privileges].some((one) => !current.privileges.has(one) && !ON_ROUTINE.test(one)));
   });
   return new Set([...locked, ...reduced].map(([name]) => name));
 }

@@ -4,6 +4,7 @@
 // last, because its Pods depend on the other objects.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { restrictsClients } from "../../../api/cluster/network-fields.ts";
 import {
   agentLeaseName,
   agentRoleBindingName,
@@ -16,6 +17,7 @@ import {
   headlessServiceName,
   networkPolicyName,
   primaryServiceName,
+  readableServiceName,
   replicasServiceName,
   rootPasswordSecretName,
   serviceMonitorName,
@@ -103,8 +105,9 @@ export function requiredOwnedObjects(clusterName: string, spec: ClusterSpec): Ob
     { type: services, name: headlessServiceName(n) },
     { type: services, name: primaryServiceName(n) },
     { type: services, name: replicasServiceName(n) },
+    { type: services, name: readableServiceName(n) },
     { type: podDisruptionBudgets, name: disruptionBudgetName(n) },
-    ...spec.ipAllowlist === undefined ? [] : [networkPolicyOf(n)],
+    ...restrictsClients(spec) ? [networkPolicyOf(n)] : [],
     { type: leases, name: agentLeaseName(n) },
     ...spec.metrics?.serviceMonitor ? [serviceMonitorOf(n)] : [],
     { type: statefulSets, name: statefulSetName(n) },
@@ -124,7 +127,7 @@ const serviceMonitorOf = (clusterName: string): ObjectIdentity => ({
 /** Optional objects that the current spec does not need, and that are deleted if they exist. */
 export function disabledOptionalObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   return [
-    ...spec.ipAllowlist === undefined ? [networkPolicyOf(clusterName)] : [],
+    ...restrictsClients(spec) ? [] : [networkPolicyOf(clusterName)],
     ...spec.metrics?.serviceMonitor ? [] : [serviceMonitorOf(clusterName)],
   ];
 }

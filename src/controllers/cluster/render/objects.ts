@@ -1,15 +1,11 @@
-// Renders a Cluster's objects other than the StatefulSet: the agents' ServiceAccount, RBAC and
-// ConfigMap, the Services, the PodDisruptionBudget, the NetworkPolicy, the agents' Lease, and the
-// Secrets with generated passwords.
+// Renders the objects that a Cluster's Pods depend on: the agents' ServiceAccount, RBAC, ConfigMap
+// and Lease, the PodDisruptionBudget, the generated Secrets, and the objects of network.ts.
 
-import { toCidrBlock } from "../../../api/address-block.ts";
 import { ACCEPTED_SETTINGS_KEY } from "../../../api/agent/accepted-settings.ts";
 import { API_GROUP, clusters } from "../../../api/group.ts";
 import {
   type ConfigMap,
   configMaps,
-  networkPolicies,
-  type NetworkPolicy,
   type PodDisruptionBudget,
   podDisruptionBudgets,
   type Role,
@@ -18,12 +14,10 @@ import {
   roles,
   type Secret,
   secrets,
-  type Service,
   type ServiceAccount,
   serviceAccounts,
-  services,
 } from "../../../api/kinds.ts";
-import { ALLOWED_CLIENT_LABEL, ROLE_LABEL, selectorLabels } from "../../../api/labels.ts";
+import { selectorLabels } from "../../../api/labels.ts";
 import {
   agentLeaseName,
   agentRoleBindingName,
@@ -33,27 +27,22 @@ import {
   configMapName,
   dataClaimName,
   disruptionBudgetName,
-  headlessServiceName,
-  networkPolicyName,
   PASSWORD_KEY,
   podName,
   primaryServiceName,
-  replicasServiceName,
 } from "../../../api/names.ts";
-import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
 import type { Secret as SecretValue } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";
 import type { Authority } from "../../../pki/certificates.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
-import { METRICS_EXPORTER_NAME } from "./exporter.ts";
+import {
+  renderHeadlessService,
+  renderNetworkPolicy,
+  renderPrimaryService,
+  renderReplicasService,
+} from "./network.ts";
 
-const MYSQL_SERVICE_PORTS = [{
-  name: "mysql",
-  port: MYSQL_PORT,
-  targetPort: "mysql",
-  protocol: "TCP",
-}];
 /** The key of the settings file in the agents' ConfigMap. */
 export const AGENT_SETTINGS_CONFIG_MAP_KEY = "cluster.json";
 
@@ -96,7 +85,7 @@ export function renderPasswordSecret(
 
 /** Unlike a password, a lost authority can be replaced: the agents then issue new certificates. */
 export function renderAuthoritySecret(
-  context: RenderContext,
+  context: Pick<RenderContext, "cluster" | "settings">,
   { certificate, key }: Authority,
 ): Secret {
   const name = caSecretName(context.cluster.metadata.name);
@@ -201,82 +190,6 @@ function withSortedKeys(map: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => a < b ? -1 : 1));
 }
 
-const EXPORTER_PORTS = [
-  {
-    name: METRICS_EXPORTER_NAME,
-    port: EXPORTER_PORT,
-    targetPort: METRICS_EXPORTER_NAME,
-    protocol: "TCP",
-  },
-];
-
-/** The headless Service, which has the Cluster's name and gives each member a DNS name. */
-function renderHeadlessService(context: RenderContext): Service {
-  const name = context.cluster.metadata.name;
-  return {
-    ...renderObjectMetadata(context, { type: services, name: headlessServiceName(name) }),
-    spec: {
-      clusterIP: "None",
-      // Members must resolve each other before they are Ready, because a Pod becomes Ready only
-      // after its member has joined the group.
-      publishNotReadyAddresses: true,
-      selector: selectorLabels(name),
-      ports: context.spec.metrics === undefined
-        ? MYSQL_SERVICE_PORTS
-        : [...MYSQL_SERVICE_PORTS, ...EXPORTER_PORTS],
-    },
-  };
-}
-
-/**
- * Renders the Service `<cluster>-primary`, which clients use for writes.
- *
- * In single-primary mode the operator leaves the selector out, and the primary's agent sets it to
- * select the primary's Pod by name. This redirects clients ten times faster than moving a role
- * label between Pods. In multi-primary mode the Service selects Pods by their role label.
- */
-function renderPrimaryService(context: RenderContext): Service {
-  const { cluster, spec } = context;
-  const name = primaryServiceName(cluster.metadata.name);
-  const selector = spec.multiPrimary ? { selector: selectorForRole(context, "primary") } : {};
-  return clientService(context, { name, options: spec.services.primary, selector });
-}
-
-/** The Service `<cluster>-replicas`, for reads. */
-function renderReplicasService(context: RenderContext): Service {
-  const { cluster, spec } = context;
-  const name = replicasServiceName(cluster.metadata.name);
-  const selector = {
-    selector: selectorForRole(context, spec.multiPrimary ? "primary" : "secondary"),
-  };
-  return clientService(context, { name, options: spec.services.replicas, selector });
-}
-
-function selectorForRole({ cluster }: RenderContext, role: string): Record<string, string> {
-  return { ...selectorLabels(cluster.metadata.name), [ROLE_LABEL]: role };
-}
-
-type ClientService = {
-  readonly name: string;
-  readonly options: RenderContext["spec"]["services"]["primary"];
-  readonly selector: Pick<Service["spec"], "selector">;
-};
-
-function clientService(context: RenderContext, wanted: ClientService): Service {
-  const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } =
-    wanted.options;
-  // The API server refuses source ranges on a Service that is not a load balancer.
-  const sources = type === "LoadBalancer" && ranges
-    ? { loadBalancerSourceRanges: ranges.map(toCidrBlock) }
-    : {};
-  // The API server refuses `externalTrafficPolicy` on a ClusterIP Service.
-  const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
-  return {
-    ...renderObjectMetadata(context, { type: services, name: wanted.name }, annotations),
-    spec: { type, ...sources, ...traffic, ...wanted.selector, ports: MYSQL_SERVICE_PORTS },
-  };
-}
-
 /**
  * Renders the PodDisruptionBudget. It keeps the quorum during node drains: a drain evicts one
  * member, and then waits until that member is ONLINE again.
@@ -299,24 +212,4 @@ function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
       ...(mayEvictUnready && { unhealthyPodEvictionPolicy: "AlwaysAllow" }),
     },
   };
-}
-
-/**
- * Renders the NetworkPolicy that enforces `spec.ipAllowlist`. The policy also allows traffic from
- * the members and from backup Jobs. The kubelet's probes need no rule, because Kubernetes always
- * allows traffic from a Pod's own node.
- */
-function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
-  const { cluster: { metadata: { name } }, spec: { ipAllowlist } } = context;
-  if (ipAllowlist === undefined) return [];
-  const members = { matchLabels: selectorLabels(name) };
-  const from = [
-    { podSelector: members },
-    { podSelector: { matchLabels: { [ALLOWED_CLIENT_LABEL]: name } } },
-    ...ipAllowlist.map((address) => ({ ipBlock: { cidr: toCidrBlock(address) } })),
-  ];
-  return [{
-    ...renderObjectMetadata(context, { type: networkPolicies, name: networkPolicyName(name) }),
-    spec: { podSelector: members, policyTypes: ["Ingress"], ingress: [{ from }] },
-  }];
 }

@@ -62,6 +62,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...dataDifferences(observed),
     ...replicaFailures(observed),
     ...unverifiedSource(plan),
+    ...certificateProblems(observed),
     ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
@@ -120,6 +121,17 @@ function replicaFailures({ replica }: ProblemInput): Problem[] {
   if (replica === undefined || replica.state === "Unknown") return [];
   if (!isReplicaFailure(replica.state)) return [];
   return [{ reason: replica.state, message: replica.message, effect: "degraded" }];
+}
+
+function certificateProblems({ plan, stored }: ProblemInput): Problem[] {
+  const { hasAuthority, spec } = plan.effective?.context ?? {};
+  const problems = stored?.caReplacement
+    ? [warning("ReplacingCa", stored.caReplacement.message)]
+    : [];
+  if (hasAuthority || !spec?.certificateNames?.length) return problems;
+  const message = "spec.certificateNames is ignored, because the operator does not issue this " +
+    "Cluster's certificates. Remove it, or use generateCertificates: true without sslSecret";
+  return [...problems, { reason: "SettingIgnored", message, effect: "unapplied" }];
 }
 
 function unverifiedSource({ effective }: ClusterPlan): Problem[] {

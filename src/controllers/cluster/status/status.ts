@@ -24,7 +24,13 @@ import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 export type OperatorOwnedStatus =
   & Omit<
     ClusterStatus,
-    "bootstrap" | "recovery" | "restoredTo" | "initialCopy" | "verification" | "reclone"
+    | "bootstrap"
+    | "recovery"
+    | "restoredTo"
+    | "initialCopy"
+    | "verification"
+    | "reclone"
+    | "caReplacement"
   >
   & {
     conditions: Condition[];
@@ -141,6 +147,7 @@ export function differsFromStoredStatus(cluster: Cluster, next: OperatorOwnedSta
     initialCopy: _copy,
     verification: _verification,
     reclone: _reclone,
+    caReplacement: _replacement,
     ...stored
   } = cluster.status ?? {};
   return !sameJson(stored, next);

@@ -23,7 +23,8 @@ function podWith(root: string, authority: Authority) {
   };
   mount(authority);
   const read = (name: string) => readFileSync(`${root}/tls/${name}`, "utf8");
-  const renew = (now: number) => renewServerCertificate(place, now).then(() => read("tls.crt"));
+  const renew = (now: number, extraNames?: string[]) =>
+    renewServerCertificate({ ...place, extraNames }, now).then(() => read("tls.crt"));
   return { mount, read, renew };
 }
 
@@ -74,4 +75,15 @@ t.test("DER encodes lengths and object identifiers", async (t) => {
     "04820100",
   ]);
   t.equal(der.objectId("1.2.840.10045.4.3.2").toString("hex"), "06082a8648ce3d040302");
+});
+
+t.test("extra names follow the spec, and stay while it is unknown", async (t) => {
+  const { renew } = podWith(t.testdir({ ca: {} }), generateAuthority(0));
+  await renew(0);
+  const issued = await renew(0, ["db.example.com", "203.0.113.7", "2001:db8::1"]);
+  const parsed = new X509Certificate(issued);
+  t.ok(parsed.checkHost("db.example.com"));
+  t.match(parsed.subjectAltName, /IP Address:203.0.113.7, IP Address:2001:db8:[0:]+1$/i);
+  t.equal(await renew(0), issued);
+  t.notOk(new X509Certificate(await renew(0, [])).checkHost("db.example.com"));
 });

@@ -23,6 +23,11 @@ export const fullSpec = {
   metrics: { exporterImage: "example.com/exporter:1", serviceMonitor: true },
   logs: { slowQueries: { thresholdSeconds: 0.5 } },
   volumeAutoExpansion: { maxSize: "100Gi" },
+  allowedClients: [{
+    namespaceSelector: { matchLabels: { a: "b" } },
+    podSelector: { matchLabels: { c: "d" } },
+  }],
+  certificateNames: ["db.example.com", "*.example.com", "203.0.113.7", "2001:db8::1"],
   ipAllowlist: ["10.0.0.0/8", "2001:db8::1"],
   version: "9.7.4-2",
   repository: "registry.example.com:5000/mysql/community-server",

@@ -246,6 +246,16 @@ const combinations: BadSpec[] = [
     spec: { [field]: true, replica: standbySpec.replica },
   })),
   {
+    name: "spec.allowedClients: no selector",
+    path: "spec.allowedClients[0]",
+    spec: { allowedClients: [{}] },
+  },
+  ...["db:3306", "10.0.0.999"].map((name) => ({
+    name: `spec.certificateNames: ${name}`,
+    path: "spec.certificateNames[0]",
+    spec: { certificateNames: [name] },
+  })),
+  {
     name: "spec.ipAllowlist: looks like an address",
     path: "spec.ipAllowlist[0]",
     spec: { ipAllowlist: ["10.0.0.999"] },

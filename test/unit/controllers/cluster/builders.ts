@@ -100,7 +100,11 @@ export function liveObjects(cluster: Cluster): KubeObject[] {
   const madeFor = (snapshot: ClusterSnapshot) => planCluster(snapshot, OPTIONS).actions;
   const secrets = madeFor(aSnapshot({ cluster: fresh })).filter(({ type }) => type === "create");
   const live = secrets.map(({ object }) => object);
-  return [...secrets, ...madeFor(aSnapshot({ cluster, live }))].map(({ object }) => ({
+  // Tests take the StatefulSet from the end.
+  const others = madeFor(aSnapshot({ cluster, live })).toSorted((a, b) =>
+    Number(a.object.kind === "StatefulSet") - Number(b.object.kind === "StatefulSet")
+  );
+  return [...secrets, ...others].map(({ object }) => ({
     ...structuredClone(object),
     metadata: { ...structuredClone(object.metadata), uid: `uid-of-${kindAndNameOf(object)}` },
   }));

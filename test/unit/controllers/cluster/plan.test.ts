@@ -24,6 +24,7 @@ const ALL = [
   "apply PodDisruptionBudget main",
   "apply Lease main-agent",
   "apply StatefulSet main",
+  "apply Service main-readable",
 ];
 
 const claim = (storage: string) => ({

@@ -1,8 +1,8 @@
 import t from "tap";
 import { parseOptionFile } from "../../../../fixtures/mysqlsh/shell/option-file.ts";
 import { START_UP_OPTIONS } from "../../../../fixtures/mysqlsh/shell/start-up-options.ts";
+import { passwordFromSecret } from "../../../../src/base/secret.ts";
 import {
-  passwordFromSecret,
   renderAgentSql,
   renderInitSql,
   renderOptionFile,

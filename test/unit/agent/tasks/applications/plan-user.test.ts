@@ -80,7 +80,12 @@ t.test("a change is a repair only if the entry was verified before", async (t) =
   const repairs = (what: string, revision?: number, uids: string[] = []) => {
     const problems = [{ uids, reason: "Pending" as const, message: "" }];
     const before = revision === undefined ? undefined : { revision, problems, repairs: [] };
-    const result = { changes: new Map([[wanted.uid, [what]]]), problems: new Map() };
+    const result = {
+      changes: new Map([[wanted.uid, [what]]]),
+      problems: new Map(),
+      notes: [],
+      origins: new Map(),
+    };
     return buildReport(state, result, { before, time: "now" }).repairs.length;
   };
   t.equal(repairs("revoke", 3), 1);
@@ -96,10 +101,14 @@ t.test("a report names every failed entry, and stays small", async (t) => {
     { reason: "StatementFailed" as const, message: String(n).padEnd(2_000, "x") },
   ]));
   const state = { clusterUid: "c", revision: 1, databases: [], users: [] };
-  const report = buildReport(state, { changes: new Map(), problems }, {
-    before: undefined,
-    time: "",
-  });
+  const report = buildReport(
+    state,
+    { changes: new Map(), problems, notes: [], origins: new Map() },
+    {
+      before: undefined,
+      time: "",
+    },
+  );
   t.equal(report.problems.flatMap(({ uids }) => uids).length, 2_000);
   t.ok(JSON.stringify(report).length < 128_000);
 });

@@ -1,0 +1,193 @@
+// Pure: renders a User's connection Secret, which follows the Service Binding specification, and
+// finds what is outdated in an existing one. An update never changes the password.
+
+import { z } from "zod";
+import { MYSQL_PORT } from "../../api/agent/pod-paths.ts";
+import { databaseGrantsOf, type UserSpec } from "../../api/application/user.ts";
+import type { Secret } from "../../api/kinds.ts";
+import {
+  APP_MANAGED_BY_LABEL,
+  CA_HASH_ANNOTATION,
+  MANAGED_BY_VALUE,
+  MANAGED_METADATA_ANNOTATION,
+} from "../../api/labels.ts";
+import {
+  connectionSecretName,
+  PASSWORD_KEY,
+  primaryServiceName,
+  readableServiceName,
+  replicasServiceName,
+} from "../../api/names.ts";
+import { controllerRef } from "../../api/owner.ts";
+import { shortHash } from "../../base/hash.ts";
+import { parseJson } from "../../base/json.ts";
+import { passwordFromSecret, type Secret as SecretValue } from "../../base/secret.ts";
+import { splitCertificates } from "../../pki/certificates.ts";
+import { decodeSecret, encodeSecretPatch, type SecretTexts } from "../secret-data.ts";
+import type { Accepted } from "./accept.ts";
+
+/** The certificates that clients need in order to verify the members. */
+export type Trust = {
+  /** The Cluster's ca.crt. Undefined if it has none, and "" while its Secret is missing. */
+  readonly ca: string | undefined;
+  /** True while a member still has another ca.crt. */
+  readonly isChanging?: boolean;
+};
+
+export type SecretUpdate = {
+  /** A merge patch. */
+  readonly body: object;
+  /** The existing keys whose values are wrong. */
+  readonly outdated: readonly string[];
+};
+
+const managedKeysSchema = z.object({
+  labels: z.array(z.string()),
+  annotations: z.array(z.string()),
+});
+
+export const connectionSecretNameOf = ({ object, spec }: Accepted<UserSpec>): string =>
+  spec.secret?.name ?? connectionSecretName(object.metadata.name);
+
+export function renderConnectionSecret(
+  user: Accepted<UserSpec>,
+  generated: SecretValue,
+  trust: Trust,
+): Secret {
+  const { object, spec } = user;
+  const password = spec.passwordSecret ? {} : { [PASSWORD_KEY]: generated.reveal() };
+  const values = { ...password, ...deriveValues(user, password), certificates: trust.ca };
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: {
+      name: connectionSecretNameOf(user),
+      namespace: object.metadata.namespace ?? "",
+      ...renderMetadata(spec, trust.ca),
+      // A blocking owner reference would need a further permission.
+      ownerReferences: [{ ...controllerRef(object), blockOwnerDeletion: false }],
+    },
+    type: "servicebinding.io/mysql",
+    stringData: Object.fromEntries(
+      Object.entries(values).flatMap(([key, text]) => text ? [[key, text]] : []),
+    ),
+  };
+}
+
+export function planSecretUpdate(
+  user: Accepted<UserSpec>,
+  live: Secret,
+  trust: Trust,
+): SecretUpdate | undefined {
+  const { annotations = {}, labels = {}, resourceVersion } = live.metadata;
+  const present = decodeSecret(live);
+  // Without the annotation, a user has added the certificates to a Cluster that has no CA.
+  const keepsCertificates = trust.ca === "" || !trust.ca && !annotations[CA_HASH_ANNOTATION];
+  const values = {
+    ...deriveValues(user, present),
+    ...(!keepsCertificates && { certificates: deriveCertificates(present.certificates, trust) }),
+  };
+  const changed = Object.entries(values).filter(([key, text]) => present[key] !== text);
+  const managed =
+    managedKeysSchema.safeParse(parseJson(annotations[MANAGED_METADATA_ANNOTATION] ?? "")).data;
+  const own = [MANAGED_METADATA_ANNOTATION, ...keepsCertificates ? [] : [CA_HASH_ANNOTATION]];
+  const wanted = renderMetadata(user.spec, values.certificates);
+  const maps = {
+    labels: diffMaps(labels, wanted.labels, managed?.labels ?? []),
+    annotations: diffMaps(annotations, wanted.annotations, [...own, ...managed?.annotations ?? []]),
+  };
+  if (changed.length === 0 && Object.keys({ ...maps.labels, ...maps.annotations }).length === 0) {
+    return undefined;
+  }
+  return {
+    body: {
+      metadata: { resourceVersion, ...maps },
+      data: encodeSecretPatch(Object.fromEntries(changed)),
+    },
+    outdated: changed.map(([key]) => key).filter((key) => key in present),
+  };
+}
+
+/** An address that a user has edited is kept, because it may lead through a proxy. */
+export function listEditedAddresses(user: Accepted<UserSpec>, present: SecretTexts): string[] {
+  return Object.entries(addressesOf(user)).filter(([key, text]) => (present[key] || text) !== text)
+    .map(([key]) => key);
+}
+
+function addressesOf({ object, spec: { cluster } }: Accepted<UserSpec>): SecretTexts {
+  const suffix = `.${object.metadata.namespace}.svc`;
+  return {
+    host: primaryServiceName(cluster.name) + suffix,
+    replicaHost: replicasServiceName(cluster.name) + suffix,
+    readHost: readableServiceName(cluster.name) + suffix,
+    port: String(MYSQL_PORT),
+  };
+}
+
+function deriveValues(user: Accepted<UserSpec>, present: SecretTexts): SecretTexts {
+  const { name: username, spec } = user;
+  const addresses = Object.fromEntries(
+    Object.entries(addressesOf(user)).map(([key, text]) => [key, present[key] || text]),
+  );
+  const granted = databaseGrantsOf(spec).map((grant) => grant.database);
+  // Adding or reordering grants must not move an application to another database.
+  const database = granted.find((name) => name === present.database) ?? granted[0];
+  const server = `${addresses.host}:${addresses.port}`;
+  const path = `/${encodeURIComponent(database ?? "")}`;
+  // MariaDB's connector needs the second option, and Connector/J ignores it.
+  const jdbcUrl = `jdbc:mysql://${server}${path}?sslMode=REQUIRED&permitMysqlScheme=true`;
+  const values = {
+    type: "mysql",
+    provider: MANAGED_BY_VALUE,
+    ...addresses,
+    username,
+    database,
+    jdbcUrl,
+  };
+  const password = passwordFromSecret(present[PASSWORD_KEY] ?? "");
+  if (spec.passwordSecret !== undefined || password === "") return values;
+  const target = `//${encodeURIComponent(username)}:${
+    encodeURIComponent(password)
+  }@${server}${path}`;
+  // A user may have adapted the scheme and the options to a driver.
+  const [, scheme = "mysql", options = ""] = /^([\w+]+):[^@]*@[^?]*(.*)/.exec(present.uri ?? "") ??
+    [];
+  return {
+    ...values,
+    uri: `${scheme}:${target}${options}`,
+    mysql2Uri: `mysql:${target}?ssl=${encodeURIComponent('{"rejectUnauthorized":false}')}`,
+    sqlalchemyUri: `mysql+pymysql:${target}?ssl_check_hostname=false`,
+    goDsn: `${username}:${password}@tcp(${server})${path}?tls=skip-verify`,
+  };
+}
+
+/** Clients keep the previous certificates until no member needs them. */
+function deriveCertificates(
+  present: string | undefined,
+  { ca, isChanging }: Trust,
+): string | undefined {
+  if (ca === undefined || !isChanging) return ca;
+  return [...new Set(splitCertificates(`${present ?? ""}${ca}`))].join("");
+}
+
+function renderMetadata(
+  { secret }: UserSpec,
+  certificates: string | undefined,
+): Record<"annotations" | "labels", Record<string, string>> {
+  const { annotations = {}, labels = {} } = secret ?? {};
+  const keys = { labels: Object.keys(labels).sort(), annotations: Object.keys(annotations).sort() };
+  return {
+    labels: { [APP_MANAGED_BY_LABEL]: MANAGED_BY_VALUE, ...labels },
+    annotations: {
+      ...annotations,
+      ...(secret && { [MANAGED_METADATA_ANNOTATION]: JSON.stringify(keys) }),
+      ...(certificates && { [CA_HASH_ANNOTATION]: shortHash(certificates) }),
+    },
+  };
+}
+
+/** A merge patch that removes only `managed` keys, because others also annotate the Secret. */
+function diffMaps(live: SecretTexts, wanted: SecretTexts, managed: readonly string[]): object {
+  const keys = [...managed, ...Object.keys(wanted)].filter((key) => live[key] !== wanted[key]);
+  return Object.fromEntries(keys.map((key) => [key, wanted[key] ?? null]));
+}

@@ -1,0 +1,78 @@
+// The controller that replaces a Cluster's generated CA on request, and writes `status.caReplacement`.
+
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { clusters, users } from "../../api/group.ts";
+import { secrets } from "../../api/kinds.ts";
+import { REPLACE_CA_ANNOTATION } from "../../api/labels.ts";
+import { caSecretName } from "../../api/names.ts";
+import { isControlledBy } from "../../api/owner.ts";
+import { describeError } from "../../base/errors.ts";
+import { sameJson } from "../../base/json.ts";
+import { keyOf } from "../../kube/store.ts";
+import { generateAuthority } from "../../pki/certificates.ts";
+import { Controller } from "../../runtime/controller.ts";
+import { APPLICATIONS_BY_CLUSTER } from "../applications/controller.ts";
+import { isDeleting } from "../applications/snapshot.ts";
+import type { ControllerOptions } from "../options.ts";
+import { decodeSecret, encodeSecretPatch } from "../secret-data.ts";
+import { findLoadedAuthorities } from "./loaded.ts";
+import { planReplacement, type ReplacementPlan, waitingBecause } from "./plan.ts";
+
+const POLL_INTERVAL_MS = 5_000;
+
+const isReplacing = ({ metadata, status }: Cluster): boolean =>
+  (metadata.annotations?.[REPLACE_CA_ANNOTATION] ?? status?.caReplacement) !== undefined;
+
+export function createAuthorityController(options: ControllerOptions): Controller {
+  return new Controller({
+    ...options,
+    name: "authority",
+    sources: [{ type: clusters, keys: (cluster) => isReplacing(cluster) ? [keyOf(cluster)] : [] }],
+    async reconcile(key, { retryWithin }, signal) {
+      const stored = options.stores.of(clusters).get(key);
+      // A stale annotation could withdraw the wrong CA.
+      const cluster = stored && await options.client.of(clusters).get(stored.metadata, signal);
+      if (cluster === undefined || !isReplacing(cluster)) return {};
+      retryWithin(POLL_INTERVAL_MS);
+      await reconcile(cluster, options, signal);
+      return { requeueAfterMs: POLL_INTERVAL_MS };
+    },
+  });
+}
+
+async function reconcile(
+  cluster: Cluster,
+  { client, clock, stores }: ControllerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { metadata, spec, status } = cluster;
+  const ref = { namespace: metadata.namespace, name: caSecretName(metadata.name) };
+  const found = status?.caSecret ? await client.of(secrets).get(ref, signal) : undefined;
+  const bound = stores.of(users).byIndex(APPLICATIONS_BY_CLUSTER, keyOf(cluster)).filter((user) =>
+    user.status?.binding && !isDeleting(user)
+  );
+  const plan = planReplacement({
+    request: metadata.annotations?.[REPLACE_CA_ANNOTATION],
+    isPaused: spec?.paused === true,
+    secret: found && isControlledBy(found, cluster) ? decodeSecret(found) : {},
+    members: findLoadedAuthorities(cluster, stores),
+    users: new Map(bound.map((user) => [user.metadata.name, user.status?.caHash])),
+  }, () => generateAuthority(clock.now()));
+  const report = async ({ status: next }: ReplacementPlan): Promise<void> => {
+    if (sameJson(status?.caReplacement, next)) return;
+    const body = { metadata: { uid: metadata.uid }, status: { caReplacement: next ?? null } };
+    await client.of(clusters).patch(metadata, { body, subresource: "status" }, signal);
+  };
+  // The status comes first, because it keeps the work going once the annotation is removed.
+  if (plan.change === undefined || status?.caReplacement?.phase !== "Waiting") {
+    return await report(plan);
+  }
+  const body = {
+    metadata: { resourceVersion: found?.metadata.resourceVersion },
+    data: encodeSecretPatch(plan.change),
+  };
+  await client.of(secrets).patch(ref, { body }, signal).catch(async (error: unknown) => {
+    await report(waitingBecause(`its Secret cannot be changed: ${describeError(error)}`));
+    throw error;
+  });
+}

@@ -1,0 +1,15 @@
+// Installs another MySQL release than the default, for `CopyPod`.
+
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import type { ServerProgram } from "../integration/agent-instance.ts";
+
+const GET = new URL("../../fixtures/get-package.sh", import.meta.url).pathname;
+
+export async function installServer(version: string): Promise<ServerProgram> {
+  const { stdout } = await promisify(execFile)(GET, ["mysql-server", version], {
+    timeout: 300_000,
+  });
+  const base = stdout.trim();
+  return { command: [`${base}/bin/mysqld`], base, plugins: `${base}/lib/plugin` };
+}
