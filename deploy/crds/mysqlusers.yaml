@@ -64,7 +64,7 @@ spec:
                   message: spec.name is immutable; delete the User and create it again
                 - rule: "has(self.passwordSecret) ? has(oldSelf.passwordSecret) && self.passwordSecret == oldSelf.passwordSecret : !has(oldSelf.passwordSecret)"
                   message: spec.passwordSecret is immutable; delete the User and create it again
-                - rule: self.?secret.?name.orValue('') == oldSelf.?secret.?name.orValue('')
+                - rule: "(has(self.secret) && has(self.secret.name) ? self.secret.name : '') == (has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name : '')"
                   message: spec.secret.name is immutable; delete the User and create it again
               required:
                 - cluster

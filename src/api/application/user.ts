@@ -94,7 +94,8 @@ export const userSpecSchema = withValidationRules(
   [],
   [...["cluster", "name", "passwordSecret"].map((field) => immutableFieldRule(field, "User")), {
     ...immutableFieldRule("secret.name", "User"),
-    cel: "self.?secret.?name.orValue('') == oldSelf.?secret.?name.orValue('')",
+    cel: "(has(self.secret) && has(self.secret.name) ? self.secret.name : '') == " +
+      "(has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name : '')",
   }],
 ).describe("The account to manage. It can connect from any host.");
 

@@ -1,7 +1,7 @@
 // The programs and the migration recipe of deploy/docs/connect.md, with the real drivers and tools.
 // They run in the control plane's network, with the cluster's DNS and the Secret as their environment.
 
-import t from "tap";
+import t, { type Test } from "tap";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { IPV4 } from "../../../fixtures/kubernetes/plan.ts";
@@ -51,7 +51,6 @@ const PROGRAMS = {
 const blocks = manualBlocks().filter(({ language }) =>
   ["go", "java", "js", "python"].includes(language)
 );
-t.equal(blocks.length, Object.keys(PROGRAMS).length);
 Object.keys(PROGRAMS).forEach((name, index) => writeFileSync(join(cwd, name), blocks[index]!.text));
 await shell("./go build client.go", { cwd });
 
@@ -65,6 +64,7 @@ const run = (command: string, values: Values) =>
 
 /** FLUSH PRIVILEGES empties the login cache, so that no driver profits from another's login. */
 async function expectLogins(
+  t: Test,
   when: string,
   values: Values,
   commands = Object.values(PROGRAMS),
@@ -80,7 +80,11 @@ await apply(manifest(main));
 await waitUntilRight(main, 3, STEP_MS);
 await type(scriptOf("deploy/docs/connect.md#create-a-user"));
 const first = await readValues();
-await expectLogins("at first", first);
+
+await t.test("every program connects", LIMIT, async (t) => {
+  t.equal(blocks.length, Object.keys(PROGRAMS).length);
+  await expectLogins(t, "at first", first);
+});
 
 await t.test("each program rejects another CA", LIMIT, async (t) => {
   const values = { ...first, certificates: generateAuthority(Date.now()).certificate };
@@ -89,18 +93,20 @@ await t.test("each program rejects another CA", LIMIT, async (t) => {
   }
 });
 
-await shell(
-  String.raw`sed 's/{ uri, ssl.*})/process.env.mysql2Uri)/' mysql2.mjs > plain.mjs
+await t.test("the ready-made URLs need no option", LIMIT, async (t) => {
+  await shell(
+    String.raw`sed 's/{ uri, ssl.*})/process.env.mysql2Uri)/' mysql2.mjs > plain.mjs
   sed 's/+"&tls=cluster"//' client.go > plain.go && ./go build plain.go
   sed '/serverSslCert/d; s/ + "&sslMode=verify-full"//' Maria.java > Plain.java`,
-  { cwd },
-);
-await expectLogins("with only a URL", { ...first, certificates: "" }, [
-  `${process.execPath} plain.mjs`,
-  "./plain",
-  "java -cp mariadb-java-client.jar Plain.java",
-  "java -cp java/mysql-connector-j.jar Plain.java",
-]);
+    { cwd },
+  );
+  await expectLogins(t, "with only a URL", { ...first, certificates: "" }, [
+    `${process.execPath} plain.mjs`,
+    "./plain",
+    "java -cp mariadb-java-client.jar Plain.java",
+    "java -cp java/mysql-connector-j.jar Plain.java",
+  ]);
+});
 
 await t.test(
   "six tools add or change primary keys, and the members stay equal",
@@ -141,20 +147,22 @@ await t.test("an Owner can dump its database", async (t) => {
   );
 });
 
-await type("kubectl delete pod main-0 main-1 main-2");
-await waitUntilRight(main, 3, STEP_MS);
-await expectLogins("after a restart of all members", first);
+await t.test("every program still connects", LIMIT, async (t) => {
+  await type("kubectl delete pod main-0 main-1 main-2");
+  await waitUntilRight(main, 3, STEP_MS);
+  await expectLogins(t, "after a restart of all members", first);
 
-const failed = await primaryOf(main);
-await killServer(main, failed);
-await waitFor("a failover", STEP_MS, async () => await primaryOf(main) !== failed || failed);
-await waitUntilRight(main, 3, STEP_MS);
-await expectLogins("after a failover", first);
+  const failed = await primaryOf(main);
+  await killServer(main, failed);
+  await waitFor("a failover", STEP_MS, async () => await primaryOf(main) !== failed || failed);
+  await waitUntilRight(main, 3, STEP_MS);
+  await expectLogins(t, "after a failover", first);
 
-await type("kubectl delete secret shop-connection");
-await untilPasswordIsSet(main, "shop");
-const rotated = await readValues();
-t.ok(rotated["password"] !== first["password"]);
-await expectLogins("with the old password", first);
-const certificates = generateAuthority(Date.now()).certificate + rotated["certificates"];
-await expectLogins("with the new password and two CAs", { ...rotated, certificates });
+  await type("kubectl delete secret shop-connection");
+  await untilPasswordIsSet(main, "shop");
+  const rotated = await readValues();
+  t.ok(rotated["password"] !== first["password"]);
+  await expectLogins(t, "with the old password", first);
+  const certificates = generateAuthority(Date.now()).certificate + rotated["certificates"];
+  await expectLogins(t, "with the new password and two CAs", { ...rotated, certificates });
+});

@@ -154,7 +154,7 @@ const rows: Row[] = [
       missingReferences: ["Secret db/given does not exist"],
     }),
     state: "waiting",
-    actions: ALL.slice(1, -1),
+    actions: ALL.slice(1, -2),
     message: /db\/given/,
   },
   {
