@@ -141,7 +141,7 @@ await t.test("an Owner can dump its database", async (t) => {
   writeFileSync(join(cwd, "login"), `[client]\npassword=${first["password"]}`);
   t.match(
     await type(
-      `kubectl exec -i main-0 -c mysql-agent -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login`,
+      `kubectl exec -i main-0 -c agent -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login`,
     ),
     /TRIGGER .?fw_n.*Dump completed/s,
   );
