@@ -70,7 +70,10 @@ async function main(): Promise<number> {
   const { logLevel: level, logFormat: format } = command.config;
   const write = (line: string) => void process.stderr.write(`${line}\n`);
   const log = createLogger({ level, format, write, clock: systemClock });
-  if (command.type === "backupList" || command.type === "backupExtract") {
+  if (
+    command.type === "backupList" || command.type === "backupChanges" ||
+    command.type === "backupExtract"
+  ) {
     return await runOfflineCommand(command, log);
   }
   try {

@@ -305,6 +305,9 @@ spec:
                 path:
                   type: string
                   description: The storage path that the backup Job writes to. For a physical backup, each upload attempt adds a suffix; outcome.location is the one that succeeded.
+                progress:
+                  type: string
+                  description: The running Job's phase, with an estimate for that phase.
                 timeStarted:
                   type: string
                   description: When the backup's first Job was created.

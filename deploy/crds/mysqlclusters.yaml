@@ -662,6 +662,77 @@ spec:
                           nullable: true
                       nullable: true
                   nullable: true
+                jobResources:
+                  type: object
+                  description: "Compute resources of new Jobs. Default: derived from resources.server."
+                  properties:
+                    server:
+                      type: object
+                      description: Resources of a Job's temporary mysqld.
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
+                          message: a resource request is larger than its limit; lower the request or raise the limit
+                          fieldPath: .requests
+                      properties:
+                        requests:
+                          type: object
+                          description: Resource requests, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                        limits:
+                          type: object
+                          description: Resource limits, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                      nullable: true
+                    program:
+                      type: object
+                      description: Resources of a Job's other containers.
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
+                          message: a resource request is larger than its limit; lower the request or raise the limit
+                          fieldPath: .requests
+                      properties:
+                        requests:
+                          type: object
+                          description: Resource requests, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                        limits:
+                          type: object
+                          description: Resource limits, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                      nullable: true
+                  nullable: true
                 imagePullSecrets:
                   type: array
                   description: "Secrets for pulling the images. Default: none."
@@ -1002,8 +1073,8 @@ spec:
                   type: object
                   description: "The data that a new Cluster starts from. The Cluster uses its own system passwords and settings, not those in that data. This field can be changed until the data is restored. It can be removed at any time. A Cluster recreated with the same initFrom reuses its retained volumes. Default: no data."
                   x-kubernetes-validations:
-                    - rule: "[has(self.backup), has(self.location), has(self.clone), has(self.source)].filter(x, x).size() == 1"
-                      message: exactly one data source is required; set one of backup, location, clone and source
+                    - rule: "[has(self.backup), has(self.location), has(self.cluster), has(self.clone), has(self.source)].filter(x, x).size() == 1"
+                      message: exactly one data source is required; set one of backup, location, cluster, clone and source
                   properties:
                     backup:
                       type: object
@@ -1120,7 +1191,7 @@ spec:
                                   pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         path:
                           type: string
-                          description: The backup's path in the storage, as shown in the Backup's status.outcome.location.
+                          description: The Backup's status.outcome.location or, with until, the Cluster's folder, which precedes /backups.
                           maxLength: 512
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         encryptionKeySecret:
@@ -1134,6 +1205,17 @@ spec:
                               description: Name of the object, in the Cluster's namespace.
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    cluster:
+                      type: object
+                      description: "With until: a Cluster in this namespace, from whose archive a backup is chosen."
+                      required:
+                        - name
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the object, in the Cluster's namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     until:
                       type: object
                       description: "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay."
@@ -1338,6 +1420,39 @@ spec:
                       description: Image of Prometheus' mysqld_exporter, or any exporter that reads ~/.my.cnf and serves /metrics on port 9104. A change causes a rolling restart.
                       minLength: 1
                       maxLength: 512
+                    resources:
+                      type: object
+                      description: "Resources of the exporter. A change causes a rolling restart. Default: requests of 10m CPU and 32Mi memory."
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
+                          message: a resource request is larger than its limit; lower the request or raise the limit
+                          fieldPath: .requests
+                      properties:
+                        requests:
+                          type: object
+                          description: Resource requests, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                        limits:
+                          type: object
+                          description: Resource limits, as in a container.
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                            anyOf:
+                              - type: integer
+                              - type: string
+                          nullable: true
+                      nullable: true
                     serviceMonitor:
                       type: boolean
                       description: "Creates a ServiceMonitor for Prometheus Operator. Default: false."

@@ -58,11 +58,13 @@ spec:
               type: object
               description: What to restore, and where. A dump replaces existing tables of the same name.
               x-kubernetes-validations:
+                - rule: has(self.backup) || has(self.until) && !has(self.rename)
+                  message: only a point-in-time recovery can choose its backup; name a Backup, or set until without rename
+                  fieldPath: .backup
                 - rule: self == oldSelf
                   message: a Restore's spec is immutable; revert the change, or create another Restore
               required:
                 - cluster
-                - backup
               properties:
                 cluster:
                   type: object
@@ -77,7 +79,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 backup:
                   type: object
-                  description: The Backup to restore. A dump is loaded while the Cluster runs. A physical backup stops all members and replaces their data.
+                  description: "The Backup to restore. A dump is loaded while the Cluster runs. A physical backup stops all members and replaces their data. Default: the newest one that reaches until."
                   required:
                     - name
                   properties:
@@ -202,6 +204,9 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
+                progress:
+                  type: string
+                  description: The running Job's phase, with an estimate for that phase.
                 timeStarted:
                   type: string
                   description: When the restore started.
@@ -210,6 +215,9 @@ spec:
                   type: string
                   description: When the restore completed.
                   format: date-time
+                location:
+                  type: string
+                  description: "Without spec.backup: the path of the chosen backup."
                 restoredTo:
                   type: object
                   description: The point reached, as read from the restored server.

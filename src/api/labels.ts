@@ -20,6 +20,8 @@ export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 export const ALLOWED_CLIENT_LABEL = "mysql.oracle.com/client-of";
 /** On a Secret, set by the user: lets Users of the named Cluster take their password from it. */
 export const PASSWORD_FOR_LABEL = "mysql.oracle.com/password-for";
+/** On a ServiceAccount or claim, set by the user to "true": see the flag --restrict-job-access. */
+export const BACKUP_ACCESS_LABEL = "mysql.oracle.com/backup-access";
 /** On a Backup: the BackupSchedule that created it. oracle/mysql-operator uses the same label. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
@@ -134,6 +136,10 @@ export const REPLACE_CA_ANNOTATION = "mysql.oracle.com/replace-ca";
 export const ACKNOWLEDGE_DROP_ANNOTATION = "mysql.oracle.com/acknowledge-drop";
 /** On a Database or User with `deletionPolicy: Delete`, until the agent has dropped it in MySQL. */
 export const DROP_FINALIZER = "mysql.oracle.com/drop";
+/** On a Job, set by the operator: the last progress that its Pod has logged. */
+export const JOB_PROGRESS_ANNOTATION = "mysql.oracle.com/progress";
+/** On a Job, set by the operator: why Kubernetes cannot create or start its Pod. */
+export const JOB_OBSTACLE_ANNOTATION = "mysql.oracle.com/obstacle";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 

@@ -130,6 +130,9 @@ export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
 /** The name of the Job that carries out a Restore. */
 export const jobNameForRestore = (restore: Named): string => jobName(restore, "-load");
+/** The Job that chooses the backup for a Restore that names none. */
+export const backupChoiceJobName = (restore: Named): string => jobName(restore, "-choice");
+
 /** The Job that deletes a Backup's data from the storage. */
 export const backupDeletionJobName = (backup: Named): string => jobName(backup, "-removal");
 

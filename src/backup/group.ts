@@ -7,7 +7,7 @@ import { type OpenSession, STATEMENT_TIMEOUT_MS } from "../mysql/dump/session.ts
 import { type Login, openSession, type Session } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import type { GroupMemberRow } from "./create/donor.ts";
-import { SESSION_TIMEOUTS } from "./scratch-server.ts";
+import { KEEP_IDLE_SESSION_SQL, SESSION_TIMEOUTS } from "./scratch-server.ts";
 
 export type GroupConnectionOptions = {
   /** The addresses of the servers that are asked, in order, for the list of group members. */
@@ -74,11 +74,16 @@ export async function assertWritable(
 }
 
 /** @throws SqlError */
-export function openMemberSession(
+export async function openMemberSession(
   { clock, login }: GroupConnectionOptions,
   server: Endpoint,
 ): Promise<Session> {
-  return openSession({ server, login, ...SESSION_TIMEOUTS, clock });
+  const session = await openSession({ server, login, ...SESSION_TIMEOUTS, clock });
+  await session.query(KEEP_IDLE_SESSION_SQL).catch((error: unknown) => {
+    session.close();
+    throw error;
+  });
+  return session;
 }
 
 /** Opens an SQL session to a member, runs the callback and closes the session. @throws SqlError */

@@ -1,12 +1,13 @@
-// Uploads the data directory of a stopped server to the storage, and downloads it again. Two chunks
-// are processed at once, so that one is compressed while the other is sent. The chunk buffers are
-// reused, because leaving them to the garbage collector would double the memory use.
+// Uploads the data directory of a stopped server to the storage, and downloads it again, several
+// chunks at a time. The upload reuses its buffers, because leaving them to the garbage collector
+// would double the memory use.
 
 import { mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, systemClock } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { type Logger, silentLogger } from "../base/log.ts";
+import { runInParallel } from "../base/parallel.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
@@ -22,6 +23,8 @@ export type BackupLocation = {
   /** The backup's folder in the storage. */
   readonly folder: string;
   readonly key?: EncryptionKey | undefined;
+  /** How many chunks are transferred at once. */
+  readonly transfers?: number | undefined;
   /** Receives progress messages. */
   readonly log?: Logger | undefined;
   readonly clock?: Clock | undefined;
@@ -30,7 +33,8 @@ export type BackupLocation = {
 export type UploadedFileIndex = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
 
 const CHUNK_BYTES = 8 << 20;
-const PARALLEL_CHUNKS = 2;
+export const DEFAULT_TRANSFERS = 4;
+const PARALLEL_FILE_OPERATIONS = 16;
 /**
  * Files that are left out of a backup. Some are recreated by the server at startup. The others
  * belong to one server only: its UUID, certificates and logs. A tablespace file is never left out,
@@ -45,13 +49,13 @@ export async function uploadDataDirectory(
   location: BackupLocation,
   signal: AbortSignal,
 ): Promise<UploadedFileIndex> {
-  const { folder, key, store } = location;
+  const { folder, key, store, transfers = DEFAULT_TRANSFERS } = location;
   const content = { chunkBytes: CHUNK_BYTES, ...await listFiles(directory) };
   const layout = computeChunkLayout(content);
   const chunks: Manifest["chunks"] = [];
-  const buffers = Array.from({ length: PARALLEL_CHUNKS }, () => Buffer.allocUnsafe(CHUNK_BYTES));
+  const buffers = Array.from({ length: transfers }, () => Buffer.allocUnsafe(CHUNK_BYTES));
   const count = startByteProgress(location, "uploading the backup", layout.total);
-  await forEachChunk(layout.count, async (number, worker) => {
+  await runInParallel(layout.count, transfers, async (number, worker) => {
     const data = (buffers[worker] as Buffer).subarray(0, layout.lengthOf(number));
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
       const file = await open(join(directory, path));
@@ -75,7 +79,7 @@ export async function downloadDataDirectory(
   location: BackupLocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { folder, key, store } = location;
+  const { folder, key, store, transfers = DEFAULT_TRANSFERS } = location;
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory, { recursive: true });
   const layout = computeChunkLayout(manifest);
@@ -86,7 +90,7 @@ export async function downloadDataDirectory(
     await file.truncate(bytes).finally(() => file.close());
   }
   const count = startByteProgress(location, "downloading the backup", layout.total);
-  await forEachChunk(layout.count, async (number) => {
+  await runInParallel(layout.count, transfers, async (number) => {
     const name = chunkName(number);
     const sealed = await store.get(`${folder}/${name}`, signal);
     if (sealed === undefined) throw new Error(`${folder}/${name} is missing in the storage`);
@@ -132,13 +136,14 @@ async function listFiles(directory: string): Promise<Pick<Manifest, "files" | "f
     entry,
     path: join(entry.parentPath, entry.name).slice(join(directory, "/").length),
   })).filter(({ path }) => !EXCLUDED_FILES.test(path)).sort((a, b) => a.path < b.path ? -1 : 1);
-  const files = found.filter(({ entry }) => entry.isFile()).map(async ({ path }) => ({
-    path,
-    bytes: (await stat(join(directory, path))).size,
-  }));
+  const files = found.filter(({ entry }) => entry.isFile()).map(({ path }) => ({ path, bytes: 0 }));
+  await runInParallel(files.length, PARALLEL_FILE_OPERATIONS, async (index) => {
+    const file = files[index]!;
+    file.bytes = (await stat(join(directory, file.path))).size;
+  });
   return {
     folders: found.filter(({ entry }) => entry.isDirectory()).map(({ path }) => path),
-    files: await Promise.all(files),
+    files,
   };
 }
 
@@ -156,23 +161,4 @@ async function assertFreeSpace(directory: string, bytes: number): Promise<void> 
     `the volume has ${gib(freeBytes)} GiB free, but the backup needs ${gib(bytes)} GiB: ` +
       "request a larger volume in volumeClaimTemplate",
   );
-}
-
-/**
- * Runs `work` for each chunk number, PARALLEL_CHUNKS at a time. After one call has failed, no
- * further call is started.
- */
-async function forEachChunk(
-  count: number,
-  work: (number: number, worker: number) => Promise<void>,
-): Promise<void> {
-  let next = 0;
-  await Promise.all(Array.from({ length: PARALLEL_CHUNKS }, async (_, worker) => {
-    while (next < count) {
-      await work(next++, worker).catch((error: unknown) => {
-        next = count;
-        throw error;
-      });
-    }
-  }));
 }

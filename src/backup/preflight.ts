@@ -11,10 +11,11 @@ import {
 } from "../api/cluster/version.ts";
 import { TerminalError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
+import { runInParallel } from "../base/parallel.ts";
 import { canonicalVariableName } from "../mysql/config/enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "../mysql/config/option-file.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import type { BackupLocation } from "./pack.ts";
+import { type BackupLocation, DEFAULT_TRANSFERS } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
 export type RestoreTargetServer = {
@@ -96,20 +97,21 @@ function parseSize(text: string): number {
 /** Downloads every chunk and checks its hash. @throws if a chunk is missing or damaged */
 export async function verifyBackupChunks(
   manifest: Manifest,
-  { folder, store }: BackupLocation,
+  { folder, store, transfers = DEFAULT_TRANSFERS }: BackupLocation,
   report: (bytes: number) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const { count, total } = computeChunkLayout(manifest);
-  for (let number = 0; number < count; number++) {
+  let done = 0;
+  await runInParallel(count, transfers, async (number) => {
     const key = `${folder}/${chunkName(number)}`;
     const stored = await store.get(key, signal);
     if (stored === undefined) throw new TerminalError(`${key} is missing in the storage`);
     if (sha256(stored) !== manifest.chunks[number]?.sha256) {
       throw new Error(`${key} is damaged: its SHA-256 differs from the manifest's`);
     }
-    report(Math.min(total, (number + 1) * manifest.chunkBytes));
-  }
+    report(Math.min(total, ++done * manifest.chunkBytes));
+  });
 }
 
 /** Returns how many bytes of disk space the directory's content uses. */

@@ -16,6 +16,7 @@ import {
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
 } from "../api/agent/pod-paths.ts";
+import { isClusterFolder } from "../api/backup/log-archive.ts";
 import type { PreviousDataPolicy } from "../api/backup/restore.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
@@ -33,6 +34,7 @@ import {
   manifestObjectKey,
 } from "./manifest.ts";
 import { type BackupLocation, downloadDataDirectory, readFreeBytes } from "./pack.ts";
+import { chooseBackup } from "./point-in-time/choose-backup.ts";
 import {
   describeWhyServerCannotOpenBackup,
   diskUsage,
@@ -48,7 +50,7 @@ import {
 } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
-  /** The backup's folder, as in the Backup's status.location. */
+  /** The backup's folder, or the Cluster's, from which a backup is chosen. */
   readonly path: string;
   /**
    * The recovery target that `backup replay` will use after the download, or "" if there is none.
@@ -94,11 +96,12 @@ const remove = (path: string): Promise<void> => rm(path, { recursive: true, forc
 
 /** Downloads the backup, unless an earlier attempt has completed the same restore. */
 export async function restoreBackup(options: RestoreOptions, signal: AbortSignal): Promise<void> {
-  const { beside = "", clock, log, path: folder, target, until, volumeDirectory: volume } = options;
+  const { beside = "", clock, log, path, target, transfers, until, volumeDirectory: volume } =
+    options;
   const hasData = await exists(dataDirectoryOn(volume));
   const mayDelete = beside !== "" && options.previousData === "Delete";
   if (mayDelete && !hasData) await options.reportDeletion?.();
-  const request = { folder, until, beside };
+  const request = { folder: path, until, beside };
   const isRepeated = sameJson(await readLastRestoreRequest(volume), request);
   if (beside === "" && hasData) {
     if (isRepeated) return log.info("the backup is already restored and in use");
@@ -108,7 +111,9 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     return log.info("the backup is already restored");
   }
 
-  const { key, manifest } = await fetchManifest(options, signal);
+  const folder = isClusterFolder(path) ? await chooseBackup(options, signal) : path;
+  const chosen = { ...options, path: folder };
+  const { key, manifest } = await fetchManifest(chosen, signal);
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
   const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
@@ -126,9 +131,10 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     key,
     clock,
     log,
+    transfers,
   };
   try {
-    if (mayDelete && hasData) await deletePreviousDataIfNeeded(options, manifest, location, signal);
+    if (mayDelete && hasData) await deletePreviousDataIfNeeded(chosen, manifest, location, signal);
     await downloadDataDirectory(unpacking, manifest, location, signal);
   } finally {
     await location.store.close();
@@ -160,10 +166,11 @@ async function fetchManifest(
       `there is no backup at ${path}: set the path to the folder that contains manifest.json`,
     );
   }
-  const key =
-    findManifestEncryptionKey(data, await readEncryptionKeysFromSecret(encryptionDirectory)) ??
-      current;
-  const manifest = await decodeManifest(data, key).catch((cause: unknown) => {
+  const key = findManifestEncryptionKey(
+    data,
+    await readEncryptionKeysFromSecret(encryptionDirectory),
+  );
+  const manifest = await decodeManifest(data, key ?? current).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
   return { key, manifest };
@@ -181,11 +188,14 @@ async function deletePreviousDataIfNeeded(
 ): Promise<void> {
   const { clock, freeSpace = readFreeBytes, log, until, volumeDirectory: volume } = options;
   const data = dataDirectoryOn(volume);
-  const { logBytes } = until === "" ? { logBytes: 0 } : await checkRecoveryTarget(options, signal);
+  const { batchBytes, logBytes } = until === ""
+    ? { batchBytes: 0, logBytes: 0 }
+    : await checkRecoveryTarget(options, signal);
   const { total } = computeChunkLayout(manifest);
-  const needed = total + logBytes + SERVER_OVERHEAD_BYTES;
+  const needed = total + batchBytes + SERVER_OVERHEAD_BYTES;
   const free = await freeSpace(volume);
-  if (free > needed) return;
+  // The data can grow by about the size of the logs.
+  if (free > total + logBytes + SERVER_OVERHEAD_BYTES) return;
   const available = free + await diskUsage(data);
   if (available <= needed) {
     const gib = (bytes: number): string => (bytes / 2 ** 30).toFixed(2);
@@ -193,7 +203,7 @@ async function deletePreviousDataIfNeeded(
       `even without its previous data, the volume would have only ${
         gib(available)
       } GiB free, but ` +
-        `the restore needs ${gib(needed)} GiB, of which ${gib(logBytes)} GiB are binary logs: ` +
+        `the restore needs ${gib(needed)} GiB, of which ${gib(batchBytes)} GiB are binary logs: ` +
         "request a larger volume in volumeClaimTemplate",
     );
   }

@@ -26,6 +26,8 @@ export type TemporaryServer = {
  */
 const START_STOP_TIMEOUT_MS = 3_600_000;
 const POLL_INTERVAL_MS = 1_000;
+/** A Job's session is idle while the Job waits for the storage or for another server. */
+export const KEEP_IDLE_SESSION_SQL = "SET SESSION wait_timeout = 172800";
 export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };
 
 /** Waits until the server accepts a session. @throws if it exits or rejects the login */
@@ -38,7 +40,7 @@ export async function waitForTemporaryServer(
     try {
       const session = await openSession({ server, login, ...SESSION_TIMEOUTS, clock });
       // A server that is about to restart may still accept a login, so test the session.
-      await session.query("DO 0");
+      await session.query(KEEP_IDLE_SESSION_SQL);
       return session;
     } catch (error) {
       if (clock.monotonic() > deadline || sqlErrno(error) === ACCESS_DENIED) throw error;

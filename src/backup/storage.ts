@@ -23,6 +23,8 @@ export type StorageOptions = {
   readonly backupsDirectory: string;
   /** The mount path of the Secret with the encryption key. */
   readonly encryptionDirectory: string;
+  /** How many chunks of a backup are transferred at once. */
+  readonly transfers?: number | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
   /** The logger that receives a warning whenever a storage request is retried. */

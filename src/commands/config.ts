@@ -11,6 +11,8 @@ import { agentFlagDefinitions } from "./agent/flags.ts";
 import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./job-flags.ts";
 import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
 import {
+  type BackupChangesConfig,
+  backupChangesFlagDefinitions,
   type BackupExtractConfig,
   backupExtractFlagDefinitions,
   type BackupListConfig,
@@ -45,6 +47,7 @@ export type VerifyCommandConfig = FlagValues<typeof verifyFlagDefinitions>;
 /** The commands that a user runs outside Kubernetes. */
 export type OfflineBackupCommand =
   | { readonly type: "backupList"; readonly config: BackupListConfig }
+  | { readonly type: "backupChanges"; readonly config: BackupChangesConfig }
   | { readonly type: "backupExtract"; readonly config: BackupExtractConfig };
 
 /** A parsed command line. */
@@ -53,7 +56,16 @@ export type ParsedCommand =
   | { readonly type: "agentInit" | "agentRun"; readonly config: AgentConfig }
   | {
     readonly type: "backup";
-    readonly verb: "check" | "create" | "restore" | "replay" | "remove" | "dump" | "load";
+    readonly verb:
+      | "check"
+      | "choose"
+      | "search"
+      | "create"
+      | "restore"
+      | "replay"
+      | "remove"
+      | "dump"
+      | "load";
     readonly config: BackupCommandConfig;
   }
   | { readonly type: "copy"; readonly config: CopyCommandConfig }
@@ -77,6 +89,7 @@ export const USAGE_TEXT = `Usage:
   agent run [flags]    manage one instance
   backup list          show the backups and recovery windows in a bucket or folder
   backup extract       turn a backup into a data directory and binary logs
+  backup changes       list the archived statements that dropped or changed data
   backup check         check access to a backup storage
   backup create        take a physical backup of a member and upload it
   backup restore       download a backup to a volume
@@ -182,10 +195,14 @@ function agentCommand({ env }: CommandLine, given: readonly string[]): ParsedCom
 
 function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCommand {
   const [verb, ...args] = given;
-  if (verb === "list" || verb === "extract") return offlineCommand(verb, { args, env });
+  if (verb === "list" || verb === "changes" || verb === "extract") {
+    return offlineCommand(verb, { args, env });
+  }
   if (verb === "copy") return copyCommand({ args, env });
   const verbs = {
     check: "check",
+    choose: "choose",
+    search: "search",
     create: "create",
     restore: "restore",
     replay: "replay",
@@ -197,7 +214,7 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCo
     verbs,
     flags: backupFlags,
     given,
-    others: ["list", "extract", "copy"],
+    others: ["list", "extract", "changes", "copy"],
   });
   if ("text" in parsed) return parsed;
   const config = withVerbosity(readFlags(backupFlagDefinitions, { args: parsed.args, env }));
@@ -221,12 +238,16 @@ function verifyCommand(sources: Pick<CommandLine, "args" | "env">): ParsedComman
 }
 
 function offlineCommand(
-  verb: "list" | "extract",
+  verb: "list" | "extract" | "changes",
   sources: Pick<CommandLine, "args" | "env">,
 ): ParsedCommand {
   if (wantsHelp(sources.args)) {
     const flags = Object.values(
-      verb === "list" ? backupListFlagDefinitions : backupExtractFlagDefinitions,
+      {
+        list: backupListFlagDefinitions,
+        extract: backupExtractFlagDefinitions,
+        changes: backupChangesFlagDefinitions,
+      }[verb],
     );
     return { type: "print", text: `backup ${verb} [flags]\n${renderFlagHelp(flags)}` };
   }
@@ -236,6 +257,8 @@ function offlineCommand(
   }
   const command: OfflineBackupCommand = verb === "list"
     ? { type: "backupList", config: readFlags(backupListFlagDefinitions, sources) }
+    : verb === "changes"
+    ? { type: "backupChanges", config: readFlags(backupChangesFlagDefinitions, sources) }
     : { type: "backupExtract", config: readFlags(backupExtractFlagDefinitions, sources) };
   validateStorageFlags(command.config);
   return command;

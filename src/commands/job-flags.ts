@@ -4,11 +4,12 @@
 import { z } from "zod";
 import { agentFlagDefinitions } from "./agent/flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
-import { UNFIT_MEMBERS_VARIABLE } from "../api/backup/backup.ts";
+import { TRANSFERS_VARIABLE, UNFIT_MEMBERS_VARIABLE } from "../api/backup/backup.ts";
 import { copyRequestSchema } from "../api/backup/initial-copy.ts";
 import { databaseRenamesSchema } from "../api/backup/restore.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { verificationRequestSchema } from "../api/cluster/verification.ts";
+import { searchFlagDefinitions } from "./backup/offline-flags.ts";
 import { anyStringSchema, definePathFlag, enumFlagSchema, nonEmptyStringSchema } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
@@ -180,6 +181,15 @@ export const backupFlagDefinitions = {
       "its tables (Check).",
     schema: enumFlagSchema(["Start", "Check"]),
   },
+  transfers: {
+    name: "transfers",
+    type: "number",
+    env: TRANSFERS_VARIABLE,
+    default: "4",
+    description: "How many chunks of a backup are transferred at once.",
+    schema: json(z.int().min(1).max(32), "a number from 1 to 32"),
+  },
+  ...searchFlagDefinitions,
   keysDirectory: definePathFlag(
     "keys-directory",
     at.storageKeys,

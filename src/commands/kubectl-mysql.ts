@@ -3,6 +3,7 @@
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { DumpError } from "../mysql/dump/error.ts";
+import type { SearchJobs } from "../plugin/changes.ts";
 import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
 
@@ -29,6 +30,10 @@ const PLUGIN_FLAGS = {
   "allow-inexact": { type: "boolean" },
   definer: text,
   load: text,
+  since: text,
+  match: text,
+  into: text,
+  "in-place": { type: "boolean" },
 } as const;
 
 const usage = (): string =>
@@ -36,6 +41,12 @@ const usage = (): string =>
     `  ${`${words} ${names}`.padEnd(28)}${summary}` +
     (flags ? `\n${" ".repeat(30)}--${flags.join(", --")}` : "")
   ).join("\n");
+
+async function loadJobs(): Promise<SearchJobs> {
+  const { renderSearchJob } = await import("../controllers/jobs/search-job.ts");
+  const { jobOutcome } = await import("../controllers/jobs/storage-job.ts");
+  return { render: renderSearchJob, outcomeOf: (job, pods) => jobOutcome(job, pods, "search") };
+}
 
 async function main(args: string[]): Promise<number> {
   const { positionals, values } = parseArgs({
@@ -61,7 +72,7 @@ async function main(args: string[]): Promise<number> {
   }
   const flags = (Object.keys(KUBECTL_FLAGS) as (keyof typeof KUBECTL_FLAGS)[])
     .flatMap((name) => values[name] === undefined ? [] : [`--${name}=${values[name]}`]);
-  const outcome = await command.run(new Kubectl(flags), names, values);
+  const outcome = await command.run(new Kubectl(flags), names, { ...values, loadJobs });
   (outcome.code && !outcome.isResult ? process.stderr : process.stdout).write(outcome.text);
   return outcome.code ?? 0;
 }

@@ -15,6 +15,7 @@ export type ControllerOptions = {
   readonly log: Logger;
   readonly metrics: MetricRegistry;
   readonly workers: number;
+  readonly restrictsJobAccess?: boolean;
   /** The caches of all watched kinds. */
   readonly stores: Stores;
   readonly availability: Pick<BackupCrdDetector, "isDisabled" | "onChange">;

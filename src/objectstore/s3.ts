@@ -94,7 +94,7 @@ export class S3Store implements ObjectStore {
     this.#address = { bucket, endpoint: url, forcePathStyle };
     this.#agent = new Agent({
       allowH2: false,
-      connections: 8,
+      connections: 32,
       connect: { timeout: 10_000, ...(ca !== undefined && { ca }) },
       // Disable undici's timeouts, because sendHttpRequest() enforces its own.
       headersTimeout: 0,

@@ -10,14 +10,16 @@ import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import { systemClock } from "../base/clock.ts";
 import type { KubeObject } from "../kube/object.ts";
+import { listChanges, type SearchFlags } from "./changes.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus, renderRecoveryPlan } from "./status-text.ts";
 import { renderTop, TOP_SQL } from "./top.ts";
 import type { TransferFlags } from "./transfer/commands.ts";
+import { planUndo, type UndoFlags } from "./undo.ts";
 import { verifyCluster } from "./verify.ts";
 
-export type PluginCommandOptions = TransferFlags & {
+export type PluginCommandOptions = TransferFlags & SearchFlags & UndoFlags & {
   readonly replica?: boolean | undefined;
   readonly follow?: boolean | undefined;
   readonly schedule?: string | undefined;
@@ -92,6 +94,23 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
     names: "CLUSTER",
     summary: "create a Backup from a BackupSchedule; --schedule NAME selects the schedule",
     run: backUp,
+  },
+  "changes": {
+    names: "CLUSTER",
+    summary: "list the archived statements that dropped, deleted or overwrote data",
+    flags: ["since TIME|AGE", "match TEXT"],
+    run: async (kubectl, [name = ""], flags) => ({
+      text: await listChanges(kubectl, getCluster(kubectl, name), flags),
+    }),
+  },
+  "undo": {
+    names: "CLUSTER GTID",
+    summary: "restore to just before that change, or to a time, into a new Cluster",
+    flags: ["into NAME", "in-place"],
+    run(kubectl, [name = "", target = ""], flags) {
+      const { object, steps } = planUndo(getCluster(kubectl, name), target, flags);
+      return { text: kubectl.run(["create", "--filename=-"], JSON.stringify(object)) + steps };
+    },
   },
   "logs": {
     names: "POD",

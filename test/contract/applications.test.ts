@@ -226,7 +226,7 @@ await t.test("init SQL runs once, with the account's own privileges", async (t) 
   t.match(await run(), [/^ReferenceMissing/]);
   t.match(await run("DO 1;\nSELEKT secret;"), [/failed in line 2: syntax error\. Earlier/]);
   const create =
-    "CREATE TABLE IF NOT EXISTS t (id SERIAL, s TEXT);\nINSERT t (s) VALUES ('ü;?');\n";
+    "CREATE TABLE IF NOT EXISTS t (id SERIAL KEY, s TEXT);\nINSERT t (s) VALUES ('ü;?');\n";
   t.match(await run(`${create}CREATE DATABASE other;`), [
     /^InitSqlFailed: .*line 3: Access denied/,
   ]);

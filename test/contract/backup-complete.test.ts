@@ -29,7 +29,7 @@ t.test("a Backup is complete or fails", async (t) => {
   await stage.shell(4101, "dba", "create-cluster", "c1");
   await primary.query("CREATE DATABASE shop");
 
-  const backUp = (scratch: Mysqld) => {
+  const backUp = (scratch: Mysqld, more: Partial<CreateBackupOptions> = {}, until = signal) => {
     const options: CreateBackupOptions = {
       storage: { persistentVolumeClaim: { claimName: "backups" } },
       ...{
@@ -44,7 +44,7 @@ t.test("a Backup is complete or fails", async (t) => {
       members: [{ host: primary.host, port: primary.port }],
       dataDirectory: `${scratch.directory}/data`,
     };
-    return createBackup(options, signal);
+    return createBackup({ ...options, ...more }, until);
   };
   const scratch = await startMysqld({ port: 13_890, serverId: 99, options: SCRATCH });
   t.teardown(() => scratch.destroy());
@@ -113,7 +113,7 @@ t.test("a Backup is complete or fails", async (t) => {
   );
 
   // The next test shows that the temporary server can clone after such a refusal.
-  await t.test("a backup passes over a member that serves another clone", async (t) => {
+  await t.test("a backup waits while its only member serves another clone", async (t) => {
     // CLONE throttles only after its first 100 ms, in which a small copy can finish.
     await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
     const other = await startMysqld({ port: 13_892, serverId: 97, options: SCRATCH });
@@ -124,8 +124,10 @@ t.test("a Backup is complete or fails", async (t) => {
       const rows = await other.query("SELECT 1 FROM performance_schema.clone_progress WHERE DATA");
       return rows.length > 0 || "no data yet";
     });
-    await t.rejects(backUp(scratch), {
-      message: /^no member can be copied: 127 is being cloned by a member or another backup/,
+    const stop = new AbortController();
+    const info = (text: string) => void (text.startsWith("waiting") && stop.abort(new Error(text)));
+    await t.rejects(backUp(scratch, { log: { ...log, info } }, stop.signal), {
+      message: /^waiting for a member that serves no other clone/,
     });
     await other.query("SET GLOBAL clone_max_data_bandwidth = 0");
     await cloned;

@@ -97,6 +97,8 @@ export const backupStatusSchema = z.object({
       "attempt adds a suffix; outcome.location is the one that succeeded.",
   )
     .optional(),
+  progress: z.string().describe("The running Job's phase, with an estimate for that phase.")
+    .optional(),
   timeStarted: timestampSchema("When the backup's first Job was created.").optional(),
   timeCompleted: timestampSchema("When the backup completed.").optional(),
   instance: z.string().describe("The Pod that was backed up.").optional(),
@@ -118,6 +120,9 @@ export const backupStatusSchema = z.object({
  * argument, because an older image would reject an unknown flag.
  */
 export const UNFIT_MEMBERS_VARIABLE = "MYSQL_UNFIT_MEMBERS";
+
+/** The variable that says how many chunks a Job transfers at once. */
+export const TRANSFERS_VARIABLE = "MYSQL_TRANSFERS";
 
 /** The result of a backup Job, passed to the operator as the container's termination message. */
 const resultSchema = z.object({

@@ -37,6 +37,10 @@ export function clusterStorageRoot(
   return `${prefix}${cluster.namespace}.${cluster.name}.${cluster.uid?.slice(0, 8)}`;
 }
 
+/** True for a result of clusterStorageRoot(). The name of a backup's folder has no dots. */
+export const isClusterFolder = (path: string): boolean =>
+  /(^|\/)[a-z\d-]+\.[a-z\d-]+\.[\da-f]{8}$/.test(path);
+
 /** The fields of Cluster.status from which transactionHistoryId() is computed. */
 export type TransactionHistoryIdInputs = {
   readonly bootstrap?:
@@ -62,7 +66,8 @@ export function transactionHistoryId(
  * the form FOLDER/backups/NAME. Only the last "/backups/NAME" is removed, because FOLDER itself may
  * contain "backups".
  */
-export const storageRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
+export const storageRootOfBackup = (path: string): string =>
+  isClusterFolder(path) ? path : path.replace(/\/backups\/[^/]*$/, "");
 
 export const binlogArchiveFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 

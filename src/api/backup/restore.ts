@@ -51,8 +51,8 @@ export const restoreSpecSchema = withValidationRules(
     cluster: localObjectReferenceSchema("The Cluster to restore into."),
     backup: localObjectReferenceSchema(
       "The Backup to restore. A dump is loaded while the Cluster runs. A physical backup " +
-        "stops all members and replaces their data.",
-    ),
+        "stops all members and replaces their data. Default: the newest one that reaches until.",
+    ).optional(),
     until: recoveryTargetSchema.optional(),
     rename: databaseRenamesSchema.meta({
       description: "New names for all databases of a dump. Default: their own.",
@@ -67,7 +67,14 @@ export const restoreSpecSchema = withValidationRules(
       "Set by oracle/mysql-operator when it starts a Restore, which is then refused.",
     ).optional(),
   }),
-  [],
+  [{
+    cel: "has(self.backup) || has(self.until) && !has(self.rename)",
+    check: ({ backup, rename, until }) =>
+      backup !== undefined || until !== undefined && rename === undefined,
+    at: "backup",
+    message: "only a point-in-time recovery can choose its backup",
+    remedy: "name a Backup, or set until without rename",
+  }],
   [immutabilityRule(
     "a Restore's spec is immutable",
     "revert the change, or create another Restore",
@@ -77,8 +84,11 @@ export const restoreSpecSchema = withValidationRules(
 export const restoreStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(RESTORE_CONDITION_TYPES),
+  progress: z.string().describe("The running Job's phase, with an estimate for that phase.")
+    .optional(),
   timeStarted: timestampSchema("When the restore started.").optional(),
   timeCompleted: timestampSchema("When the restore completed.").optional(),
+  location: z.string().describe("Without spec.backup: the path of the chosen backup.").optional(),
   restoredTo: recoveryPointSchema.optional(),
 }).describe("Observed state. Read-only.");
 

@@ -29,13 +29,16 @@ export const initFromSchema = withValidationRules(
     location: z.object({
       storageProvider: storageProviderSchema,
       path: storagePathSchema(
-        "The backup's path in the storage, as shown in the Backup's status.outcome.location.",
+        "The Backup's status.outcome.location or, with until, the Cluster's folder, which precedes /backups.",
       ),
       encryptionKeySecret: localObjectReferenceSchema(
         'Secret whose entry "key" decrypts the backup. Default: not encrypted.',
       ).optional(),
     }).describe("Selects a backup by its storage path, so that no Backup object is needed.")
       .optional(),
+    cluster: localObjectReferenceSchema(
+      "With until: a Cluster in this namespace, from whose archive a backup is chosen.",
+    ).optional(),
     until: recoveryTargetSchema.optional(),
     clone: localObjectReferenceSchema(
       "A running Cluster to copy, in this namespace and of the same MySQL series.",
@@ -43,12 +46,13 @@ export const initFromSchema = withValidationRules(
     source: initFromSourceSchema.optional(),
   }),
   [{
-    cel: "[has(self.backup), has(self.location), has(self.clone), has(self.source)]" +
+    cel:
+      "[has(self.backup), has(self.location), has(self.cluster), has(self.clone), has(self.source)]" +
       ".filter(x, x).size() == 1",
-    check: ({ backup, location, clone, source }) =>
-      [backup, location, clone, source].filter((one) => one !== undefined).length === 1,
+    check: ({ backup, location, cluster, clone, source }) =>
+      [backup, location, cluster, clone, source].filter((one) => one !== undefined).length === 1,
     message: "exactly one data source is required",
-    remedy: "set one of backup, location, clone and source",
+    remedy: "set one of backup, location, cluster, clone and source",
   }],
 ).describe(
   "The data that a new Cluster starts from. The Cluster uses its own system passwords and " +

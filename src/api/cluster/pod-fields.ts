@@ -127,7 +127,7 @@ const requestsWithinLimits: ValidationRule<Resources> = {
   remedy: "lower the request or raise the limit",
 };
 
-const containerResources = (description: string) =>
+export const containerResources = (description: string) =>
   withValidationRules(
     z.object({
       requests: amounts("Resource requests, as in a container.").optional(),
@@ -149,6 +149,11 @@ export const resourcesSchema = z.object({
   "Compute resources by container. Changes are applied in place, or by a rolling restart if " +
     "Kubernetes refuses that.",
 );
+
+export const jobResourcesSchema = z.object({
+  server: containerResources("Resources of a Job's temporary mysqld.").optional(),
+  program: containerResources("Resources of a Job's other containers.").optional(),
+}).describe("Compute resources of new Jobs. Default: derived from resources.server.");
 
 export const securityContextSchema = z.looseObject({
   runAsUser: z.int().min(1).describe("User id of all processes, never 0. Default: 27.").optional(),

@@ -62,6 +62,9 @@ const metricsSchema = z.object({
     "Image of Prometheus' mysqld_exporter, or any exporter that reads ~/.my.cnf and serves " +
       "/metrics on port 9104. A change causes a rolling restart.",
   ),
+  resources: pod.containerResources(
+    "Resources of the exporter. A change causes a rolling restart. Default: requests of 10m CPU and 32Mi memory.",
+  ).optional(),
   serviceMonitor: z.boolean().describe(
     "Creates a ServiceMonitor for Prometheus Operator. Default: false.",
   ).default(false),
@@ -134,6 +137,7 @@ const fields = {
   securityContext: pod.securityContextSchema.optional(),
   tolerations: pod.tolerationsSchema.optional(),
   resources: pod.resourcesSchema.optional(),
+  jobResources: pod.jobResourcesSchema.optional(),
 
   imagePullSecrets: pod.pullSecretsSchema("Secrets for pulling the images. Default: none.")
     .optional(),

@@ -5,15 +5,14 @@
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { createProgressLogger } from "../../base/progress.ts";
 import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { cloneInstance, isDonorBusy } from "../../mysql/replication/clone.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
-import { quoteIdentifier } from "../../mysql/quote.ts";
 import type { Login, Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { readSystemZoneRules, type ZoneRules } from "../../mysql/time-zones.ts";
 import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
+import { checkTables } from "./check-tables.ts";
 import { type CloneProgressOptions, logCloneProgress } from "./clone-progress.ts";
 import {
   readScheduledEventVersions,
@@ -58,13 +57,13 @@ export type CloneResult = {
   readonly files: readonly string[];
 };
 
-const CHECK_TIMEOUT_MS = 86_400_000;
 /**
  * How long the donor may be unreachable before the clone fails. Without this timeout, the recipient
  * would retry for five minutes and then restart the clone.
  */
 const DONOR_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 5_000;
+const BUSY_RETRY_MS = 30_000;
 const ELECTION_TIMEOUT_MS = 120_000;
 const CLONE_STATUS_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
@@ -79,7 +78,15 @@ export async function cloneMember(
   const { clock, log, login } = options;
   let session = await waitForTemporaryServer(options, signal);
   const [{ version = "" } = {}] = await session.query(SERVER_INFO_SQL);
-  const caughtUp = await findCaughtUpDonor(options, String(version));
+  const caughtUp = await findCaughtUpDonor(options, String(version)).catch((error: unknown) => {
+    session.close();
+    if (!options.busyMembers?.length) throw error;
+  });
+  if (caughtUp === undefined) {
+    log.info("waiting for a member that serves no other clone");
+    await clock.sleep(BUSY_RETRY_MS, signal);
+    return await cloneMember({ ...options, busyMembers: [] }, signal);
+  }
   const { donor, primary } = caughtUp;
   const completeUntil = formatTime(caughtUp.completeUntil);
   await assertCopyable(options, session, { donor, primary });
@@ -104,7 +111,7 @@ export async function cloneMember(
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await listInnodbFiles(session));
-  if (options.checkTables) await checkTables(session, options);
+  if (options.checkTables) await checkTables(session, options, signal);
   const [identity] = await session.query(SERVER_INFO_SQL);
   await stopTemporaryServer(session, options, signal);
   return {
@@ -240,38 +247,4 @@ async function watchDonor(
     }
     await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // an abort means that the clone ended
   }
-}
-
-const USER_TABLES_SQL =
-  `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, DATA_LENGTH + INDEX_LENGTH bytes
-  FROM information_schema.TABLES
-  WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE = 'InnoDB'
-    AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`;
-
-async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
-  const tables = await session.query(USER_TABLES_SQL, [], CHECK_TIMEOUT_MS);
-  const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
-  const report = createProgressLogger({
-    clock,
-    log,
-    activity: "checking tables",
-    unit: "bytes",
-    total,
-  });
-  let done = 0;
-  for (const { schema, name, bytes } of tables) {
-    const table = quoteIdentifier(schema, name);
-    const rows = await session.query(`CHECK TABLE ${table}`, [], CHECK_TIMEOUT_MS);
-    const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
-      type === "error" || type === "status" && text !== "OK"
-    );
-    if (failure !== undefined) {
-      throw new Error(
-        `the copy is damaged, and the donor may be too: CHECK TABLE ${table} reports ${failure.Msg_text}`,
-      );
-    }
-    done += Number(bytes);
-    report(done);
-  }
-  log.info("tables checked", { tables: tables.length });
 }

@@ -122,13 +122,14 @@ async function copyAndStore(
   await writeStartMarker(store, options, signal);
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
-  const { clock, log } = options;
+  const { clock, log, transfers } = options;
   const packed = await uploadDataDirectory(options.dataDirectory, {
     store,
     folder,
     key,
     clock,
     log,
+    transfers,
   }, signal);
   assertAllFilesInBackup(copy.files, packed.files);
   const manifest: Manifest = {

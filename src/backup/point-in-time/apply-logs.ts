@@ -9,7 +9,7 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet, formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
-import type { DownloadedLogs } from "./download-logs.ts";
+import type { LogBatch } from "./download-logs.ts";
 
 const CHANNEL = "restore";
 const POLL_INTERVAL_MS = 250;
@@ -41,16 +41,21 @@ type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; rea
 /** Returns when the server has executed the target GTID set. @throws with the applier's error */
 export async function applyBinaryLogs(
   session: Session,
-  { count, skipped, target }: DownloadedLogs,
+  { count, skipped, target }: LogBatch,
   options: ApplyOptions,
   signal: AbortSignal,
 ): Promise<void> {
   if (count === 0) return;
   const files = Array.from({ length: count }, (_, index) => `./${relayLogName(index + 1)}\n`);
   await writeFile(`${options.dataDirectory}/relay-bin-${CHANNEL}.index`, files.join(""));
-  for (const statement of renderReplayStart(skipped)) await session.query(statement);
+  const executed = new GtidSet(await readExecutedGtids(session));
+  for (const statement of renderReplayStart(skipped.filter((gtid) => !executed.has(gtid)))) {
+    await session.query(statement);
+  }
   await waitForTarget(session, target, options, signal);
   await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_APPLIER_TIMEOUT_MS);
+  // This deletes the logs.
+  await session.query(`RESET REPLICA ALL FOR CHANNEL '${CHANNEL}'`);
 }
 
 /**
@@ -79,7 +84,7 @@ async function waitForTarget(
   const report = createProgressLogger({
     clock,
     log,
-    activity: "replaying",
+    activity: "replaying the last logs",
     unit: "transactions",
     total,
   });

@@ -42,13 +42,19 @@ export type LogDownloadOptions = {
    * given, the logs are read but not saved.
    */
   readonly fileOf?: (number: number) => string;
+  /** Applies and deletes the saved logs whenever they reach `bytes`. Their numbers then start at 1. */
+  readonly batches?: { readonly bytes: number; readonly apply: (batch: LogBatch) => Promise<void> };
   readonly clock: Clock;
   readonly log: Logger;
 };
 
+export type LogBatch = Pick<DownloadedLogs, "count" | "skipped" | "target" | "usesSystemZone">;
+
 export type DownloadedLogs = PointInTimeRecoveryPlan & {
+  /** The saved logs that no batch has applied. */
   readonly count: number;
   readonly bytes: number;
+  readonly largestBytes: number;
   /** What the recovery cannot verify. */
   readonly warning?: string;
 };
@@ -75,7 +81,7 @@ export async function downloadArchivedLogs(
   options: LogDownloadOptions,
   signal: AbortSignal,
 ): Promise<DownloadedLogs> {
-  const { backup, clock, fileOf, log: logger, root, store, until } = options;
+  const { backup, batches, clock, fileOf, log: logger, root, store, until } = options;
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
   const isLatest = "time" in until && until.time === Infinity;
   const sameNameEpochs = isLatest ? await readArchivesOfSameNameClusters(store, root, signal) : [];
@@ -85,7 +91,7 @@ export async function downloadArchivedLogs(
   const report = createProgressLogger({
     clock,
     log: logger,
-    activity: "reading archived binary logs",
+    activity: batches ? "replaying archived binary logs" : "reading archived binary logs",
     unit: "bytes",
     total: chain.unread.reduce(
       (sum, { end, folder }) => sum + (end?.bytes ?? checkedBytes.get(archivedLogId(folder)) ?? 0),
@@ -94,9 +100,13 @@ export async function downloadArchivedLogs(
   });
   let downloaded = 0;
   let count = 0;
-  let bytes = 0;
+  let [bytes, appliedBytes, largestBytes] = [0, 0, 0];
   for (let next = chain.next(); next !== undefined; next = chain.next()) {
     const { content, log } = next;
+    if (batches !== undefined && count > 0 && bytes - appliedBytes >= batches.bytes) {
+      await batches.apply({ ...chain.soFar, count });
+      [count, appliedBytes] = [0, bytes];
+    }
     const path = fileOf?.(count + 1);
     const file = path === undefined ? undefined : await open(path, "w", 0o640);
     let needed: number;
@@ -114,10 +124,11 @@ export async function downloadArchivedLogs(
       await file?.close();
     }
     bytes += needed;
+    largestBytes = Math.max(largestBytes, needed);
     if (needed > 0) count++;
     else if (path !== undefined) await rm(path);
   }
-  const logs = { ...chain.finish(), count, bytes };
+  const logs = { ...chain.finish(), count, bytes, largestBytes };
   const warning = [
     ...backup.donorChecked ? [] : [UNCHECKED_DONOR_WARNING],
     ...logs.usesSystemZone && backup.systemZone === undefined ? [UNKNOWN_ZONE_WARNING] : [],
@@ -134,9 +145,9 @@ type LoadedChunk = BinlogChunk & { key: string; data?: Buffer; problem?: string 
  * yielded only once. Stops at the first missing or damaged chunk, and stores the reason in
  * `content.damage`.
  */
-async function* readChunks(
+export async function* readChunks(
   log: ArchivedLog,
-  content: BinaryLogTransactionCollector,
+  content: Pick<BinaryLogTransactionCollector, "damage" | "readBytes">,
   { keys, store }: Pick<LogDownloadOptions, "keys" | "store">,
   signal: AbortSignal,
 ): AsyncGenerator<{ data: Buffer; key: string }> {

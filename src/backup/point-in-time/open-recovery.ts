@@ -34,6 +34,8 @@ export type RecoveryTargetOptions = StorageOptions & {
   readonly log: Logger;
 };
 
+/** A replay applies and deletes its logs once they reach this size. The last one may exceed it. */
+export const MAX_BATCH_BYTES = 64 << 20;
 const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 
 /**
@@ -44,8 +46,9 @@ const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 export async function checkRecoveryTarget(
   options: RecoveryTargetOptions,
   signal: AbortSignal,
-): Promise<{ logBytes: number }> {
-  return { logBytes: (await prepareRecovery(options, signal)).bytes };
+): Promise<{ logBytes: number; batchBytes: number }> {
+  const { bytes, largestBytes } = await prepareRecovery(options, signal);
+  return { logBytes: bytes, batchBytes: Math.min(bytes, MAX_BATCH_BYTES + largestBytes) };
 }
 
 /**
@@ -54,7 +57,9 @@ export async function checkRecoveryTarget(
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
 export async function prepareRecovery(
-  options: RecoveryTargetOptions & Pick<LogDownloadOptions, "fileOf">,
+  options: RecoveryTargetOptions & Pick<LogDownloadOptions, "batches" | "fileOf"> & {
+    readonly onManifest?: (backup: Manifest) => Promise<void>;
+  },
   signal: AbortSignal,
 ): Promise<DownloadedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
@@ -68,10 +73,11 @@ export async function prepareRecovery(
       data,
       findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
     );
+    await options.onManifest?.(backup);
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
       const time = Date.parse(backupRecoveryPointTime(backup));
-      const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0 };
+      const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0, largestBytes: 0 };
       return { backup, target, time, ...noLogs, ...deriveLongCopyWarning(backup) };
     }
     const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];

@@ -107,8 +107,15 @@ export class PointInTimeRecoveryPlanner {
     const backupTime = Date.parse(backupRecoveryPointTime(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
     return {
-      target: this.#chain.recovered,
+      ...this.soFar,
       time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
+    };
+  }
+
+  /** The plan for the logs that were added. */
+  get soFar(): Omit<PointInTimeRecoveryPlan, "time"> {
+    return {
+      target: this.#chain.recovered,
       skipped: this.#contents.flatMap(({ skipped }) => skipped),
       eventChanges: this.#contents.flatMap(({ eventChanges }) => eventChanges),
       ...this.#contents.some((one) => one.usesSystemZone) && { usesSystemZone: true },

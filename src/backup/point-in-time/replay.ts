@@ -7,8 +7,10 @@ import {
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
 } from "../../api/agent/pod-paths.ts";
+import { isClusterFolder } from "../../api/backup/log-archive.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { TerminalError } from "../../base/errors.ts";
+import { type Logger, silentLogger } from "../../base/log.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import {
   readScheduledEventStates,
@@ -22,8 +24,10 @@ import {
   type ZoneRules,
 } from "../../mysql/time-zones.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
+import { readFreeBytes } from "../pack.ts";
 import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
-import { prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
+import type { DownloadedLogs, LogBatch } from "./download-logs.ts";
+import { MAX_BATCH_BYTES, prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
 import {
   removeGroupReplicationState,
   stopTemporaryServer,
@@ -43,6 +47,9 @@ export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   readonly dataDirectory: string;
 };
 
+/** Enabling the redo log first writes the whole buffer pool. */
+const FLUSH_TIMEOUT_MS = 3_600_000;
+
 /**
  * Replays the archived logs up to the target `until`. If `until` is "", only verifies the backup.
  * @throws on any failure; for an unreachable target the error names the last restorable time
@@ -51,7 +58,7 @@ export async function replayLogs(
   options: ReplayOptions,
   signal: AbortSignal,
 ): Promise<RecoveryPoint> {
-  const { beside = "", dataDirectory, log, path, volumeDirectory: volume } = options;
+  const { beside = "", dataDirectory, log, volumeDirectory: volume } = options;
   const isInUse = beside === "" && await exists(dataDirectoryOn(volume));
   if (isInUse || await exists(restoredDataDirectory(volume))) {
     log.info("the binary logs are already replayed");
@@ -59,12 +66,9 @@ export async function replayLogs(
   }
   const session = await waitForTemporaryServer(options, signal);
   try {
-    const fileOf = (number: number): string => `${dataDirectory}/${relayLogName(number)}`;
-    const plan = await prepareRecovery({ ...options, fileOf }, signal);
-    await verifyGtids(session, new GtidSet(plan.backup.gtidExecuted), "the backup's manifest");
-    if (plan.usesSystemZone) await verifySystemZone(session, plan.backup.systemZone);
+    const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
     const before = await readScheduledEventStates(session);
-    await applyBinaryLogs(session, plan, options, signal);
+    const plan = await downloadAndApply(session, { ...options, path }, signal);
     await removeGroupReplicationState(session);
     const unknown = await restoreScheduledEventStates(session, { ...plan, before });
     if (unknown.length > 0) {
@@ -75,7 +79,7 @@ export async function replayLogs(
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
     const { warning } = plan;
     const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
-    log.info("replayed", { logs: plan.count, ...point });
+    log.info("replayed", { bytes: plan.bytes, ...point });
     await stopTemporaryServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });
     await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
@@ -85,6 +89,46 @@ export async function replayLogs(
   } finally {
     session.close();
   }
+}
+
+async function downloadAndApply(
+  session: Session,
+  options: ReplayOptions,
+  signal: AbortSignal,
+): Promise<DownloadedLogs> {
+  const { dataDirectory } = options;
+  let zone: ZoneRules | undefined;
+  let hasApplied = false;
+  const apply = async (batch: LogBatch, log: Logger): Promise<void> => {
+    if (batch.count === 0) return;
+    if (batch.usesSystemZone) await verifySystemZone(session, zone);
+    // An interrupted restore starts over, so it needs no crash recovery.
+    if (!hasApplied) await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
+    hasApplied = true;
+    await applyBinaryLogs(session, batch, { ...options, log }, signal);
+  };
+  const plan = await prepareRecovery({
+    ...options,
+    fileOf: (number) => `${dataDirectory}/${relayLogName(number)}`,
+    async onManifest({ gtidExecuted, systemZone }) {
+      zone = systemZone;
+      await verifyGtids(session, new GtidSet(gtidExecuted), "the backup's manifest");
+    },
+    batches: {
+      bytes: Math.min(MAX_BATCH_BYTES, await readFreeBytes(dataDirectory) / 8),
+      // The download logs the progress of the whole replay.
+      apply: (batch) => apply(batch, silentLogger),
+    },
+  }, signal);
+  await apply(plan, options.log);
+  if (hasApplied) {
+    await session.query("ALTER INSTANCE ENABLE INNODB REDO_LOG", [], FLUSH_TIMEOUT_MS);
+  }
+  return plan;
+}
+
+async function readChosenFolder(volume: string): Promise<string> {
+  return JSON.parse(await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8")).folder;
 }
 
 /** @throws if the server's system time zone differs from the one that the backup records */

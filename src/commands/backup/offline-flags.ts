@@ -1,4 +1,4 @@
-// The settings of `backup list` and `backup extract`, which a user runs outside Kubernetes.
+// The settings of the `backup` commands that a user runs outside Kubernetes.
 // Credentials and keys come from files, so only their paths are settings.
 
 import { storagePathSchema, storageProviderSchema } from "../../api/backup/storage-provider.ts";
@@ -133,6 +133,33 @@ export const backupExtractFlagDefinitions = {
   ...storageFlagDefinitions,
 } as const;
 
+export const searchFlagDefinitions = {
+  since: {
+    name: "since",
+    type: "time|age",
+    default: "24h",
+    description: "Search the archive from this time on, or this far back, such as 30m, 2h or 7d.",
+    schema: anyStringSchema,
+  },
+  match: {
+    name: "match",
+    type: "text",
+    default: "",
+    description: "Find only changes whose tables or statement contain this text.",
+    schema: anyStringSchema,
+  },
+} as const;
+
+export const backupChangesFlagDefinitions = {
+  location: {
+    ...backupExtractFlagDefinitions.location,
+    description: "The Cluster's folder, or the location of any of its backups.",
+  },
+  ...searchFlagDefinitions,
+  ...storageFlagDefinitions,
+} as const;
+
+export type BackupChangesConfig = FlagValues<typeof backupChangesFlagDefinitions>;
 export type BackupListConfig = FlagValues<typeof backupListFlagDefinitions>;
 export type BackupExtractConfig = FlagValues<typeof backupExtractFlagDefinitions>;
 

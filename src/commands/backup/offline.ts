@@ -1,7 +1,9 @@
-// Wires up `backup list` and `backup extract`. They need neither Kubernetes nor a MySQL server, and
+// Wires up `backup list`, `extract` and `changes`. They need neither Kubernetes nor a MySQL server, and
 // only read from the backup storage.
 
+import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { openCliBackupStorage } from "../../backup/offline/access.ts";
+import { findChanges, formatChanges } from "../../backup/offline/changes.ts";
 import { extractBackup } from "../../backup/offline/extract.ts";
 import { renderExtractionSummary } from "../../backup/offline/instructions.ts";
 import { readBackupInventory } from "../../backup/offline/inventory.ts";
@@ -15,7 +17,7 @@ import { REPLAY_MYSQLD_OPTIONS } from "../../controllers/jobs/restore-job.ts";
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
 /**
- * Runs `backup list` or `backup extract`, and returns the text for standard output.
+ * Runs the command, and returns the text for standard output.
  * @throws if the command fails. The message is reworded for command-line users: it names flags
  * instead of fields of Kubernetes resources.
  */
@@ -30,6 +32,11 @@ export async function runOfflineBackupCommand(
     if (command.type === "backupList") {
       const inventory = await readBackupInventory({ ...access, ...deps, prefix }, signal);
       return json ? JSON.stringify(inventory, null, 2) : formatBackupInventory(inventory);
+    }
+    if (command.type === "backupChanges") {
+      const root = storageRootOfBackup(command.config.location);
+      const found = await findChanges({ ...command.config, ...access, ...deps, root }, signal);
+      return json ? JSON.stringify(found, null, 2) : formatChanges(found);
     }
     const options = {
       ...command.config,

@@ -2,6 +2,7 @@
 // written to the container's termination message, where the operator reads it, so these Jobs need
 // no Kubernetes permissions.
 
+import process from "node:process";
 import { readFile, writeFile } from "node:fs/promises";
 import { readPasswordFile } from "../../agent/init/init.ts";
 import { parseAgentSettings } from "../../agent/settings.ts";
@@ -20,11 +21,14 @@ import { checkBackupStorageAccess, createBackup } from "../../backup/create/crea
 import { storeDump } from "../../backup/dump.ts";
 import { loadDump } from "../../backup/load-dump.ts";
 import type { GroupConnectionOptions } from "../../backup/group.ts";
+import { findChanges, formatChanges } from "../../backup/offline/changes.ts";
+import { chooseBackup } from "../../backup/point-in-time/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/point-in-time/replay.ts";
 import { removeBackup } from "../../backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
 import type { TemporaryServer } from "../../backup/scratch-server.ts";
+import { openBackupStore, readEncryptionKeysFromSecret } from "../../backup/storage.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
@@ -51,7 +55,9 @@ type JobOptions = Pick<BackupOptions, keyof BackupOptions & keyof CopyCommandCon
  */
 const MAX_ERROR_LENGTH = 2_000;
 
-const SUBCOMMANDS = { check, create, restore, replay, remove, dump, load };
+const SEARCH_RETRY_TIMEOUT_MS = 60_000;
+
+const SUBCOMMANDS = { check, choose, search, create, restore, replay, remove, dump, load };
 
 /**
  * Runs one `backup` subcommand, and writes its result or its error to the result file.
@@ -132,6 +138,20 @@ async function restore(
   const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
   await restoreBackup({ ...options, target }, signal);
   return options.until === "" && target === undefined ? await readRecoveryPoint(options) : "";
+}
+
+async function choose(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  return await chooseBackup({ ...options, target: await readTargetServer(options) }, signal);
+}
+
+/** The list is too long for a termination message, so `kubectl mysql changes` reads the Pod's log. */
+async function search(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
+  const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
+  const store = openBackupStore(options, SEARCH_RETRY_TIMEOUT_MS);
+  const found = await findChanges({ ...options, keys, store, root: options.path }, signal).finally(
+    () => store.close(),
+  );
+  await new Promise((written) => process.stdout.write(`${formatChanges(found)}\n`, written));
 }
 
 /** Reads the server version and options from the same configuration files that the members use. */

@@ -4,6 +4,7 @@
 // No flag holds a secret.
 
 import { DEFAULT_IMAGE_REPOSITORY } from "../../api/cluster/repositories.ts";
+import { BACKUP_ACCESS_LABEL } from "../../api/labels.ts";
 import {
   booleanFlagSchema,
   commaSeparatedListSchema,
@@ -110,6 +111,14 @@ export const operatorFlagDefinitions = {
     default: ":8081",
     description: "Listen address for /healthz and /readyz.",
     schema: listenAddressSchema,
+  },
+  restrictsJobAccess: {
+    name: "restrict-job-access",
+    type: "true|false",
+    default: "false",
+    description:
+      `Backups and Restores may name only ServiceAccounts and claims with the label ${BACKUP_ACCESS_LABEL}=true.`,
+    schema: booleanFlagSchema,
   },
   shutdownGraceMs: {
     name: "shutdown-grace-period",

@@ -13,6 +13,7 @@ import { createAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { MetricRegistry } from "../../base/metrics.ts";
 import { createAuthorityController } from "../../controllers/authority/controller.ts";
+import { createJobSupervisor } from "../../controllers/jobs/supervisor.ts";
 import { isMinimalImage, OPERATOR_VERSION, type OperatorConfig } from "../config.ts";
 import {
   ClusterCountMetrics,
@@ -147,6 +148,7 @@ export async function runOperator(
       startWhen: readyToReconcile,
       availability,
       workers: config.workers,
+      restrictsJobAccess: config.restrictsJobAccess,
     };
     const controllers = [
       createClusterController({
@@ -159,6 +161,7 @@ export async function runOperator(
       createRestoreController(controllerOptions),
       createVerificationController(controllerOptions),
       createAuthorityController(controllerOptions),
+      createJobSupervisor(controllerOptions),
       createApplicationsController({ ...controllerOptions, settings }),
     ];
 

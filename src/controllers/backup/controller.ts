@@ -10,6 +10,7 @@ import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
+import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import {
   createBackupOrRestoreController,
   JOBS_BY_OWNER_INDEX,
@@ -85,7 +86,13 @@ export function createBackupController(options: ControllerOptions): Controller {
         parsed,
         jobs: own,
         pods: await listPodsOfJobs(client, own.slice(-1), signal),
-        missing: await describeMissingReferences(client, { namespace, references }, signal),
+        missing: [
+          ...await describeMissingReferences(client, { namespace, references }, signal),
+          ...await describeForbiddenAccess(reconciler, {
+            namespace,
+            storage: parsed.ok ? parsed.spec.storageProvider : undefined,
+          }, signal),
+        ],
       };
     },
   }, { ...options, recorder: withArchiveMismatchEvents(options) });

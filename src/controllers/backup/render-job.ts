@@ -16,6 +16,7 @@ import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import {
   containerInTemplate,
   mysqldConfigInitContainer,
+  SMALL_SERVER_RESOURCES,
   temporaryDataVolume,
   temporaryServerContainer,
 } from "../jobs/job-pod.ts";
@@ -80,7 +81,7 @@ export function renderBackupJob(
     initContainers: [
       program("check", ["check"]).container, // test the storage before starting a server
       mysqldConfigInitContainer(template, cluster.metadata.name, JOB_RESOURCES),
-      containerInTemplate(template, "initialize"),
+      { ...containerInTemplate(template, "initialize"), resources: SMALL_SERVER_RESOURCES },
       temporaryServerContainer(template),
     ],
     containers: [withUnfitMembers(container, unfitMembers)],

@@ -3,7 +3,6 @@
 import { binlogReplayDirectory, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { CopyRequest } from "../../api/backup/initial-copy.ts";
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
-import { quantityValue } from "../../api/quantity.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
 import type { SpecObjectReference } from "../references.ts";
@@ -61,15 +60,11 @@ export function renderCopyJob(
 /** The temporary mysqld has a member's resources, because a dump builds all indexes. */
 function serverContainer(template: PodTemplateSpec): Container {
   const { resources = {} } = containerInTemplate(template, "mysql");
-  const memory = quantityValue(resources.requests?.["memory"] ?? resources.limits?.["memory"] ?? 0);
-  const halfInGib = Math.floor((memory ?? 0) / 2 ** 31);
-  const container = temporaryServerContainer(template, [
+  return temporaryServerContainer(template, [
     `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     "--innodb-flush-log-at-trx-commit=0",
-    ...halfInGib > 0 ? [`--innodb-buffer-pool-size=${halfInGib}G`] : [],
-  ]);
-  return { ...container, resources };
+  ], resources);
 }
 
 function copyContainer(template: PodTemplateSpec, { request, requestId }: CopySource): Container {

@@ -26,6 +26,8 @@ import type { ControllerOptions } from "../options.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { withServerImageOf } from "./job-pod.ts";
+import { withJobResources } from "./job-resources.ts";
+import { progressOf } from "./storage-job.ts";
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
@@ -54,7 +56,7 @@ export type JobPlan<R extends string> = {
 
 export type BackupOrRestoreControllerDefinition<
   T extends JobOwner,
-  S,
+  S extends ObservedClusterAndJobs,
   P extends JobPlan<R>,
   R extends string,
 > = {
@@ -100,7 +102,7 @@ export function ownerIndexKeysOf(
 
 export function createBackupOrRestoreController<
   T extends JobOwner,
-  S,
+  S extends ObservedClusterAndJobs,
   P extends JobPlan<R>,
   R extends string,
 >(kind: BackupOrRestoreControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
@@ -142,7 +144,12 @@ export function isFinishedOrDeleting({ metadata, status }: JobOwner): boolean {
     isConditionTrue(status?.conditions, "Failed");
 }
 
-async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R extends string>(
+async function reconcileWithJob<
+  T extends JobOwner,
+  S extends ObservedClusterAndJobs,
+  P extends JobPlan<R>,
+  R extends string,
+>(
   { deriveStatus, observe, plan: decide, type, verdicts }: BackupOrRestoreControllerDefinition<
     T,
     S,
@@ -163,7 +170,9 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   const how = { type: "create", resource: jobs, mayExist: true, reason: `a ${type.kind}` } as const;
   const { failure } = await performWrites(
     [
-      ...create === undefined ? [] : [{ ...how, object: create }],
+      ...create === undefined
+        ? []
+        : [{ ...how, object: withJobResources(create, snapshot.cluster) }],
       ...patch === undefined ? [] : [patch],
     ],
     reconciler,
@@ -183,8 +192,10 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
     message,
     ...observed,
   }));
+  const progress = active === "Running" ? progressOf(snapshot.jobs.at(-1)) : undefined;
   const status = {
     ...deriveStatus(snapshot, plan),
+    progress,
     ...observed,
     conditions: conditions.reduce(
       (all, condition) => setCondition(all, condition, clock.now()),

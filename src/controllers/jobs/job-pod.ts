@@ -104,7 +104,15 @@ const SCRATCH_OPTIONS = [
   "--innodb-dedicated-server=OFF",
   "--innodb-buffer-pool-size=128M",
   "--innodb-redo-log-capacity=64M",
+  // The user's limits for applications must not end or refuse the Job's sessions.
+  "--wait-timeout=31536000",
+  "--max-connections=151",
+  "--max-user-connections=0",
 ];
+
+/** This variable holds further options, which depend on the resources (job-resources.ts). */
+export const SERVER_SIZES_VARIABLE = "MYSQLD_SIZES";
+export const SMALL_SERVER_RESOURCES: Resources = { requests: { cpu: "100m", memory: "640Mi" } };
 
 /**
  * Renders the shell script that runs the temporary mysqld.
@@ -118,7 +126,12 @@ const SCRATCH_OPTIONS = [
  */
 function renderScratchScript(more: readonly string[]): string {
   const ended = `${POD_PATHS.run}/${TEMP_SERVER_EXIT_CODE_FILE}`;
-  const options = [`--defaults-file=${POD_PATHS.run}/my.cnf`, ...SCRATCH_OPTIONS, ...more].join(
+  const options = [
+    `--defaults-file=${POD_PATHS.run}/my.cnf`,
+    ...SCRATCH_OPTIONS,
+    ...more,
+    `$${SERVER_SIZES_VARIABLE}`,
+  ].join(
     " ",
   );
   // mysqld exits with code 16 to request a restart, so start it again in that case. Write any other
@@ -144,8 +157,8 @@ function renderScratchScript(more: readonly string[]): string {
 export function temporaryServerContainer(
   template: PodTemplateSpec,
   options: readonly string[] = [],
+  resources = SMALL_SERVER_RESOURCES,
 ): Container {
-  const resources = { requests: { cpu: "100m", memory: "640Mi" } };
   const container = mysqlImageScriptContainer(template, renderScratchScript(options), resources);
   return { ...container, restartPolicy: "Always" };
 }

@@ -1,6 +1,8 @@
 // The Job that restores a physical backup to the volume of a Cluster's first member. The member
 // moves the data into place when it starts (src/agent/init/scripts.ts). Pure.
 
+import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
+import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
 import {
   binlogReplayDirectory,
@@ -8,7 +10,7 @@ import {
   POD_PATHS,
 } from "../../api/agent/pod-paths.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
-import type { Cluster } from "../../api/cluster/cluster.ts";
+import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { BootstrapStatus } from "../../api/cluster/status.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import {
@@ -78,13 +80,15 @@ export function renderRestoreJob(
       name,
       args: ["backup", ...command],
       mounts: containerInTemplate(template, "config").volumeMounts ?? [],
-    }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
+    }, { ...source, archiveKeySecret: source.archiveKeySecret ?? until?.encryptionKeySecret });
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
+  // A restore test runs beside the members, whose nodes may have no room for another of their size.
+  const resources = claimName === "" ? undefined : containerInTemplate(template, "mysql").resources;
   const server = temporaryServerContainer(template, [
     `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_MYSQLD_OPTIONS,
-  ]);
+  ], resources);
   const job = renderJob(metadata, template, source, {
     // Kubernetes provisions a new volume where its first Pod runs. A Job that creates a member's
     // volume must therefore use the members' affinity. A restore test (temporary volume) and an
@@ -144,4 +148,20 @@ export function withoutRetryOfPermanentFailure(job: Job): Job {
 function validateContainer(template: PodTemplateSpec): Container {
   const script = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;
   return { ...mysqlImageScriptContainer(template, script, JOB_RESOURCES), name: "validate" };
+}
+
+/** A Cluster's folder in its archive's storage, or undefined if it has no archive. */
+export function archiveSourceOf(
+  cluster: Cluster | undefined,
+  until?: RecoveryTargetSpec,
+): RestoreSource | undefined {
+  const parsed = parseClusterSpec(cluster?.spec);
+  if (!cluster || !parsed.ok || parsed.spec.archive === undefined) return undefined;
+  const { encryptionKeySecret, storageProvider } = parsed.spec.archive;
+  return {
+    storageProvider,
+    encryptionKeySecret: until?.encryptionKeySecret ?? encryptionKeySecret,
+    archiveKeySecret: encryptionKeySecret,
+    path: clusterStorageRoot(storagePrefixOf(storageProvider), cluster.metadata),
+  };
 }

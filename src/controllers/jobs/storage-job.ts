@@ -12,7 +12,13 @@ import {
   type PodTemplateSpec,
   type Volume,
 } from "../../api/kinds.ts";
-import { ALLOWED_CLIENT_LABEL, AUTOSCALER_PROTECTION, CLUSTER_LABEL } from "../../api/labels.ts";
+import {
+  ALLOWED_CLIENT_LABEL,
+  AUTOSCALER_PROTECTION,
+  CLUSTER_LABEL,
+  JOB_OBSTACLE_ANNOTATION,
+  JOB_PROGRESS_ANNOTATION,
+} from "../../api/labels.ts";
 import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
@@ -26,9 +32,9 @@ import { type BackupStorageSettings, backupStorageVolumes, type Mount } from "./
  * take about five minutes or more.
  */
 const MAX_JOB_RETRIES = 4;
-/** Kubernetes stops a hung Job after 48 hours. */
-const JOB_DEADLINE_SECONDS = 172_800;
-const JOB_TTL_SECONDS = 86_400;
+/** Kubernetes stops a hung Job after 48 hours. Progress moves that deadline (supervision.ts). */
+export const JOB_DEADLINE_SECONDS = 172_800;
+export const JOB_TTL_SECONDS = 86_400;
 
 /** Kubernetes gives a Pod this condition when it evicts or preempts it, or loses its node. */
 const DISRUPTED = { type: "DisruptionTarget", status: "True" };
@@ -204,7 +210,8 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const remedy = last !== undefined && isWaitingForImage(last)
     ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
     : "";
-  return { state: "running", failure, obstacle: obstacle && obstacle + remedy };
+  const noted = job.metadata.annotations?.[JOB_OBSTACLE_ANNOTATION];
+  return { state: "running", failure, obstacle: noted ?? (obstacle && obstacle + remedy) };
 }
 
 const IMAGE_WAITING_REASONS = [
@@ -273,3 +280,6 @@ export function byAge(a: Pod, b: Pod): number {
   const to = b.metadata.creationTimestamp ?? "";
   return from === to ? 0 : from < to ? -1 : 1;
 }
+
+export const progressOf = (job: Job | undefined): string | undefined =>
+  job?.metadata.annotations?.[JOB_PROGRESS_ANNOTATION];

@@ -4,16 +4,18 @@
 import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs } from "../../api/kinds.ts";
-import { jobNameForRestore } from "../../api/names.ts";
+import { backupChoiceJobName, jobNameForRestore } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
+import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import {
   createBackupOrRestoreController,
   lookUpClusterAndStatefulSet,
 } from "../jobs/job-controller.ts";
+import { archiveSourceOf } from "../jobs/restore-job.ts";
 import { listMemberPods } from "../member-pods.ts";
 import type { ControllerOptions } from "../options.ts";
 import {
@@ -63,20 +65,24 @@ export function createRestoreController(options: ControllerOptions): Controller 
       // Read the Job and the member Pods from the API server, because the watch cache may be stale.
       // With a stale cache, the operator could load a dump twice, or replace the data of a running
       // member.
-      const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
+      const [cluster, job, named, choosing, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(jobNameForRestore(metadata)), signal),
-        findBackup(client, of(spec.backup.name), signal),
+        spec.backup && findBackup(client, of(spec.backup.name), signal),
+        spec.backup ? undefined : client.of(jobs).get(of(backupChoiceJobName(metadata)), signal),
         listMemberPods(client, { namespace, name: spec.cluster.name }, signal),
       ]);
+      const { areBackupsDisabled, backup } = named ?? {};
       const own = job !== undefined && isControlledBy(job, restore) ? [job] : [];
       const backupSpec = parseBackupSpec(backup?.spec);
       const keyField = spec.until?.encryptionKeySecret
         ? "spec.until"
         : "its Cluster's spec.archive";
-      const references = own.length === 0 && backupSpec.ok
+      const stored = backupSpec.ok ? backupSpec.spec : undefined;
+      const storage = spec.backup ? stored : archiveSourceOf(cluster, spec.until);
+      const references = own.length === 0 && storage
         ? [
-          ...backupStorageReferences(backupSpec.spec, "its Backup's spec"),
+          ...backupStorageReferences(storage, spec.backup ? "its Backup's spec" : keyField),
           ...archiveKeySecretReferences(recoveryTargetWithDefaults(spec, cluster), keyField),
         ]
         : [];
@@ -97,7 +103,16 @@ export function createRestoreController(options: ControllerOptions): Controller 
         members,
         jobs: own,
         pods: await listPodsOfJobs(client, own, signal),
-        missing: await describeMissingReferences(client, { namespace, references }, signal),
+        choice: choosing && isControlledBy(choosing, restore)
+          ? { job: choosing, pods: await listPodsOfJobs(client, [choosing], signal) }
+          : undefined,
+        missing: [
+          ...await describeMissingReferences(client, { namespace, references }, signal),
+          ...await describeForbiddenAccess(reconciler, {
+            namespace,
+            storage: stored?.storageProvider,
+          }, signal),
+        ],
       };
     },
   }, options);

@@ -104,13 +104,13 @@ export function planStartupAfterRestore(
   const point = restoredTo === undefined
     ? ""
     : `, restored to ${describeRecoveryPoint(restoredTo)}`;
+  const source = spec.backup ? `Backup ${spec.backup.name}` : restore.status?.location;
   const others = instances.some(({ state }) => state !== "Online")
     ? ". The other members are cloned next. Until the Cluster is Ready, it tolerates fewer member failures"
     : "";
   return {
     reason: "Restored",
-    message:
-      `The Cluster runs with the data of Backup ${spec.backup.name}${point}${others}${before}`,
+    message: `The Cluster runs with the data of ${source}${point}${others}${before}`,
     restoredTo,
   };
 }

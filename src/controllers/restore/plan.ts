@@ -39,6 +39,8 @@ import {
   jobOutcome,
   withSingleAttempt,
 } from "../jobs/storage-job.ts";
+import { findWorkingContainer } from "../jobs/supervision.ts";
+import { planStartByTarget } from "./choice.ts";
 import {
   isPhysicalRestoreJob,
   isRestoreRecordedInClusterStatus,
@@ -96,7 +98,17 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
     return refuse(`spec.rename ${renaming}. Then ${RETRY_RESTORE_ADVICE}`);
   }
   const next = beginOrWait(snapshot, spec);
-  if (now - (parseTime(metadata.creationTimestamp) ?? 0) <= START_DEADLINE_MS) return next;
+  // Checking a long archive may take more than the hour.
+  const { job: choosing, pods = [] } = snapshot.choice ?? {};
+  if (pods.some(findWorkingContainer)) return next;
+  const checkedAt = pods.flatMap((pod) => pod.status?.containerStatuses ?? []).find(({ state }) =>
+    state?.terminated?.exitCode === 0
+  )?.state?.terminated?.finishedAt;
+  if (
+    now -
+        (parseTime(checkedAt ?? choosing?.status?.completionTime ?? metadata.creationTimestamp) ??
+          0) <= START_DEADLINE_MS
+  ) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
   return refuse(
     `The Restore expired because it could not start within an hour: ${RETRY_RESTORE_ADVICE}${why}`,
@@ -128,6 +140,7 @@ function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestoreP
 }
 
 function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): RestorePlan {
+  if (spec.backup === undefined) return planStartByTarget(snapshot, spec);
   const { backup, missing, restore } = snapshot;
   const { namespace } = restore.metadata;
   const wait = (reason: RestoreConditionReason, message: string): RestorePlan => (
@@ -210,15 +223,16 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
 /** Derives the Restore's status without its conditions. */
 export function deriveRestoreStatus(
   { jobs: [job], restore: { status = {} } }: RestoreReconcileInput,
-  plan: Pick<RestorePlan, "reason" | "restoredTo">,
+  plan: Pick<RestorePlan, "location" | "reason" | "restoredTo">,
 ): Omit<RestoreStatus, "conditions"> {
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;
-  const { restoredTo } = plan;
+  const { location = status.location, restoredTo } = plan;
   const timeCompleted = job?.status?.completionTime;
   const isDone = plan.reason === "Loaded" || plan.reason === "Restored";
   return {
     ...(timeStarted !== undefined && { timeStarted }),
     ...(isDone && timeCompleted !== undefined && { timeCompleted }),
+    ...(location !== undefined && { location }),
     ...(restoredTo !== undefined && { restoredTo }),
   };
 }

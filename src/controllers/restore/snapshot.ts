@@ -3,7 +3,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { RestoreConditionReason } from "../../api/conditions.ts";
-import type { Pod } from "../../api/kinds.ts";
+import type { Job, Pod } from "../../api/kinds.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
@@ -12,6 +12,8 @@ import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts"
 export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly restore: Restore;
   readonly parsed: SpecParseResult<RestoreSpec>;
+  /** The Job that chooses the backup. */
+  readonly choice?: { readonly job: Job; readonly pods: readonly Pod[] } | undefined;
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup was taken from. */
@@ -23,6 +25,7 @@ export type RestoreReconcileInput = ObservedClusterAndJobs & {
 };
 
 export type RestorePlan = JobPlan<RestoreConditionReason> & {
+  readonly location?: string;
   readonly restoredTo?: RecoveryPoint | undefined;
 };
 

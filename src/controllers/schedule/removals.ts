@@ -6,6 +6,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
+import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { backupDeletionJobName } from "../../api/names.ts";
@@ -153,7 +154,7 @@ function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolea
       `${metadata.namespace}/${spec?.initFrom?.backup?.name}`
     ),
     ...restores.filter((restore) => !isFinishedOrDeleting(restore))
-      .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backup.name}`),
+      .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backup?.name}`),
   ]);
   const locations = new Set([
     ...starting.map(({ spec }) => spec?.initFrom?.location?.path),
@@ -161,11 +162,21 @@ function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolea
       .map(({ status }) => status?.outcome?.location),
   ].flatMap((location) => location === undefined ? [] : lastSegment(location)));
   const running = jobs.filter((job) => jobOutcome(job, [], "").state === "running");
-  return ({ metadata, status }) => {
+  // A restore that names no backup may choose any of its Cluster's.
+  const open = new Set([
+    ...starting.map(({ metadata, spec }) =>
+      `${metadata.namespace}/${spec?.initFrom?.cluster?.name}`
+    ),
+    ...restores.filter((one) => !one.spec?.backup && !isFinishedOrDeleting(one)).map((
+      { metadata, spec },
+    ) => `${metadata.namespace}/${spec?.cluster.name}`),
+  ]);
+  return ({ metadata, spec, status }) => {
+    if (open.has(`${metadata.namespace}/${spec?.cluster.name}`)) return true;
     if (names.has(`${metadata.namespace}/${metadata.name}`)) return true;
     const location = status?.outcome?.location;
     return location !== undefined &&
-      (locations.has(lastSegment(location)) ||
+      ([location, storageRootOfBackup(location)].some((one) => locations.has(lastSegment(one))) ||
         running.some((job) => isRestoreTestOf(job, location)));
   };
 }

@@ -9,8 +9,10 @@ import type { ObjectMeta } from "../../kube/object.ts";
 import {
   containerInTemplate,
   mysqldConfigInitContainer,
+  SMALL_SERVER_RESOURCES,
   temporaryDataVolume,
 } from "../jobs/job-pod.ts";
+import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
 import {
@@ -20,8 +22,6 @@ import {
   renderJob,
 } from "../jobs/storage-job.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
-
-const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
 
 export const BACKUP_REMOVAL_CONTAINER = "remove";
 
@@ -60,7 +60,8 @@ export function renderRestoreTestJob(
       [RESTORE_TEST_ANNOTATIONS.replays]: String(replays),
     },
   };
-  return (replays ? renderTestWithReplay : renderTestWithoutReplay)(metadata, snapshot, drill);
+  const render = replays ? renderTestWithReplay : renderTestWithoutReplay;
+  return withJobResources(render(metadata, snapshot, drill), snapshot.cluster);
 }
 
 /** The container that reports a restore test's result. */
@@ -114,7 +115,7 @@ function renderTestWithoutReplay(
       mysqldConfigInitContainer(template, clusterOf(backup), JOB_RESOURCES),
       container,
     ],
-    containers: [{ ...server, resources: SERVER_RESOURCES }],
+    containers: [{ ...server, resources: SMALL_SERVER_RESOURCES }],
     volumes: [
       ...template.spec.volumes ?? [],
       ...cluster === undefined ? [] : temporaryDataVolume(template, cluster),
@@ -128,7 +129,7 @@ export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
 export function renderBackupRemovalJob(
-  { schedule }: ScheduleReconcileInput,
+  { cluster, schedule }: ScheduleReconcileInput,
   { backup, isRetry, name, statefulSet }: Subject & {
     readonly name: string;
     readonly isRetry: boolean;
@@ -142,7 +143,10 @@ export function renderBackupRemovalJob(
   });
   // A Job that retries a failed removal gets only one attempt. Otherwise a lasting failure would
   // fill the namespace with failed Pods.
-  return isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job;
+  return withJobResources(
+    isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job,
+    cluster,
+  );
 }
 
 const clusterOf = ({ spec }: Backup): string => spec?.cluster.name ?? "";

@@ -8,6 +8,7 @@ import type { VerificationRequest } from "../../api/cluster/verification.ts";
 import type { Job, PodTemplateSpec, Volume } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { containerInTemplate } from "../jobs/job-pod.ts";
+import { withJobResources } from "../jobs/job-resources.ts";
 import {
   escapeVariableReferences,
   JOB_RESOURCES,
@@ -47,7 +48,10 @@ export function renderVerificationJob(
     volumeMounts: mounts,
   };
   const metadata = jobMetadata(request.job, cluster, cluster.metadata.name);
-  const job = renderJob(metadata, template, {}, { containers: [container], volumes });
+  const job = withJobResources(
+    renderJob(metadata, template, {}, { containers: [container], volumes }),
+    cluster,
+  );
   // A second Pod would start from the beginning, and overwrite what the first has reported.
   return withSingleAttempt({
     ...job,

@@ -12,6 +12,8 @@ export const BINLOG_EVENT_TYPES = {
   updateRows: 31,
   deleteRows: 32,
   gtid: 33,
+  partialUpdateRows: 39,
+  compressedTransaction: 40,
   taggedGtid: 42,
 } as const;
 
@@ -130,6 +132,16 @@ const SYSTEM_SCHEMA_FIELD = Buffer.from("\x05mysql\0");
 /** True if a Table_map event names a table of the schema `mysql`. */
 export function mapsSystemTable(event: Buffer): boolean {
   return SYSTEM_SCHEMA_FIELD.every((byte, index) => event[EVENT_HEADER_BYTES + 8 + index] === byte);
+}
+
+/** The table ID with which a Table_map event or a row event starts. */
+export const readTableId = (event: Buffer): number => event.readUIntLE(EVENT_HEADER_BYTES, 6);
+
+/** Returns SCHEMA.TABLE. Each name has its length before it and a zero after it. */
+export function readMappedTable(event: Buffer): string {
+  const nameAt = (at: number): Buffer => event.subarray(at + 1, at + 1 + event.readUInt8(at));
+  const schema = nameAt(EVENT_HEADER_BYTES + 8);
+  return `${schema}.${nameAt(EVENT_HEADER_BYTES + 10 + schema.length)}`;
 }
 
 export type QueryEvent = {

@@ -36,7 +36,11 @@ export type BinlogTransaction = GtidEvent & {
   hasIncident?: boolean;
 };
 
+/** Gets each event before its transaction. `start` is valid only during the call. */
+export type EventListener = (header: BinlogEventHeader, start: Buffer) => void;
+
 export class BinlogScanner {
+  readonly #onEvent: EventListener | undefined;
   readonly #onTransaction: (transaction: BinlogTransaction) => void;
   /** The offset of the event that is being read. 0 while the log's magic number is being read. */
   #at = 0;
@@ -51,7 +55,8 @@ export class BinlogScanner {
   #hasSystemRows = false;
 
   /** The callback gets each transaction when its last byte has arrived. */
-  constructor(onTransaction: (transaction: BinlogTransaction) => void) {
+  constructor(onTransaction: (transaction: BinlogTransaction) => void, onEvent?: EventListener) {
+    this.#onEvent = onEvent;
     this.#onTransaction = onTransaction;
   }
 
@@ -91,6 +96,7 @@ export class BinlogScanner {
   }
 
   #needsBody({ type }: BinlogEventHeader): boolean {
+    if (this.#onEvent !== undefined) return true;
     if (type === BINLOG_EVENT_TYPES.query) return this.#transaction?.statement === undefined;
     if (changesExistingRows(type)) return this.#hasSystemRows;
     return isGtidEvent(type) || type === BINLOG_EVENT_TYPES.tableMap ||
@@ -112,7 +118,9 @@ export class BinlogScanner {
     return header;
   }
 
-  #readEvent({ length, type }: BinlogEventHeader): void {
+  #readEvent(header: BinlogEventHeader): void {
+    const { length, type } = header;
+    this.#onEvent?.(header, this.#buffered);
     if (type === BINLOG_EVENT_TYPES.formatDescription) {
       this.#checksumBytes = readChecksumLength(this.#buffered);
     } else if (isGtidEvent(type)) {

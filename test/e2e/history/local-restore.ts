@@ -16,6 +16,7 @@ import {
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
 } from "../../../src/api/agent/pod-paths.ts";
+import { storageRootOfBackup } from "../../../src/api/backup/log-archive.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
 import type { StorageProvider } from "../../../src/api/backup/storage-provider.ts";
 import { renderRecoveryTargetFlag } from "../../../src/api/backup/recovery-target.ts";
@@ -85,9 +86,11 @@ export class LocalRestorer {
     const { directory, host, port } = server;
     const volume = `${directory}/volume`;
     const signal = AbortSignal.timeout(TIMEOUT_MS);
+    // For half of the times, the product chooses the backup.
+    const isByTimeAlone = Date.parse(until?.time ?? "") % 2 === 1;
     const options = {
       storage: this.#storage,
-      path: backup.location,
+      path: isByTimeAlone ? storageRootOfBackup(backup.location) : backup.location,
       until: renderRecoveryTargetFlag(until),
       volumeDirectory: volume,
       dataDirectory: binlogReplayDirectory(volume),

@@ -178,9 +178,9 @@ t.test("back up to S3, and restore", async (t) => {
     "region: eu-central-1": `region: us-east-1, endpoint: "${endpoint}", forcePathStyle: true`,
   };
   await apply(secret("demo", "backup-keys", { accessKey: ACCESS_KEY, secretKey: SECRET_KEY }));
-  await follow("deploy/docs/backup-restore.md#point-in-time-recovery", s3);
+  await follow("deploy/docs/archive.md#point-in-time-recovery", s3);
   await follow("deploy/docs/backup-restore.md#back-up", s3);
-  const copy = await follow("deploy/docs/backup-restore.md#restore-into-a-new-cluster");
+  const copy = await follow("deploy/docs/restore.md#restore-into-a-new-cluster");
   t.match(copy, /gtidExecuted/);
   await type("kubectl delete mysqlcluster copy");
 
@@ -191,14 +191,14 @@ t.test("back up to S3, and restore", async (t) => {
     const { latest = "" } = (await getClusterStatus(MAIN)).recoveryWindow ?? {};
     return Date.parse(latest) > Date.parse(target) || latest;
   });
-  await follow("deploy/docs/backup-restore.md#restore-in-place", {
+  await follow("deploy/docs/restore.md#restore-in-place", {
     "2026-01-02T14:29:59Z": target,
   });
   await waitUntilRight(MAIN, 3, 5 * MINUTE);
   const databases = await type("kubectl mysql connect main <<<'SHOW DATABASES'");
   t.match(databases, /^kept$/m);
   t.notMatch(databases, /undone/);
-  t.match(await follow("deploy/docs/backup-restore.md#read-the-previous-data"), /^undone$/m);
+  t.match(await follow("deploy/docs/restore.md#read-the-previous-data"), /^undone$/m);
 
   await follow("deploy/docs/backup-restore.md#schedule-backups", s3);
   t.match(await follow("deploy/docs/backup-restore.md#encryption"), /created/);
@@ -206,7 +206,7 @@ t.test("back up to S3, and restore", async (t) => {
 });
 
 t.test("point-in-time recovery on a volume", async (t) => {
-  t.match(await follow("deploy/docs/backup-restore.md#practise-on-the-demo"), /^precious$/m);
+  t.match(await follow("deploy/docs/restore.md#practise-on-the-demo"), /^precious$/m);
 });
 
 t.test("a Helm release with a Cluster", async (t) => {

@@ -80,7 +80,7 @@ t.test("pack and unpack log the bytes done and the total", async (t) => {
   const manifest = await uploadDataDirectory(join(data, "data"), place, signal) as Manifest;
   await downloadDataDirectory(join(data, "restored"), manifest, place, signal);
   const steps = (activity: string) => [
-    [activity, { bytes: 8 * MIB, total: 16 * MIB, percent: 50 }],
+    [activity, { bytes: 8 * MIB, total: 16 * MIB, percent: 50, secondsLeft: 10 }],
     [activity, { bytes: 16 * MIB, total: 16 * MIB, percent: 100 }],
   ];
   t.strictSame(lines, [...steps("uploading the backup"), ...steps("downloading the backup")]);

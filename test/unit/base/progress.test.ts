@@ -15,7 +15,7 @@ t.test("progress is logged at most every ten seconds", async (t) => {
   });
   for (now = 0; now <= 25_000; now += 1_000) report(now / 100);
   t.strictSame(lines, [
-    ["copying", { bytes: 100, total: 400, percent: 25 }],
-    ["copying", { bytes: 200, total: 400, percent: 50 }],
+    ["copying", { bytes: 100, total: 400, percent: 25, secondsLeft: 30 }],
+    ["copying", { bytes: 200, total: 400, percent: 50, secondsLeft: 20 }],
   ]);
 });

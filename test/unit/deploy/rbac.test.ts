@@ -36,6 +36,7 @@ const own: Rule[] = [
   rule("monitoring.coreos.com", "servicemonitors", "get", "create", "patch", "delete"),
   rule("", "pods", "list", "watch", "create"), // create: a preflight check
   rule("", "pods/eviction", "create"),
+  rule("", "pods/log", "get"),
   rule("", "pods/resize", "patch"),
   rule("", "persistentvolumeclaims", "get", "create", "patch"), // create: for a backup; patch: their owner
   rule(backups.group, backups.plural, "get", "list", "watch", "create", "delete"),

@@ -47,14 +47,14 @@ export async function fetchObjectsForInitFromBackup(
     .toSorted((a, b) => restoreJobSequenceNumber(name, a) - restoreJobSequenceNumber(name, b)).at(
       -1,
     );
-  const source = findBackupLocation(spec, backup);
-  const sourceName = initFrom?.clone?.name ??
+  const sourceName = (initFrom?.clone ?? initFrom?.cluster)?.name ??
     (initFrom?.until?.latest && backup?.spec?.cluster.name);
   // A location's Cluster may be in a namespace that the operator cannot read, so use the cache.
   const located = initFrom?.location && clusterOfBackupPath(initFrom.location.path);
   const sourceCluster = sourceName
     ? await client.of(clusters).get(of(sourceName), signal)
     : located && watched.get(`${located.namespace}/${located.name}`);
+  const source = findBackupLocation(spec, backup, sourceCluster);
   const references = source === undefined
     ? copySecretReferences(buildCopyRequest(spec), sourceCluster)
     : [

@@ -91,7 +91,7 @@ export function renderMetricsExporterContainer(context: RenderContext): Containe
     env: [{ name: "HOME", value: POD_PATHS.exporter }],
     workingDir: POD_PATHS.exporter,
     ports: [{ name: METRICS_EXPORTER_NAME, containerPort: EXPORTER_PORT, protocol: "TCP" }],
-    resources: EXPORTER_RESOURCES,
+    resources: metrics.resources as Container["resources"] ?? EXPORTER_RESOURCES,
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
     volumeMounts: exporterMounts(context),

@@ -54,6 +54,7 @@ export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec
   const fields = SPEC_FIELDS_AFFECTING_PODS.filter((field) => field !== excludedField);
   const hashed = Object.fromEntries(fields.map((field) => [field, spec[field]]));
   hashed["metrics"] = spec.metrics?.exporterImage;
+  hashed["exporterResources"] = spec.metrics?.resources;
   hashed["terminationGracePeriodSeconds"] ??= SHORT_GRACE_PERIOD_SECONDS;
   // Treat an empty object, such as `mysqld: {}`, like an absent field, so that both give the same
   // hash.

@@ -20,9 +20,17 @@ const claim = (name: string) => ({
 });
 
 export const fullSpec = {
-  metrics: { exporterImage: "example.com/exporter:1", serviceMonitor: true },
+  metrics: {
+    resources: { requests: { cpu: "1" }, limits: { memory: "1Gi" } },
+    exporterImage: "example.com/exporter:1",
+    serviceMonitor: true,
+  },
   logs: { slowQueries: { thresholdSeconds: 0.5 } },
   volumeAutoExpansion: { maxSize: "100Gi" },
+  jobResources: {
+    server: { requests: { cpu: "1" }, limits: { memory: "1Gi" } },
+    program: { requests: { cpu: "1" }, limits: { memory: "1Gi" } },
+  },
   allowedClients: [{
     namespaceSelector: { matchLabels: { a: "b" } },
     podSelector: { matchLabels: { c: "d" } },

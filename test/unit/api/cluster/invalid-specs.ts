@@ -100,6 +100,7 @@ function many(count: number, item: unknown): unknown[] {
 /** A good value for the fields that the full spec leaves out. */
 const GOOD: Record<string, unknown> = {
   "spec.imagePullSecret": [{ name: "registry" }],
+  "spec.initFrom.cluster": { name: "other" },
   "spec.initFrom.clone": { name: "other" },
   "spec.initFrom.source": standbySpec.initFrom.source,
   "spec.replica": standbySpec.replica,

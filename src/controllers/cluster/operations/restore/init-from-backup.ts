@@ -14,7 +14,7 @@ import {
 } from "../../../../api/conditions.ts";
 import type { Backup } from "../../../../api/backup/backup.ts";
 import type { InitialCopyStatus } from "../../../../api/backup/initial-copy.ts";
-import type { ClusterSpec } from "../../../../api/cluster/cluster.ts";
+import type { Cluster, ClusterSpec } from "../../../../api/cluster/cluster.ts";
 import {
   type Job,
   jobs,
@@ -24,12 +24,14 @@ import {
 import { initFromJobName } from "../../../../api/names.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../../../api/backup/recovery-point.ts";
 import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-target.ts";
+import { withJobResources } from "../../../jobs/job-resources.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
 import { findUnfitMembers } from "../../../jobs/unfit-members.ts";
 import { describeArchiveStorageChange } from "../../../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
 import { renderCopyJob } from "../../../jobs/copy-job.ts";
 import {
+  archiveSourceOf,
   renderRestoreJob,
   RESTORE_CONTAINER,
   type RestoreDestination,
@@ -39,7 +41,12 @@ import {
   describeRecoveryPoint,
   planRecoveryPointStatusPatch,
 } from "../../../jobs/restored-point.ts";
-import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
+import {
+  describeJobProblems,
+  jobMetadata,
+  jobOutcome,
+  progressOf,
+} from "../../../jobs/storage-job.ts";
 import { planClaimPatch } from "../in-place/expand-volumes.ts";
 import {
   classifyVolumeClaimsForRestore,
@@ -75,7 +82,11 @@ type RestorePlan = {
 export function findBackupLocation(
   { initFrom }: Pick<ClusterSpec, "initFrom">,
   backup: Backup | undefined,
+  sourceCluster: Cluster | undefined,
 ): RestoreSource | undefined {
+  if (initFrom?.cluster !== undefined) {
+    return initFrom.until && archiveSourceOf(sourceCluster, initFrom.until);
+  }
   if (initFrom?.location !== undefined) return initFrom.location;
   const path = backup?.status?.outcome?.location;
   if (path === undefined || backup?.spec === undefined) return undefined;
@@ -138,7 +149,8 @@ export function planInitFromBackup(
     const problems = describeJobProblems(outcome);
     const running = (what: string, actions?: KubeWrite[]): RestorePlan =>
       restoreStep("Restoring", `Job ${job.metadata.name} ${what}${problems}`, actions);
-    if (isCurrent) return running(describeActivity(snapshot, effective, report));
+    const progress = report === undefined && progressOf(job) ? ` (${progressOf(job)})` : "";
+    if (isCurrent) return running(describeActivity(snapshot, effective, report) + progress);
     // The next Job can reuse a restored backup, but never a copy that was made for another spec.
     const isCopy = buildCopyRequest(effective.context.spec) !== undefined;
     if (isCopy || problems !== "" || job.status?.failed) {
@@ -167,7 +179,8 @@ function describeActivity(
 ): string {
   const request = buildCopyRequest(spec);
   if (request !== undefined) return describeCopy(request, report);
-  return `is restoring ${findBackupLocation(spec, snapshot.restore?.backup)?.path ?? "the backup"}`;
+  const { backup, sourceCluster } = snapshot.restore ?? {};
+  return `is restoring ${findBackupLocation(spec, backup, sourceCluster)?.path ?? "the backup"}`;
 }
 
 function describeFailure(
@@ -253,7 +266,13 @@ function chooseJob(
     const remedy = "spec.initFrom.backup needs a Backup object; use spec.initFrom.location instead";
     return restoreStep("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED_MESSAGE}`);
   }
-  const source = findBackupLocation(spec, backup);
+  const source = findBackupLocation(spec, backup, sourceCluster);
+  if (source === undefined && spec.initFrom?.cluster) {
+    return restoreStep(
+      "ReferenceMissing",
+      "spec.initFrom.cluster needs until, and an existing Cluster with spec.archive. For a deleted Cluster, use spec.initFrom.location",
+    );
+  }
   if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
   const stored = backup ?? { ...source, namespace: snapshot.cluster.metadata.namespace };
   const moved = until?.latest && describeArchiveStorageChange(stored, sourceCluster);
@@ -284,7 +303,7 @@ function startRestoreJob(
     annotations: { [INPUTS_HASH_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
   };
   const wanted = renderFirstMemberVolumeClaim(effective);
-  const job = renderer(metadata, firstMemberDestination(effective));
+  const job = withJobResources(renderer(metadata, firstMemberDestination(effective)), cluster);
   const createAction = {
     type: "create",
     reason: "the Cluster starts from the data in spec.initFrom",

@@ -20,7 +20,7 @@ export function hashJobInputs(
   // These set the time zone, which a copy and a replay compare with the original server's.
   const { env, volumeMounts } = spec.server ?? {};
   const inputs = { initFrom, mysqld, volumeClaimTemplate, userText, image, copy };
-  return fingerprint({ ...inputs, env, volumeMounts });
+  return fingerprint({ ...inputs, env, volumeMounts, jobResources: spec.jobResources });
 }
 
 /**

@@ -19,6 +19,7 @@ import { type Job, jobs } from "../../../../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, RESTORE_ANNOTATION } from "../../../../api/labels.ts";
 import { unionGtidSets } from "../../../../mysql/replication/gtid.ts";
 import { renderCopyJob } from "../../../jobs/copy-job.ts";
+import { withJobResources } from "../../../jobs/job-resources.ts";
 import { renderRestartOnRestoredData, RESTORE_CONTAINER } from "../../../jobs/restore-job.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
@@ -98,7 +99,10 @@ function planProgress(
   }
   if (job === undefined || outcome === undefined) {
     if (termination !== undefined) return progress("a deleted Job's Pod stops", termination);
-    const object = renderRecloneJob(effective, { request, inputs, plan: running.plan });
+    const object = withJobResources(
+      renderRecloneJob(effective, { request, inputs, plan: running.plan }),
+      snapshot.cluster,
+    );
     const reason = `the plan ${running.plan} copies the source again`;
     return progress(`Job ${object.metadata.name} ${describeCopy(request)}`, [
       { type: "create", resource: jobs, object, reason, skipAfterFailure: true },

@@ -1,0 +1,125 @@
+// What the operator does for every Job, whichever object owns it. Pure.
+//
+// It notes the Job's progress and obstacle in annotations, from which the owner's status takes them.
+// It moves the deadline while there is progress, and frees the volumes of failed attempts.
+
+import { type Event, type Job, jobs, type Pod, pods as podResource } from "../../api/kinds.ts";
+import { JOB_OBSTACLE_ANNOTATION, JOB_PROGRESS_ANNOTATION } from "../../api/labels.ts";
+import { parseTime } from "../../base/clock.ts";
+import { parseProgress } from "../../base/progress.ts";
+import { latestWarningEventByObject } from "../cluster/observe/pod-warnings.ts";
+import type { KubeWrite } from "../write/apply.ts";
+import {
+  byAge,
+  isRunningOrFailed,
+  JOB_DEADLINE_SECONDS,
+  JOB_TTL_SECONDS,
+  jobOutcome,
+  progressOf,
+} from "./storage-job.ts";
+
+export type JobObservation = {
+  readonly job: Job;
+  readonly pods: readonly Pod[];
+  /** The end of the working container's log. */
+  readonly log: string;
+  /** The warnings about the current Pod, or about the Job if it has none. */
+  readonly events: readonly Event[];
+};
+
+const HOUR_SECONDS = 3_600;
+const NO_POD_REMEDY =
+  "Change the namespace's limits, or set spec.jobResources in the Cluster and start the operation again";
+
+export function findCurrentPod(pods: readonly Pod[]): Pod | undefined {
+  return pods.toSorted(byAge).findLast(({ status }) => status?.phase !== "Failed");
+}
+
+/** The running container that logs progress. */
+export function findWorkingContainer({ spec, status }: Pod): string | undefined {
+  const statuses = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
+  return [...spec.initContainers ?? [], ...spec.containers].find(({ args, name }) =>
+    args?.[0] === "backup" && statuses.some((one) => one.name === name && one.state?.running)
+  )?.name;
+}
+
+export function planSupervision(observed: JobObservation): KubeWrite[] {
+  const { job, pods } = observed;
+  const body = jobOutcome(job, [], "").state === "running"
+    ? planNotes(observed)
+    : planRetention(job);
+  const patch = {
+    type: "patch",
+    resource: jobs,
+    object: job,
+    reason: "the Job's state has changed",
+  } as const;
+  // The last failed Pod stays, because it has the cause.
+  const outdated = pods.toSorted(byAge).filter(({ status }) => status?.phase === "Failed").slice(
+    0,
+    -1,
+  )
+    .filter(({ metadata, spec }) =>
+      !metadata.deletionTimestamp && spec.volumes?.some((one) => one.ephemeral)
+    );
+  const eviction = {
+    type: "evict",
+    resource: podResource,
+    anyVersion: true,
+    reason: "a failed attempt holds a volume",
+  } as const;
+  return [
+    ...body ? [{ ...patch, body }] : [],
+    ...outdated.map((object) => ({ ...eviction, object })),
+  ];
+}
+
+function planRetention(job: Job): KubeWrite["body"] {
+  const isShort = (job.spec.ttlSecondsAfterFinished ?? Infinity) < JOB_TTL_SECONDS;
+  return isShort && isRunningOrFailed(job)
+    ? { spec: { ttlSecondsAfterFinished: JOB_TTL_SECONDS } }
+    : undefined;
+}
+
+function planNotes(observed: JobObservation): KubeWrite["body"] {
+  const { job: { metadata, spec, status }, log, pods } = observed;
+  const progress = parseProgress(log);
+  const notes = {
+    [JOB_PROGRESS_ANNOTATION]: findCurrentPod(pods) && (progress?.text ?? progressOf(observed.job)),
+    [JOB_OBSTACLE_ANNOTATION]: describeObstacle(observed),
+  };
+  const changed = Object.entries(notes).filter(([key, text]) =>
+    metadata.annotations?.[key] !== text
+  );
+  const workedSeconds = ((progress?.at ?? 0) - (parseTime(status?.startTime) ?? Infinity)) / 1000;
+  const activeDeadlineSeconds = JOB_DEADLINE_SECONDS +
+    Math.floor(workedSeconds / HOUR_SECONDS) * HOUR_SECONDS;
+  // A shorter deadline was set in order to end the Job.
+  const deadline = spec.activeDeadlineSeconds ?? 0;
+  const isExtended = deadline >= JOB_DEADLINE_SECONDS && deadline < activeDeadlineSeconds;
+  if (changed.length === 0 && !isExtended) return undefined;
+  const annotations = Object.fromEntries(changed.map(([key, text]) => [key, text ?? null]));
+  return { metadata: { annotations }, ...(isExtended && { spec: { activeDeadlineSeconds } }) };
+}
+
+/** Only what a Pod's status does not show. */
+function describeObstacle({ events, pods }: JobObservation): string | undefined {
+  const pod = findCurrentPod(pods);
+  const hasStarted = [
+    ...pod?.status?.initContainerStatuses ?? [],
+    ...pod?.status?.containerStatuses ?? [],
+  ].some(({ state }) => !state?.waiting);
+  const reasons = pod === undefined
+    ? ["FailedCreate"]
+    : pod.spec.nodeName
+    ? ["FailedMount", "FailedAttachVolume"]
+    : ["FailedBinding"];
+  const [warning] = latestWarningEventByObject(
+    events.filter(({ reason = "" }) => reasons.includes(reason)),
+  ).values();
+  if (warning === undefined || hasStarted) return undefined;
+  // Each attempt has another Pod name, which would cause a new Event.
+  return pod
+    ? `its Pod cannot start: ${warning}`
+    : `its Pod cannot be created: ${warning.replace(/^.*? "[^"]*" is /, "")}. ${NO_POD_REMEDY}`;
+}
