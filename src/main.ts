@@ -94,7 +94,7 @@ async function runOfflineCommand(command: OfflineBackupCommand, log: Logger): Pr
   try {
     const text = await runOfflineBackupCommand(
       command,
-      { log, clock: systemClock },
+      { log, clock: systemClock, env: process.env },
       abortOnSignals(log),
     );
     process.stdout.on("error", () => {}); // a reader such as `head` may close the pipe early

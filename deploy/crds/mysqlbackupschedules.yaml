@@ -155,8 +155,8 @@ spec:
                       type: object
                       description: Where backups are stored.
                       x-kubernetes-validations:
-                        - rule: has(self.s3) != has(self.persistentVolumeClaim)
-                          message: exactly one backup storage is required; set either s3 or persistentVolumeClaim
+                        - rule: "[has(self.s3), has(self.azure), has(self.persistentVolumeClaim)].filter(x, x).size() == 1"
+                          message: exactly one backup storage is required; set one of s3, azure and persistentVolumeClaim
                       properties:
                         s3:
                           type: object
@@ -213,6 +213,17 @@ spec:
                               type: string
                               description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
                               maxLength: 65536
+                            proxy:
+                              type: string
+                              description: "URL of an HTTP proxy, without a login. Default: none."
+                              maxLength: 256
+                              pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+\/?$
+                            identity:
+                              type: string
+                              description: "Without credentialsSecret: whose workload identity to use. Default: AWS."
+                              enum:
+                                - AWS
+                                - Google
                             serverSideEncryption:
                               type: object
                               description: "Server-side encryption of each object. Default: the bucket's setting."
@@ -230,6 +241,58 @@ spec:
                                   description: "KMS key for aws:kms. Default: the account's default key."
                                   maxLength: 2048
                                   pattern: ^[\w:/+=,.@-]+$
+                        azure:
+                          type: object
+                          description: A container of Azure Blob Storage.
+                          required:
+                            - account
+                            - container
+                          properties:
+                            account:
+                              type: string
+                              description: Name of the storage account.
+                              maxLength: 24
+                              pattern: ^[a-z0-9]+$
+                            container:
+                              type: string
+                              description: Name of the container, which must exist.
+                              maxLength: 63
+                              pattern: ^[a-z0-9-]+$
+                            endpoint:
+                              type: string
+                              description: "Default: https://ACCOUNT.blob.core.windows.net."
+                              maxLength: 1024
+                              pattern: ^(https?:\/\/)?[A-Za-z0-9.:[\]-]+(\/[\w./-]*)?$
+                            credentialsSecret:
+                              type: object
+                              description: 'Secret with the key "accountKey". Default: workload identity.'
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the object, in the Cluster's namespace.
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            serviceAccountName:
+                              type: string
+                              description: "ServiceAccount whose cloud IAM role accesses the bucket. Default: the agents' ServiceAccount."
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            prefix:
+                              type: string
+                              description: "Prefix of all object keys. Default: none."
+                              maxLength: 512
+                              pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
+                            caBundle:
+                              type: string
+                              description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
+                              maxLength: 65536
+                            proxy:
+                              type: string
+                              description: "URL of an HTTP proxy, without a login. Default: none."
+                              maxLength: 256
+                              pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+\/?$
                         persistentVolumeClaim:
                           type: object
                           description: A dedicated backup volume.

@@ -42,10 +42,15 @@ export async function addBackupToCatalog(
   if (manifest.epoch === undefined) return;
   const root = storageRootOfBackup(folder);
   await syncBackupCatalog({ store, root, key }, signal);
+  const archive = binlogArchiveFolder(root, manifest.epoch);
+  // Without an archive nothing reads the file, and a bucket's retention policy refuses an overwrite.
+  if (
+    await store.get(`${archive}/backup`, signal) && !await store.get(`${archive}/alive`, signal)
+  ) return;
   const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
   await putJsonObject(
     store,
-    { key: `${binlogArchiveFolder(root, manifest.epoch)}/backup`, record },
+    { key: `${archive}/backup`, record },
     signal,
   );
 }

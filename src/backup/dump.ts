@@ -3,6 +3,7 @@
 
 import { createHash } from "node:crypto";
 import type { BackupResult } from "../api/backup/backup.ts";
+import { cloudStorageOf } from "../api/backup/storage-provider.ts";
 import { formatTime } from "../base/clock.ts";
 import { TerminalError } from "../base/errors.ts";
 import { createProgressLogger } from "../base/progress.ts";
@@ -39,7 +40,7 @@ export async function storeDump(options: DumpOptions, signal: AbortSignal): Prom
   const open = dumpSessionsOn(options, donor);
   // A secondary shows every event as disabled.
   const events = await withMemberSession(options, primary, readScheduledEventStates);
-  const estimate = options.storage.s3
+  const estimate = cloudStorageOf(options.storage)
     ? await withDumpSession(open, (session) => estimateBytes(session, databases), signal)
     : 0;
   const report = createProgressLogger({

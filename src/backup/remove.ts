@@ -6,6 +6,7 @@ import { isDumpPath } from "../api/backup/backup.ts";
 import { storageRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
+import { assertNotHeld } from "./holds.ts";
 import { pruneArchivedLogs } from "./prune.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
@@ -28,6 +29,7 @@ export async function removeBackup(
   const { clock, log, path } = options;
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
+    await assertNotHeld(store, options, signal);
     const keys = await listObjectKeys(store, `${path}-`, signal);
     await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
     await store.discardParts(path, signal);

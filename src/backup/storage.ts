@@ -1,12 +1,18 @@
 // Opens the object store that a `storageProvider` field describes, and reads the encryption keys.
 
+import { Secret } from "../base/secret.ts";
 import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/backup/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
 import { assertNever } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
+import { AzureStore } from "../objectstore/azure.ts";
+import {
+  createAzureTokenProvider,
+  createGoogleTokenProvider,
+} from "../objectstore/cloud-tokens.ts";
 import { exists, FolderStore, ignoreNotFound } from "../objectstore/folder.ts";
-import type { ObjectStore } from "../objectstore/object-store.ts";
+import { type ObjectStore, StoreError } from "../objectstore/object-store.ts";
 import { createS3CredentialsProvider } from "../objectstore/s3-keys.ts";
 import { type S3BucketConfig, S3Store } from "../objectstore/s3.ts";
 import {
@@ -40,6 +46,8 @@ export function openBackupStore(options: StorageOptions, retryMs: number): Objec
   switch (kind) {
     case "s3":
       return openS3Store(options, options.storage.s3!, retryMs);
+    case "azure":
+      return openAzureStore(options, options.storage.azure!, retryMs);
     case "persistentVolumeClaim":
       return new FolderStore(options.backupsDirectory);
     default:
@@ -52,7 +60,7 @@ function storageKind(storage: StorageProvider): keyof StorageProvider {
   const kinds = Object.keys(storage) as (keyof StorageProvider)[];
   const kind = kinds.find((name) => storage[name] !== undefined);
   if (kind === undefined) {
-    throw new Error("storageProvider is empty: set s3 or persistentVolumeClaim");
+    throw new Error("storageProvider is empty: set s3, azure or persistentVolumeClaim");
   }
   return kind;
 }
@@ -63,22 +71,49 @@ function openS3Store(
   retryMs: number,
 ): ObjectStore {
   const { clock, env, keysDirectory } = options;
-  const { bucket, credentialsSecret, forcePathStyle, region } = s3;
+  const { bucket, credentialsSecret, forcePathStyle, proxy, region } = s3;
+  const isGoogle = s3.identity === "Google";
   const directory = credentialsSecret === undefined ? undefined : keysDirectory;
   return new S3Store({
     place: {
       bucket,
       forcePathStyle,
       region,
-      endpoint: withDefaultScheme(s3.endpoint),
+      endpoint: withDefaultScheme(s3.endpoint) ??
+        (isGoogle ? "https://storage.googleapis.com" : undefined),
+      proxy,
       ca: s3.caBundle === undefined ? undefined : decodeCaBundle(s3.caBundle),
       headers: encryptionHeaders(s3.serverSideEncryption),
     },
-    keys: createS3CredentialsProvider({ directory, region, env, clock }),
+    keys: isGoogle && !directory
+      ? createGoogleTokenProvider(options)
+      : createS3CredentialsProvider({ directory, proxy, region, env, clock }),
     retryMs,
     clock,
     log: options.log,
   });
+}
+
+function openAzureStore(
+  { clock, env, keysDirectory, log }: StorageOptions,
+  azure: NonNullable<StorageProvider["azure"]>,
+  retryMs: number,
+): ObjectStore {
+  const { caBundle, credentialsSecret, endpoint, proxy } = azure;
+  const readKey = async (): Promise<{ accountKey: Secret }> => {
+    const text = await readFile(`${keysDirectory}/accountKey`, "utf8").catch(() => "");
+    if (text.trim() === "") {
+      throw new StoreError("the credentials' Secret needs the key accountKey");
+    }
+    return { accountKey: new Secret(text.trim()) };
+  };
+  const credentials = credentialsSecret ? readKey : createAzureTokenProvider({ clock, env, proxy });
+  const place = {
+    ...azure,
+    endpoint: withDefaultScheme(endpoint),
+    ca: caBundle && decodeCaBundle(caBundle),
+  };
+  return new AzureStore({ place, credentials, retryMs, clock, log });
 }
 
 /** Adds "https://" if the endpoint has no scheme. oracle/mysql-operator accepted such endpoints. */

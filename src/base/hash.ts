@@ -11,3 +11,8 @@ export function sha256(data: string | Buffer): string {
 export function shortHash(text: string): string {
   return sha256(text).slice(0, 16);
 }
+
+/** As the header Content-MD5 has it. */
+export function md5Of(data: Buffer): string {
+  return hash("md5", data, "base64");
+}

@@ -82,7 +82,8 @@ export function archiveKeySecretReferences(
  * is the path of the spec field that holds these settings, for use in messages.
  */
 export function backupStorageReferences(
-  { encryptionKeySecret, storageProvider: { persistentVolumeClaim, s3 } }: BackupStorageSettings,
+  { encryptionKeySecret, storageProvider: { azure, persistentVolumeClaim, s3 } }:
+    BackupStorageSettings,
   at: string,
 ): SpecObjectReference[] {
   const of = (
@@ -95,6 +96,11 @@ export function backupStorageReferences(
       field: `${provider}.s3.credentialsSecret`,
       type: secrets,
       keys: ["accessKey", "secretKey"],
+    }),
+    ...of(azure?.credentialsSecret, {
+      field: `${provider}.azure.credentialsSecret`,
+      type: secrets,
+      keys: ["accountKey"],
     }),
     ...of(persistentVolumeClaim && { name: persistentVolumeClaim.claimName }, {
       field: `${provider}.persistentVolumeClaim`,

@@ -89,3 +89,6 @@ export function classifyNetworkError(
     .test(seen);
   return { isTransient: true, remedy: isUnreached ? reach : undefined };
 }
+
+export const awsDomainOf = (region: string): string =>
+  `${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;

@@ -164,7 +164,7 @@ const isHtmlPage = ({ headers }: S3Response): boolean =>
  */
 const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
 
-function objectProblem({ range }: S3Request, answer: S3Response): string | undefined {
+export function objectProblem({ range }: S3Request, answer: S3Response): string | undefined {
   const { body, headers, status } = answer;
   if (isHtmlPage(answer)) return "the response is an HTML page instead of the requested object";
   if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";

@@ -2,7 +2,7 @@
 // moves for a while (an idle timeout). This detects a dead connection within seconds, but still
 // lets a large object take minutes on a slow link.
 
-import type { Agent } from "undici";
+import { Agent, type Dispatcher, ProxyAgent } from "undici";
 import { type Clock, startDeadline } from "../base/clock.ts";
 import type { S3Request, S3Response } from "./s3-answer.ts";
 
@@ -26,7 +26,7 @@ const SLICE_BYTES = 256 * 1024;
  * Sends the request and returns the complete response. @throws a network error or a TimeoutError
  */
 export async function sendHttpRequest(
-  { agent, clock }: { readonly agent: Agent; readonly clock: Clock },
+  { agent, clock }: { readonly agent: Connections; readonly clock: Clock },
   { body, headers, idleMs, method, origin, path }: HttpRequest,
   signal: AbortSignal,
 ): Promise<S3Response> {
@@ -70,4 +70,18 @@ export async function sendHttpRequest(
     idle.clear();
     total.clear();
   }
+}
+
+export type Connections = Dispatcher;
+
+/** `proxy` is the URL of an HTTP proxy. TLS still ends at the service. */
+export function openConnections(
+  { ca, proxy }: { readonly ca?: string | undefined; readonly proxy?: string | undefined },
+): Connections {
+  const connect = { timeout: 10_000, allowH2: false, ...(ca !== undefined && { ca }) };
+  // Disable undici's timeouts, because sendHttpRequest() enforces its own.
+  const options = { allowH2: false, connections: 32, headersTimeout: 0, bodyTimeout: 0 };
+  return proxy === undefined
+    ? new Agent({ ...options, connect })
+    : new ProxyAgent({ ...options, uri: proxy, requestTls: connect });
 }

@@ -8,7 +8,9 @@ import { type Clock, parseTime } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import { Secret } from "../base/secret.ts";
 import { StoreError } from "./object-store.ts";
+import { awsDomainOf } from "./s3-address.ts";
 import { isTransientS3Error } from "./s3-answer.ts";
+import { openConnections } from "./s3-exchange.ts";
 import { findXmlElementText } from "./s3-xml.ts";
 import type { S3Credentials } from "./s3-signature.ts";
 
@@ -16,6 +18,7 @@ export type S3CredentialsOptions = {
   /** The mount path of the credentials Secret, if there is one. */
   readonly directory?: string | undefined;
   readonly region: string;
+  readonly proxy?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
 };
@@ -28,7 +31,10 @@ export class CredentialsUnavailableError extends StoreError {
   readonly remedy: string = "check why the cloud's credential service does not answer this Pod";
 }
 
-type TemporaryCredentials = { readonly keys: S3Credentials; readonly expiresAt: number };
+export type TemporaryCredentials<T = S3Credentials> = {
+  readonly keys: T;
+  readonly expiresAt: number;
+};
 
 /** Temporary credentials are renewed this long before they expire. */
 const RENEW_MARGIN_MS = 300_000;
@@ -50,7 +56,14 @@ export function createS3CredentialsProvider(
       "no S3 credentials: set credentialsSecret, or use a ServiceAccount that is bound to a cloud role",
     );
   }
-  let cached: TemporaryCredentials | undefined;
+  return cacheUntilExpiry(fetchTemporary, clock);
+}
+
+export function cacheUntilExpiry<T>(
+  fetchTemporary: () => Promise<TemporaryCredentials<T>>,
+  clock: Clock,
+): () => Promise<T> {
+  let cached: TemporaryCredentials<T> | undefined;
   return async () => {
     if (cached === undefined || clock.now() > cached.expiresAt - RENEW_MARGIN_MS) {
       cached = await fetchTemporary();
@@ -80,26 +93,27 @@ async function readKeys(directory: string): Promise<S3Credentials> {
 }
 
 /** Sends a request to a credential service. @throws CredentialsUnavailableError */
-async function callService(
-  source: string,
+export async function callService(
+  what: string,
   url: string,
-  options: object,
+  { proxy, ...options }: Record<string, unknown> & { readonly proxy?: string | undefined },
 ): Promise<{ readonly status: number; readonly text: string }> {
+  const dispatcher = openConnections({ proxy });
   try {
-    const answer = await request(url, { ...TIMEOUTS, ...options });
+    const answer = await request(url, { ...TIMEOUTS, ...options, dispatcher });
     return { status: answer.statusCode, text: await answer.body.text() };
   } catch (error) {
-    throw new CredentialsUnavailableError(
-      `cannot get S3 credentials for ${source}: ${describeError(error)}`,
-    );
+    throw new CredentialsUnavailableError(`cannot get ${what}: ${describeError(error)}`);
+  } finally {
+    await dispatcher.destroy();
   }
 }
 
-const WEB_IDENTITY = "the web identity";
-const POD_IDENTITY = "the Pod's identity";
+const WEB_IDENTITY = "S3 credentials for the web identity";
+const POD_IDENTITY = "S3 credentials for the Pod's identity";
 
 async function fetchWithWebIdentity(
-  { env, region }: S3CredentialsOptions,
+  { env, proxy, region }: S3CredentialsOptions,
 ): Promise<TemporaryCredentials> {
   const token = await readFile(env["AWS_WEB_IDENTITY_TOKEN_FILE"] ?? "", "utf8");
   const form = new URLSearchParams({
@@ -109,11 +123,12 @@ async function fetchWithWebIdentity(
     RoleSessionName: env["AWS_ROLE_SESSION_NAME"] ?? "mysql-operator",
     WebIdentityToken: token.trim(),
   });
-  const url = env["AWS_ENDPOINT_URL_STS"] ?? `https://sts.${region}.amazonaws.com`;
+  const url = env["AWS_ENDPOINT_URL_STS"] ?? `https://sts.${awsDomainOf(region)}`;
   const { status, text: xml } = await callService(WEB_IDENTITY, url, {
     method: "POST",
     headers: { "content-type": "application/x-www-form-urlencoded" },
     body: form.toString(),
+    proxy,
   });
   return checkCredentials(WEB_IDENTITY, status, {
     accessKey: findXmlElementText(xml, "AccessKeyId"),
@@ -170,7 +185,7 @@ function checkCredentials(
   const expiresAt = parseTime(expiration);
   if (status !== 200 || !accessKey || !secretKey || !sessionToken || expiresAt === undefined) {
     const why = status === 200 ? "without complete credentials" : message;
-    const seen = `cannot get S3 credentials for ${source}: ${status} ${why}`.trim();
+    const seen = `cannot get ${source}: ${status} ${why}`.trim();
     if (status === 200 || isTransientS3Error(status, code)) {
       throw new CredentialsUnavailableError(seen);
     }

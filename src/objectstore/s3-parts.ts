@@ -5,7 +5,7 @@
 // the same key reads that ID and aborts the unfinished upload.
 
 import { TerminalError } from "../base/errors.ts";
-import { MULTIPART_PART_BYTES, toUploadBody } from "./object-store.ts";
+import { MULTIPART_PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
 import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
 import { findXmlElementText } from "./s3-xml.ts";
 
@@ -51,7 +51,10 @@ export async function putParts(
     }
     const body = toUploadBody(Buffer.from(renderParts(etags)));
     await send({ method: "POST", key, query: { uploadId }, body });
-    await send({ method: "DELETE", key: uploadIdKey(key) });
+    // The object is complete. If a retention policy keeps the record, it is removed with the object.
+    await send({ method: "DELETE", key: uploadIdKey(key) }).catch((error: unknown) => {
+      if (!(error instanceof StoreError)) throw error;
+    });
   } catch (error) {
     await discardParts(send, key).catch(() => {}); // if this fails too, the next upload or deletion of this key discards the parts
     throw error;

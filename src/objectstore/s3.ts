@@ -2,36 +2,36 @@
 // DELETE, ListObjectsV2, and multipart uploads (s3-parts.ts). Every body is signed with its
 // SHA-256. A PUT also has a Content-MD5, which AWS requires in a bucket with Object Lock.
 
-import { createHash } from "node:crypto";
-import { Agent } from "undici";
-import { backoffDelay } from "../base/backoff.ts";
-import type { Clock } from "../base/clock.ts";
-import { describeError } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
+import { md5Of } from "../base/hash.ts";
+import { Secret } from "../base/secret.ts";
 import {
   assertValidObjectKey,
   type ObjectStore,
   type StoredObject,
-  StoreError,
   toUploadBody,
   type UploadBody,
 } from "./object-store.ts";
 import {
+  classifyThrown,
+  type RequestAttempt,
+  type RetryOptions,
+  sendWithRetries,
+  toStoreError,
+} from "./retry.ts";
+import {
+  awsDomainOf,
   type BucketAddress,
   buildS3RequestUrlParts,
-  classifyNetworkError,
   resolveSafeRedirect,
   type S3RequestUrlParts,
 } from "./s3-address.ts";
 import {
   classifyS3Response,
-  type S3Failure,
   type S3Request,
   type S3Response,
   type S3ResponseOutcome,
 } from "./s3-answer.ts";
-import { sendHttpRequest } from "./s3-exchange.ts";
-import { CredentialsUnavailableError } from "./s3-keys.ts";
+import { type Connections, openConnections, sendHttpRequest } from "./s3-exchange.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
 import {
   buildSignedHeaders,
@@ -52,54 +52,33 @@ export type S3BucketConfig = {
    * CA.
    */
   readonly ca?: string | undefined;
+  readonly proxy?: string | undefined;
   /** Extra headers for requests that create an object. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 };
 
-export type S3Options = {
+export type S3Options = RetryOptions & {
   readonly place: S3BucketConfig;
-  /** Returns the S3 credentials. It is called for each request, because credentials can expire. */
-  readonly keys: () => Promise<S3Credentials>;
-  /** How long an S3 request is retried while the storage is unreachable or busy. */
-  readonly retryMs: number;
-  readonly clock: Clock;
-  /** If set, a warning is logged here for each retry. */
-  readonly log?: Logger | undefined;
+  /** Returns keys, or Google's access token. It is called for each request, because both can expire. */
+  readonly keys: () => Promise<S3Credentials | Secret>;
 };
 
-/**
- * How long the first attempt of a request may go without sending or receiving data. The timeout
- * doubles after each attempt that times out, so that a slow storage can still answer.
- */
-const INITIAL_IDLE_TIMEOUT_MS = 10_000;
-const MAX_IDLE_TIMEOUT_MS = 120_000;
-const BACKOFF = { baseMs: 200, maxMs: 10_000, jitter: 1 };
 const EMPTY_BODY = toUploadBody(Buffer.alloc(0));
 /** The HTTP status codes of redirects that preserve the request's method and body. */
 const REDIRECT_STATUSES = new Set([307, 308]);
 const MAX_REDIRECTS = 3;
 
-/** The idle timeout and abort signal for one attempt at an S3 request. */
-type Attempt = { readonly idleMs: number; readonly signal: AbortSignal };
-
 export class S3Store implements ObjectStore {
   readonly #options: S3Options;
-  readonly #agent: Agent;
+  readonly #agent: Connections;
   readonly #address: BucketAddress;
 
   constructor(options: S3Options) {
     this.#options = options;
-    const { bucket, ca, endpoint, forcePathStyle, region } = options.place;
-    const url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`);
+    const { bucket, endpoint, forcePathStyle, region } = options.place;
+    const url = new URL(endpoint ?? `https://s3.${awsDomainOf(region)}`);
     this.#address = { bucket, endpoint: url, forcePathStyle };
-    this.#agent = new Agent({
-      allowH2: false,
-      connections: 32,
-      connect: { timeout: 10_000, ...(ca !== undefined && { ca }) },
-      // Disable undici's timeouts, because sendHttpRequest() enforces its own.
-      headersTimeout: 0,
-      bodyTimeout: 0,
-    });
+    this.#agent = openConnections(options.place);
   }
 
   async put(key: string, body: UploadBody, signal: AbortSignal): Promise<void> {
@@ -111,7 +90,7 @@ export class S3Store implements ObjectStore {
     // which is harmless. Or a proxy answered 200 without forwarding the request, so nothing was
     // stored. Read the object back to find out.
     if ((await this.get(key, signal))?.equals(body.data)) return;
-    throw this.#error(call, {
+    throw toStoreError(this.#describe(call), {
       seen:
         "the storage accepted the upload, but reading the object back did not return the uploaded data",
       remedy: "check any proxy in front of the storage",
@@ -178,7 +157,7 @@ export class S3Store implements ObjectStore {
       token = parseContinuationToken(page);
       if (token !== undefined && tokens.has(token)) {
         const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
-        throw this.#error(call, {
+        throw toStoreError(this.#describe(call), {
           seen: "the object listing repeats a page instead of continuing with the next page",
           remedy,
         });
@@ -192,63 +171,36 @@ export class S3Store implements ObjectStore {
    * Sends an S3 request and retries transient failures. Returns undefined if a GET or DELETE finds
    * no such object.
    */
-  async #call(call: S3Request, signal: AbortSignal): Promise<S3Response | undefined> {
-    const { clock, log, retryMs } = this.#options;
-    const end = clock.monotonic() + retryMs;
-    // Completing a multipart upload gets the longest timeout, because the storage may send nothing
-    // while it assembles the parts.
-    const isJoining = call.method === "POST" && call.body !== undefined;
-    let idleMs = isJoining ? MAX_IDLE_TIMEOUT_MS : INITIAL_IDLE_TIMEOUT_MS;
-    for (let attempt = 0;; attempt++) {
-      const verdict = await this.#attempt(call, { idleMs, signal });
-      if (verdict.type === "done") return verdict.answer;
-      if (verdict.type === "missing") return undefined;
-      if (verdict.mayBeMissing && await this.#isUnlisted(call.key, { idleMs, signal })) {
-        return undefined;
-      }
-      const waitMs = backoffDelay(attempt, BACKOFF, () => clock.random());
-      if (!verdict.isTransient || clock.monotonic() + waitMs > end) {
-        throw this.#error(call, verdict);
-      }
-      log?.warn("storage request failed, retrying", {
-        request: this.#describe(call),
-        err: verdict.seen,
-        attempt: attempt + 1,
-        secondsLeft: Math.round((end - clock.monotonic()) / 1000),
-      });
-      const isTimeout = verdict.cause instanceof Error && verdict.cause.name === "TimeoutError";
-      if (isTimeout) idleMs = Math.min(2 * idleMs, MAX_IDLE_TIMEOUT_MS);
-      await clock.sleep(waitMs, signal);
-    }
+  #call(call: S3Request, signal: AbortSignal): Promise<S3Response | undefined> {
+    const send = async (attempt: RequestAttempt): Promise<S3ResponseOutcome> => {
+      const verdict = await this.#attempt(call, attempt);
+      const isMissing = verdict.type === "failed" && verdict.mayBeMissing &&
+        await this.#isUnlisted(call.key, attempt);
+      return isMissing ? { type: "missing" } : verdict;
+    };
+    const isSlow = call.method === "POST" && call.body !== undefined;
+    return sendWithRetries({ what: this.#describe(call), isSlow, send }, this.#options, signal);
   }
 
   /**
    * Returns true if a listing of the bucket confirms that the object is missing. It is called after
    * an ambiguous 404 response, which may have come from a proxy instead of the storage.
    */
-  async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
+  async #isUnlisted(key: string, thisTry: RequestAttempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
     if (verdict.type !== "done") return false;
     const { next, objects } = parseObjectListing(String(verdict.answer.body));
     return next === undefined && objects.every((object) => object.key !== key);
   }
 
-  async #attempt(call: S3Request, thisTry: Attempt): Promise<S3ResponseOutcome> {
-    try {
-      return await this.#follow(call, thisTry);
-    } catch (cause) {
-      thisTry.signal.throwIfAborted();
-      if (cause instanceof CredentialsUnavailableError) {
-        return { type: "failed", isTransient: true, seen: cause.message, remedy: cause.remedy };
-      }
-      if (cause instanceof StoreError) throw cause; // the credentials are missing or invalid
-      const seen = describeError(cause);
-      return { type: "failed", seen, cause, ...classifyNetworkError(seen, this.#address) };
-    }
+  #attempt(call: S3Request, thisTry: RequestAttempt): Promise<S3ResponseOutcome> {
+    return this.#follow(call, thisTry).catch((cause) =>
+      classifyThrown(cause, this.#address, thisTry.signal)
+    );
   }
 
   /** Sends the S3 request, and follows the redirects that resolveSafeRedirect() considers safe. */
-  async #follow(call: S3Request, thisTry: Attempt): Promise<S3ResponseOutcome> {
+  async #follow(call: S3Request, thisTry: RequestAttempt): Promise<S3ResponseOutcome> {
     let target = buildS3RequestUrlParts(this.#address, call.key);
     for (let redirects = 0;; redirects++) {
       const answer = await this.#send(call, target, thisTry);
@@ -275,7 +227,7 @@ export class S3Store implements ObjectStore {
   async #send(
     call: S3Request,
     target: S3RequestUrlParts,
-    { idleMs, signal }: Attempt,
+    { idleMs, signal }: RequestAttempt,
   ): Promise<S3Response> {
     const { clock, keys, place: { region } } = this.#options;
     const { method, range, body = EMPTY_BODY } = call;
@@ -287,11 +239,14 @@ export class S3Store implements ObjectStore {
       ...(method === "PUT" && { "content-md5": md5Of(body.data) }),
     };
     const unsigned = { method, host, path, query, headers, bodyHash: body.sha256 };
+    const credentials = await keys();
     return await sendHttpRequest({ agent: this.#agent, clock }, {
       origin: `${protocol}//${host}`,
       path: path + (query && `?${query}`),
       method,
-      headers: buildSignedHeaders(unsigned, { keys: await keys(), region, now: clock.now() }),
+      headers: credentials instanceof Secret
+        ? { ...headers, authorization: `Bearer ${credentials.reveal()}` }
+        : buildSignedHeaders(unsigned, { keys: credentials, region, now: clock.now() }),
       body: method === "PUT" || method === "POST" ? body.data : undefined,
       idleMs,
     }, signal);
@@ -301,11 +256,6 @@ export class S3Store implements ObjectStore {
     const { bucket, endpoint } = this.#address;
     const what = key === "" ? "list" : `${method} ${key} in`;
     return `${what} bucket ${bucket} at ${endpoint.origin}${endpoint.pathname.replace(/\/$/, "")}`;
-  }
-
-  #error(call: S3Request, failure: Pick<S3Failure, "cause" | "remedy" | "seen">): StoreError {
-    const { cause, remedy = "check the storage's documentation for this error", seen } = failure;
-    return new StoreError(`cannot ${this.#describe(call)}: ${seen}; ${remedy}`, { cause });
   }
 }
 
@@ -319,8 +269,4 @@ function listCall({ after, ...query }: ListQuery, token?: string): S3Request {
   const start = after === undefined ? {} : { "start-after": after };
   const page = token === undefined ? start : { "continuation-token": token };
   return { method: "GET", key: "", query: { "list-type": "2", ...query, ...page } };
-}
-
-function md5Of(data: Buffer): string {
-  return createHash("md5").update(data).digest("base64");
 }

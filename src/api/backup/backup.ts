@@ -109,6 +109,8 @@ export const backupStatusSchema = z.object({
   gtidExecuted: z.string().describe(
     "The backup's GTID set; absent if too long.",
   ).optional(),
+  mayLackTables: z.boolean().describe("Taken during SchemasDiffer, so retention does not count it.")
+    .optional(),
   size: z.string().describe("Size of the data, such as 12.3 GiB.").optional(),
   storedSize: z.string().describe("Size of the backup as stored.").optional(),
   sha256: z.string().describe("SHA-256 checksum of a stored dump. A Restore verifies it.")

@@ -52,6 +52,12 @@ const s3Schema = withValidationRules(
     caBundle: z.string().max(65_536).describe(
       "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs.",
     ).optional(),
+    proxy: z.string().max(256).regex(/^https?:\/\/[A-Za-z0-9.:[\]-]+\/?$/).describe(
+      "URL of an HTTP proxy, without a login. Default: none.",
+    ).optional(),
+    identity: z.enum(["AWS", "Google"]).describe(
+      "Without credentialsSecret: whose workload identity to use. Default: AWS.",
+    ).optional(),
     serverSideEncryption: z.object({
       type: z.enum(["AES256", "aws:kms"]).describe("The encryption method."),
       keyId: z.string().max(2048).regex(/^[\w:/+=,.@-]+$/)
@@ -61,23 +67,46 @@ const s3Schema = withValidationRules(
   [keyIdOnlyForKms],
 ).describe("An S3 or S3-compatible bucket.");
 
+const { caBundle, endpoint, prefix, proxy, serviceAccountName } = s3Schema.shape;
+
+const azureSchema = z.object({
+  account: z.string().max(24).regex(/^[a-z0-9]+$/).describe("Name of the storage account."),
+  container: z.string().max(63).regex(/^[a-z0-9-]+$/).describe(
+    "Name of the container, which must exist.",
+  ),
+  endpoint: endpoint.unwrap().describe("Default: https://ACCOUNT.blob.core.windows.net.")
+    .optional(),
+  credentialsSecret: localObjectReferenceSchema(
+    'Secret with the key "accountKey". Default: workload identity.',
+  ).optional(),
+  serviceAccountName,
+  prefix,
+  caBundle,
+  proxy,
+}).describe("A container of Azure Blob Storage.");
+
 const claimSchema = z.object({
   claimName: z.string().min(1).max(253).regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/)
     .describe("PersistentVolumeClaim in the same namespace, which must exist."),
   path: storagePathSchema("Directory on the volume. Default: its root.").optional(),
 }).describe("A dedicated backup volume.");
 
-type Provider = { s3?: unknown; persistentVolumeClaim?: unknown };
+type Provider = { s3?: unknown; azure?: unknown; persistentVolumeClaim?: unknown };
 
 const exactlyOneStorage: ValidationRule<Provider> = {
-  cel: "has(self.s3) != has(self.persistentVolumeClaim)",
-  check: (value) => (value.s3 === undefined) !== (value.persistentVolumeClaim === undefined),
+  cel: "[has(self.s3), has(self.azure), has(self.persistentVolumeClaim)].filter(x, x).size() == 1",
+  check: ({ azure, persistentVolumeClaim, s3 }) =>
+    [s3, azure, persistentVolumeClaim].filter(Boolean).length === 1,
   message: "exactly one backup storage is required",
-  remedy: "set either s3 or persistentVolumeClaim",
+  remedy: "set one of s3, azure and persistentVolumeClaim",
 };
 
 export const storageProviderSchema = withValidationRules(
-  z.object({ s3: s3Schema.optional(), persistentVolumeClaim: claimSchema.optional() }),
+  z.object({
+    s3: s3Schema.optional(),
+    azure: azureSchema.optional(),
+    persistentVolumeClaim: claimSchema.optional(),
+  }),
   [exactlyOneStorage],
 ).describe("Where backups are stored.");
 
@@ -86,8 +115,8 @@ export type StorageProvider = z.output<typeof storageProviderSchema>;
 /**
  * The prefix of all object keys in this backup storage, with a trailing slash. "" if it has none.
  */
-export function storagePrefixOf({ s3, persistentVolumeClaim }: StorageProvider): string {
-  const prefix = s3?.prefix ?? persistentVolumeClaim?.path;
+export function storagePrefixOf({ azure, s3, persistentVolumeClaim }: StorageProvider): string {
+  const prefix = (s3 ?? azure)?.prefix ?? persistentVolumeClaim?.path;
   return prefix === undefined ? "" : `${prefix}/`;
 }
 
@@ -113,9 +142,13 @@ export function describeStorage(provider: GivenProvider): string {
   return service === undefined ? folderOf(provider) : `${folderOf(provider)} at ${service}`;
 }
 
-function folderOf({ persistentVolumeClaim: claim, s3 }: GivenProvider): string {
-  const root = s3 === undefined ? `volume claim ${claim?.claimName}` : `bucket ${s3.bucket}`;
-  const prefix = s3?.prefix ?? claim?.path;
+function folderOf({ azure, persistentVolumeClaim: claim, s3 }: GivenProvider): string {
+  const root = azure
+    ? `container ${azure.account}/${azure.container}`
+    : s3 === undefined
+    ? `volume claim ${claim?.claimName}`
+    : `bucket ${s3.bucket}`;
+  const prefix = (s3 ?? azure)?.prefix ?? claim?.path;
   return prefix === undefined ? root : `${root}/${prefix}`;
 }
 
@@ -130,3 +163,8 @@ function serviceOf(endpoint: string | undefined): string | undefined {
   const service = url.host + url.pathname.replace(/\/+$/, "");
   return service.endsWith(".amazonaws.com") ? undefined : service;
 }
+
+/** The fields that S3 and Azure share. Undefined for a volume. */
+export const cloudStorageOf = (
+  provider: StorageProvider | undefined,
+): StorageProvider["azure" | "s3"] => provider?.s3 ?? provider?.azure;

@@ -103,7 +103,10 @@ export async function createBackup(
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
-    await removeOtherAttempts(store, { path, folder }, signal);
+    await removeOtherAttempts(store, { path, folder }, signal).catch((err: unknown) => {
+      if (!(err instanceof StoreError)) throw err;
+      options.log.warn("the objects of failed attempts stay until the backup is removed", { err });
+    });
     await addBackupToCatalog({ store, key }, { folder, manifest }, signal);
     return toBackupResult(folder, manifest);
   } finally {
@@ -119,7 +122,10 @@ async function copyAndStore(
   signal: AbortSignal,
 ): Promise<StoredBackup> {
   const folder = attemptFolder(options);
-  await writeStartMarker(store, options, signal);
+  // `backup check` has usually written it, and a bucket's retention policy refuses an overwrite.
+  if (await store.get(startMarkerKey(folder), signal) === undefined) {
+    await writeStartMarker(store, options, signal);
+  }
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
   const { clock, log, transfers } = options;

@@ -1,10 +1,11 @@
-// Opens the backup storage for `backup list` and `backup extract`. Credentials and encryption keys
-// come from the user's local files, never from a credential service. Error messages never include
+// Opens the backup storage for the commands that run outside Kubernetes. Credentials and encryption
+// keys come from the user's local files, or with --storage as in a Job. Error messages never include
 // the content of those files.
 
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
+import type { StorageProvider } from "../../api/backup/storage-provider.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
@@ -14,10 +15,13 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { S3Credentials } from "../../objectstore/s3-signature.ts";
 import { S3Store } from "../../objectstore/s3.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../objectstore/seal.ts";
+import { openBackupStore, type StorageOptions } from "../storage.ts";
 
 export type CliBackupStorageOptions = {
   /** The S3 bucket. If it is undefined, the backups are read from the local directory `folder`. */
   readonly bucket: string | undefined;
+  readonly storage?: StorageProvider | undefined;
+  readonly env?: StorageOptions["env"];
   readonly folder: string | undefined;
   readonly endpoint: string | undefined;
   readonly region: string;
@@ -54,6 +58,15 @@ export async function openCliBackupStorage(
 
 async function openStorage(options: CliBackupStorageOptions): Promise<ObjectStore> {
   const { bucket, caFile, clock, credentials, folder = "", forcePathStyle, log, region } = options;
+  const { env = {}, storage } = options;
+  if (storage !== undefined) {
+    const mounts = {
+      keysDirectory: resolveLocalPath(credentials),
+      backupsDirectory: "",
+      encryptionDirectory: "",
+    };
+    return openBackupStore({ ...mounts, storage, env, clock, log }, STORAGE_RETRY_TIMEOUT_MS);
+  }
   if (bucket === undefined) return await readFlagFile("folder", folder, openFolder);
   const endpoint = options.endpoint?.replace(/^(?!https?:\/\/)/, "https://");
   const ca = caFile === undefined

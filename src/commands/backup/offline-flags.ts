@@ -1,7 +1,12 @@
 // The settings of the `backup` commands that a user runs outside Kubernetes.
 // Credentials and keys come from files, so only their paths are settings.
 
-import { storagePathSchema, storageProviderSchema } from "../../api/backup/storage-provider.ts";
+import {
+  cloudStorageOf,
+  storagePathSchema,
+  storageProviderSchema,
+} from "../../api/backup/storage-provider.ts";
+import { parseJson } from "../../base/json.ts";
 import {
   anyStringSchema,
   booleanFlagSchema,
@@ -26,6 +31,16 @@ const storageFlagDefinitions = {
     type: "name",
     description: "The S3 bucket that holds the backups.",
     schema: nonEmptyStringSchema.optional(),
+  },
+  storage: {
+    name: "storage",
+    type: "JSON",
+    description:
+      "Instead of --bucket: a Backup's storageProvider for S3 or Azure. With a credentialsSecret, " +
+      "--credentials is a folder with that Secret's files. Otherwise the workload identity is used.",
+    schema: nonEmptyStringSchema.transform((text) =>
+      storageProviderSchema.safeParse(parseJson(text)).data
+    ).refine(cloudStorageOf, "a storageProvider with s3 or azure, in JSON format").optional(),
   },
   folder: {
     name: "folder",
@@ -174,8 +189,12 @@ const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
  * @throws UsageError
  */
 export function validateStorageFlags(
-  { bucket, caFile, endpoint, folder, region }: BackupListConfig,
+  { bucket, caFile, endpoint, folder, region, storage }: BackupListConfig,
 ): void {
+  if (storage !== undefined) {
+    if ((bucket ?? folder ?? endpoint ?? caFile) === undefined) return;
+    throw new UsageError("Flag --storage replaces --bucket, --folder, --endpoint and --ca-file");
+  }
   if ((bucket === undefined) === (folder === undefined)) {
     throw new UsageError("Give either --bucket or --folder");
   }

@@ -8,13 +8,14 @@ import { extractBackup } from "../../backup/offline/extract.ts";
 import { renderExtractionSummary } from "../../backup/offline/instructions.ts";
 import { readBackupInventory } from "../../backup/offline/inventory.ts";
 import { formatBackupInventory } from "../../backup/offline/inventory-table.ts";
+import type { StorageOptions } from "../../backup/storage.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import type { OfflineBackupCommand } from "../config.ts";
 import { REPLAY_MYSQLD_OPTIONS } from "../../controllers/jobs/restore-job.ts";
 
-type Deps = { readonly log: Logger; readonly clock: Clock };
+type Deps = { readonly log: Logger; readonly clock: Clock; readonly env?: StorageOptions["env"] };
 
 /**
  * Runs the command, and returns the text for standard output.

@@ -19,6 +19,7 @@ import {
 import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
 import { storeDump } from "../../backup/dump.ts";
+import { withHold } from "../../backup/holds.ts";
 import { loadDump } from "../../backup/load-dump.ts";
 import type { GroupConnectionOptions } from "../../backup/group.ts";
 import { findChanges, formatChanges } from "../../backup/offline/changes.ts";
@@ -136,8 +137,9 @@ async function restore(
   signal: AbortSignal,
 ): Promise<string> {
   const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
-  await restoreBackup({ ...options, target }, signal);
-  return options.until === "" && target === undefined ? await readRecoveryPoint(options) : "";
+  const isContinued = options.until !== "" || target !== undefined;
+  await withHold(options, () => restoreBackup({ ...options, target }, signal), { isContinued });
+  return isContinued ? "" : await readRecoveryPoint(options);
 }
 
 async function choose(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
@@ -177,7 +179,9 @@ async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<st
 async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const dataDirectory = binlogReplayDirectory(options.volumeDirectory);
   const server = await temporaryServerOf(options);
-  return renderRecoveryPoint(await replayLogs({ ...options, ...server, dataDirectory }, signal));
+  return renderRecoveryPoint(
+    await withHold(options, () => replayLogs({ ...options, ...server, dataDirectory }, signal)),
+  );
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {

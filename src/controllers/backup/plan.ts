@@ -144,6 +144,7 @@ export function deriveBackupStatus(
     ...started,
     instance,
     version,
+    ...(hasDifferingSchemas(cluster?.status) && { mayLackTables: true }),
     outcome: { location },
     timeCompleted: completedAt,
     ...(gtidExecuted !== undefined && { gtidExecuted }),

@@ -1,6 +1,6 @@
 // With --restrict-job-access, a Job gets only a ServiceAccount or claim that is labelled for backups.
 
-import type { StorageProvider } from "../../api/backup/storage-provider.ts";
+import { cloudStorageOf, type StorageProvider } from "../../api/backup/storage-provider.ts";
 import { persistentVolumeClaims, serviceAccounts } from "../../api/kinds.ts";
 import { BACKUP_ACCESS_LABEL } from "../../api/labels.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -17,7 +17,7 @@ export async function describeForbiddenAccess(
   signal: AbortSignal,
 ): Promise<string[]> {
   const claim = storage?.persistentVolumeClaim?.claimName;
-  const name = claim ?? storage?.s3?.serviceAccountName;
+  const name = claim ?? cloudStorageOf(storage)?.serviceAccountName;
   if (!restrictsJobAccess || name === undefined) return [];
   const type: ResourceType<KubeObject> = claim ? persistentVolumeClaims : serviceAccounts;
   const found = await client.of(type).get({ namespace, name }, signal);

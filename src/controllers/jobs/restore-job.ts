@@ -2,7 +2,7 @@
 // moves the data into place when it starts (src/agent/init/scripts.ts). Pure.
 
 import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
-import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
+import { cloudStorageOf, storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
 import {
   binlogReplayDirectory,
@@ -17,6 +17,7 @@ import {
   type RecoveryTargetSpec,
   renderRecoveryTargetFlag,
 } from "../../api/backup/recovery-target.ts";
+import { agentServiceAccountName } from "../../api/names.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
 import {
   containerInTemplate,
@@ -157,7 +158,12 @@ export function archiveSourceOf(
 ): RestoreSource | undefined {
   const parsed = parseClusterSpec(cluster?.spec);
   if (!cluster || !parsed.ok || parsed.spec.archive === undefined) return undefined;
-  const { encryptionKeySecret, storageProvider } = parsed.spec.archive;
+  const { encryptionKeySecret, storageProvider } = structuredClone(parsed.spec.archive);
+  const cloud = cloudStorageOf(storageProvider);
+  // A new Cluster's own ServiceAccount has no cloud identity.
+  if (cloud && !cloud.credentialsSecret) {
+    cloud.serviceAccountName ??= agentServiceAccountName(cluster.metadata.name);
+  }
   return {
     storageProvider,
     encryptionKeySecret: until?.encryptionKeySecret ?? encryptionKeySecret,

@@ -3,6 +3,7 @@
 // operator never sees them.
 
 import { type JobFacts, parseJobResult } from "../../api/backup/job-result.ts";
+import { cloudStorageOf } from "../../api/backup/storage-provider.ts";
 import {
   type Container,
   type Job,
@@ -94,7 +95,9 @@ export function renderJob(
   { clientOf = metadata.labels?.[CLUSTER_LABEL] ?? "", storageProvider }: JobAccess,
   pod: Partial<PodSpec>,
 ): Job {
-  const account = storageProvider?.s3?.serviceAccountName;
+  const account = cloudStorageOf(storageProvider)?.serviceAccountName;
+  const identity = storageProvider?.azure && !storageProvider.azure.credentialsSecret &&
+    { "azure.workload.identity/use": "true" };
   const { annotations, labels } = inheritedPodMetadata(template);
   return {
     apiVersion: "batch/v1",
@@ -108,7 +111,7 @@ export function renderJob(
       ttlSecondsAfterFinished: JOB_TTL_SECONDS,
       template: {
         metadata: {
-          labels: { ...labels, [ALLOWED_CLIENT_LABEL]: clientOf },
+          labels: { ...labels, ...identity, [ALLOWED_CLIENT_LABEL]: clientOf },
           annotations: { ...AUTOSCALER_PROTECTION, ...annotations },
         },
         spec: {

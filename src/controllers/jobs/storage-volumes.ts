@@ -4,7 +4,7 @@
 
 import type { Container, Volume } from "../../api/kinds.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
-import type { StorageProvider } from "../../api/backup/storage-provider.ts";
+import { cloudStorageOf, type StorageProvider } from "../../api/backup/storage-provider.ts";
 
 export type Mount = NonNullable<Container["volumeMounts"]>[number];
 
@@ -21,7 +21,8 @@ export function backupStorageVolumes(
   { archiveKeySecret, encryptionKeySecret, isKeyOptional = false, storageProvider }:
     BackupStorageSettings,
 ): { readonly mounts: Mount[]; readonly volumes: Volume[] } {
-  const { persistentVolumeClaim: claim, s3 } = storageProvider;
+  const { persistentVolumeClaim: claim } = storageProvider;
+  const credentials = cloudStorageOf(storageProvider)?.credentialsSecret;
   const mounts: Mount[] = [];
   const volumes: Volume[] = [];
   const add = (name: string, mount: Omit<Mount, "name">, volume: Omit<Volume, "name">) => {
@@ -32,8 +33,8 @@ export function backupStorageVolumes(
     add(name, { mountPath, readOnly: true }, {
       secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) },
     });
-  if (s3?.credentialsSecret !== undefined) {
-    addSecret("operator-storage-keys", POD_PATHS.storageKeys, s3.credentialsSecret.name);
+  if (credentials !== undefined) {
+    addSecret("operator-storage-keys", POD_PATHS.storageKeys, credentials.name);
   }
   if (claim !== undefined) {
     const { claimName } = claim;

@@ -27,7 +27,9 @@ export function findExpiredBackups(
     .toSorted((a, b) => backupCompletionTime(b) - backupCompletionTime(a));
   const { keepDays = 0, keepLast } = retention;
   const lastKept =
-    complete.filter((backup) => !isUnscheduledBackup(backup))[Math.max(1, keepLast) - 1];
+    complete.filter((backup) =>
+      !isUnscheduledBackup(backup) && !backup.status?.mayLackTables
+    )[Math.max(1, keepLast) - 1];
   const surplus = lastKept === undefined ? [] : complete.slice(complete.indexOf(lastKept) + 1);
   const old = surplus.filter((backup) => backupCompletionTime(backup) < now - keepDays * DAY_MS);
   // A failed Backup is kept for its error message until a later one completes.

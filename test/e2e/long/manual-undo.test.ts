@@ -1,11 +1,15 @@
 // "I dropped a table" in deploy/docs/restore.md, and a Restore by time alone. The namespace has a quota
-// on limits and a LimitRange, and the server closes idle connections after a second.
+// on limits and a LimitRange, and the server closes idle connections after a second. The storage
+// is Azurite.
 
 import t from "tap";
+import { IPV4 } from "../../../fixtures/kubernetes/plan.ts";
+import { ACCOUNT_KEY, startAzurite } from "../../../fixtures/objectstore/azurite.ts";
 import { manifest, waitUntilRight } from "../database.ts";
 import { apply } from "../kubectl.ts";
 import { scriptOf } from "../manual.ts";
 import { restrictedNamespace } from "../namespace.ts";
+import { CONTROL_PLANE_NETWORK } from "../outside-writer.ts";
 import { lives } from "../versions.ts";
 import { waitFor } from "../wait.ts";
 import { openTerminal } from "./manual-terminal.ts";
@@ -15,9 +19,7 @@ import {
   getRestore,
   often,
   restore,
-  s3ForPods,
   secretsOf,
-  storage,
   waitUntilComplete,
   waitUntilEnded,
 } from "../backups.ts";
@@ -26,7 +28,12 @@ const LIMIT = { timeout: 1_800_000 };
 const STEP_MS = 400_000;
 t.setTimeout(LIMIT.timeout);
 
-const s3 = await s3ForPods(t);
+const { azure, destroy } = await startAzurite({
+  port: 10_000,
+  address: IPV4.api,
+  within: ["nsenter", CONTROL_PLANE_NETWORK],
+});
+t.teardown(destroy);
 const namespace = await restrictedNamespace(t, "manual-undo");
 const main = { namespace, name: "main" };
 const type = await openTerminal(t, namespace);
@@ -39,7 +46,7 @@ const limit = (kind: string, spec: object) => ({
   spec,
 });
 const quota = (memory: string) => limit("ResourceQuota", { hard: { "limits.memory": memory } });
-const storageProvider = storage(s3, "keys");
+const storageProvider = { azure: { ...azure, credentialsSecret: { name: "azure" } } };
 
 await t.test(
   "a Backup reports an exhausted quota, and runs within a larger one",
@@ -47,6 +54,7 @@ await t.test(
   async (t) => {
     await apply(
       ...secretsOf(namespace),
+      secret(namespace, "azure", { accountKey: ACCOUNT_KEY }),
       quota("2Gi"),
       limit("LimitRange", {
         limits: [{ type: "Container", default: { memory: "512Mi" }, max: { memory: "1Gi" } }],

@@ -1,6 +1,7 @@
 // Removing a Backup deletes its objects, including those of failed attempts, and nothing else.
 
 import t from "tap";
+import { withHold } from "../../../src/backup/holds.ts";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
@@ -49,4 +50,29 @@ t.test("a prefix that contains backups/ is not taken for a Cluster's folder", as
     await removeBackup({ ...options, path }, signal);
   }
   t.strictSame(await listObjectKeys(store, "", signal), [foreign]);
+});
+
+t.test("a backup is kept while a restore holds it, and until a dead restore's hold expires", async (t) => {
+  const clock = new FakeClock();
+  const path = "db.main.0a1b2c3d/backups/1";
+  const options = {
+    log,
+    clock,
+    env: {},
+    path,
+    storage: { persistentVolumeClaim: { claimName: "backups" } },
+    backupsDirectory: t.testdir({}),
+    keysDirectory: "",
+    encryptionDirectory: "",
+  };
+  const remove = () => removeBackup(options, signal).then(() => "removed", String);
+  const holding = (path: string, isContinued = false) =>
+    withHold({ ...options, path, podUid: "pod" }, remove, { isContinued });
+  t.match(await holding("db.main.0a1b2c3d"), /kept until a restore has ended/);
+  t.equal(await remove(), "removed");
+  t.equal(await holding(`${path}2-a`), "removed");
+  await holding(`${path}-a`, true);
+  t.match(await remove(), /kept until/);
+  await clock.advance(901_000);
+  t.equal(await remove(), "removed");
 });

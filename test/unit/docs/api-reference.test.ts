@@ -37,7 +37,15 @@ t.test("annotations.md names every annotation and no other", async (t) => {
   const sources = globSync("src/**/*.ts", { cwd: ROOT }).map(read).join("\n");
   const defined = [...sources.matchAll(/"mysql\.oracle\.com\/([a-z-]+)"/g)].map(([, key]) => key);
   // Finalizers, a readiness gate, labels and an account attribute have the same prefix.
-  const otherKeys = ["delete-volumes", "drop", "member", "client-of", "password-for", "user"];
+  const otherKeys = [
+    "delete-volumes",
+    "drop",
+    "member",
+    "backup-access",
+    "client-of",
+    "password-for",
+    "user",
+  ];
   const annotations = defined.filter((key = "") => !otherKeys.includes(key));
   for (const key of keysNamed(/_ANNOTATION$/)) t.ok(annotations.includes(key.slice(prefix.length)));
   const named = quoted(page);

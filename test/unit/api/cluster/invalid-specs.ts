@@ -101,6 +101,7 @@ function many(count: number, item: unknown): unknown[] {
 const GOOD: Record<string, unknown> = {
   "spec.imagePullSecret": [{ name: "registry" }],
   "spec.initFrom.cluster": { name: "other" },
+  "spec.initFrom.location.storageProvider.azure": { account: "a", container: "c" },
   "spec.initFrom.clone": { name: "other" },
   "spec.initFrom.source": standbySpec.initFrom.source,
   "spec.replica": standbySpec.replica,
