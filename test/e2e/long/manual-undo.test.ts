@@ -19,6 +19,7 @@ import {
   getRestore,
   often,
   restore,
+  secret,
   secretsOf,
   waitUntilComplete,
   waitUntilEnded,
