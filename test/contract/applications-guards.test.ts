@@ -268,6 +268,21 @@ await t.test("a running script delays no lock, and the next agent kills it", asy
   t.equal(await total(), "111");
 });
 
+await t.test("neither a restored database, a formatter nor a dropped account repeats init SQL", async (t) => {
+  const users = withScript("seed", "DROP TABLE IF EXISTS old", "INSERT t VALUES (1000)", "BAD");
+  t.match(await sync(users, [wantedDatabase("shop", { origin: "Dropped" })]), [
+    /^Pending: .*DatabaseDropped/,
+  ]);
+  t.match(await sync(users), [/failed in line 3/]);
+  t.match(await sync(withScript("seed", "drop table if exists `old`", "insert t values(1000)")), [
+    /: line 1, line 2$/,
+  ]);
+  await sync(withScript("seed", "INSERT t VALUES (10000)"));
+  await asRoot("DROP USER seed");
+  t.strictSame(await sync(users), []);
+  t.equal(await total(), "11111");
+});
+
 await t.test("the rows of a script's query are not kept", async (t) => {
   const before = process.resourceUsage().maxRSS;
   const rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 600)";

@@ -61,6 +61,8 @@ const wantedUserSchema = z.object({
 
 const wantedApplicationsSchema = z.object({
   clusterUid: z.string(),
+  /** The UID of the last Restore that replaced the Cluster's data. */
+  restoreUid: z.string().optional(),
   /** Grows with every change. It is based on the time, so it also grows if the ConfigMap is lost. */
   revision: z.number(),
   databases: z.array(wantedDatabaseSchema),

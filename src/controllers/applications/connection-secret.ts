@@ -134,8 +134,12 @@ function deriveValues(user: Accepted<UserSpec>, present: SecretTexts): SecretTex
   const database = granted.find((name) => name === present.database) ?? granted[0];
   const server = `${addresses.host}:${addresses.port}`;
   const path = `/${encodeURIComponent(database ?? "")}`;
+  // A user may have adapted a URL's options, for example to verify the server.
+  const optionsOf = (key: string, fallback: string): string =>
+    /:\d+\)?\/[^?@]*(\?.*)/.exec(present[key] ?? "")?.[1] ?? fallback;
   // MariaDB's connector needs the second option, and Connector/J ignores it.
-  const jdbcUrl = `jdbc:mysql://${server}${path}?sslMode=REQUIRED&permitMysqlScheme=true`;
+  const jdbcUrl = `jdbc:mysql://${server}${path}` +
+    optionsOf("jdbcUrl", "?sslMode=REQUIRED&permitMysqlScheme=true");
   const values = {
     type: "mysql",
     provider: MANAGED_BY_VALUE,
@@ -155,9 +159,11 @@ function deriveValues(user: Accepted<UserSpec>, present: SecretTexts): SecretTex
   return {
     ...values,
     uri: `${scheme}:${target}${options}`,
-    mysql2Uri: `mysql:${target}?ssl=${encodeURIComponent('{"rejectUnauthorized":false}')}`,
-    sqlalchemyUri: `mysql+pymysql:${target}?ssl_check_hostname=false`,
-    goDsn: `${username}:${password}@tcp(${server})${path}?tls=skip-verify`,
+    mysql2Uri: `mysql:${target}` +
+      optionsOf("mysql2Uri", `?ssl=${encodeURIComponent('{"rejectUnauthorized":false}')}`),
+    sqlalchemyUri: `mysql+pymysql:${target}` +
+      optionsOf("sqlalchemyUri", "?ssl_check_hostname=false"),
+    goDsn: `${username}:${password}@tcp(${server})${path}` + optionsOf("goDsn", "?tls=skip-verify"),
   };
 }
 

@@ -41,6 +41,7 @@ export async function publishToAgents(
   const clusterUid = uidOf(cluster);
   const wanted = buildWantedApplications({
     clusterUid,
+    restoreUid: cluster.status?.bootstrap?.restore?.uid,
     acceptance,
     passwords,
     previous,

@@ -31,6 +31,7 @@ type Entry = Pick<WantedDatabase, "name" | "origin" | "since" | "uid">;
 
 export type WantedInput = {
   readonly clusterUid: string;
+  readonly restoreUid?: string | undefined;
   readonly acceptance: Acceptance;
   /** The usable Secrets with passwords, by the UID of their User. */
   readonly passwords: ReadonlyMap<string, WantedUser["secret"]>;
@@ -78,6 +79,7 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
   });
   const wanted = {
     clusterUid,
+    restoreUid: input.restoreUid,
     revision,
     databases: mergeEntries(databases, previous?.databases ?? [], acceptance),
     users: mergeEntries<WantedUser>(users, previous?.users ?? [], acceptance),
@@ -91,15 +93,19 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
 function deriveOrigin(
   { metadata, status }: Database,
   published: WantedDatabase | undefined,
-  { clusterUid, now, previous, report }: WantedInput,
+  { clusterUid, now, previous, report, restoreUid }: WantedInput,
 ): Pick<WantedDatabase, "acknowledged" | "droppedAt" | "origin"> {
-  if (previous !== undefined && previous.clusterUid !== clusterUid) return { origin: "Unknown" };
   const { acknowledged, since = Infinity, uid = "" } = published ?? {};
   const { droppedAt, origin } = published ?? { origin: "Unknown" as const, ...status };
   if (origin === "Dropped") {
     return metadata.annotations?.[ACKNOWLEDGE_DROP_ANNOTATION] === droppedAt
       ? { origin: "Unknown", acknowledged: droppedAt }
       : { origin, droppedAt, acknowledged };
+  }
+  if (previous !== undefined && previous.clusterUid !== clusterUid) return { origin: "Unknown" };
+  // A Restore may have brought back an earlier database of that name.
+  if (origin === "Created" && previous && previous.restoreUid !== restoreUid) {
+    return { origin: "Existing", acknowledged };
   }
   const reported = report && since <= report.revision ? report.origins?.[uid] : undefined;
   return {

@@ -108,14 +108,14 @@ export function planObjects(
   });
 }
 
-/** These fields keep their values while nothing is published. The origin ends with the Cluster. */
+/** These fields keep their values while nothing is published. Only a drop outlasts the Cluster. */
 function deriveKindFields(
   { entry, object }: Facts,
   secret: UserSecretState | undefined,
   { cluster }: ApplicationsSnapshot,
 ): ObjectPlan["status"] {
   const before: DatabaseStatus & UserStatus = object.status ?? {};
-  const { droppedAt, origin } = cluster && (entry ?? before) || {};
+  const { droppedAt, origin } = cluster || before.origin === "Dropped" ? entry ?? before : {};
   const name = secret ? secret.binding : before.binding?.name;
   return {
     droppedAt,

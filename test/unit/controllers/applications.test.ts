@@ -339,7 +339,13 @@ t.test("a database's origin outlasts reports and the ConfigMap, until a drop is 
   t.has(step(), { origin: "Unknown" });
   t.has(step("Created"), { origin: "Created", since: 100 });
   t.has(step(), { origin: "Created" });
+  previous = { ...previous!, restoreUid: "another" };
+  t.has(step(), { origin: "Existing" }, "after a Restore");
   const { droppedAt, origin } = step("Dropped");
+  previous = { ...previous!, clusterUid: "another" };
+  t.has(planFor({ ...aUser("d"), status: { origin } } as User, { cluster: undefined }, {}).status, {
+    origin,
+  }, "without a Cluster");
   t.has(step("Created", acknowledge("an earlier drop")), { origin: "Dropped" });
   previous = undefined;
   t.has(step(undefined, {}, { droppedAt, origin }), { origin: "Dropped", droppedAt });

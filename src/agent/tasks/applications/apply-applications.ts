@@ -77,6 +77,11 @@ const AWAITS_SOURCE: ApplicationProblem = {
     "The Cluster is a standby, so it gets its databases from the source. Make the change there",
 };
 
+const AWAITS_ACKNOWLEDGEMENT: ApplicationProblem = {
+  reason: "Pending",
+  message:
+    "The init SQL waits while its Database reports DatabaseDropped. If you restore that data, first remove spec.initSql",
+};
 const DATABASE_KEPT = "The database is kept, because this object neither created nor adopted it";
 const ACCOUNT_KEPT =
   "The account is locked instead of dropped. Drop it with SQL once its objects have another definer, such as";
@@ -172,11 +177,13 @@ class Pass {
     server: ApplicationServer,
   ): Promise<void> {
     const { rules } = server;
+    const dropped = new Set<string>();
     for (const entry of databases) {
       const found = server.databases.get(storedName(entry.name, rules));
       const database = await this.#withOrigin(entry, server);
       this.#note(entry.uid, classifyDatabaseConflict(database, found));
       this.#expectNone(entry.uid, planDatabase(database, found));
+      if (database.origin === "Dropped") dropped.add(entry.name);
       if (entry.drop && found) this.#warn(entry.uid, DATABASE_KEPT);
     }
     for (const wanted of users) {
@@ -196,6 +203,11 @@ class Pass {
       if (this.problems.has(uid) || wanted.drop || !wanted.secret || !found?.record) continue;
       for (const note of reviewGrants(wanted, server)) this.notes.push([uid, note]);
       if (found.record.newline) this.#warn(uid, NEWLINE_IGNORED);
+      const isDue = wanted.initSql !== undefined && found.record.init !== "done";
+      if (isDue && wanted.grants.some(({ database }) => dropped.has(database))) {
+        this.#note(uid, AWAITS_ACKNOWLEDGEMENT);
+        continue;
+      }
       await this.#options.initSql.runOnce(this.#options.session, wanted, found.record)
         .catch((error: unknown) => this.#fail(uid, "start the init SQL", error));
     }

@@ -31,14 +31,15 @@ const DONE = "done";
 const TIME_LIMIT_MS = 60_000;
 /** A script's session holds this lock, so that a restarted agent can find and kill it. */
 const LOCK = "mysql-operator.init-sql";
-const CHANGES_ROWS = /^(\/\*!\d*\s*)?(CALL|DELETE|EXECUTE|INSERT|LOAD|REPLACE|UPDATE|WITH)\b/i;
+const CHANGES_ROWS =
+  /^(\/\*!\d*\s*)?(CALL|DELETE|DROP|EXECUTE|INSERT|LOAD|REPLACE|TRUNCATE|UPDATE|WITH)\b/i;
 /** Of each script. The record is read in every pass, so it must stay small. */
 const MAX_RECORDED_STATEMENTS = 1_000;
 
 const hashesOf = (statements: readonly InitStatement[]): string[] =>
   statements.filter(({ sql }) => CHANGES_ROWS.test(sql)).slice(0, MAX_RECORDED_STATEMENTS).map((
     { sql },
-  ) => shortHash(sql.trim().replace(/\s+/g, " ")));
+  ) => shortHash(sql.toLowerCase().replace(/[\s`]/g, "")));
 
 export class InitSqlRunner {
   endedScripts = 0;
@@ -50,6 +51,9 @@ export class InitSqlRunner {
   /** By User UID, why its script failed. The account's record does not hold the cause. */
   readonly #causes = new Map<string, string>();
 
+  /** The UIDs of the Users whose scripts were done, in case an account is dropped with its record. */
+  readonly #done = new Set<string>();
+
   constructor(options: InitSqlOptions) {
     this.#options = options;
   }
@@ -59,15 +63,18 @@ export class InitSqlRunner {
     const { log, references } = this.#options;
     const outcome = this.#outcomes.get(user.uid);
     if (outcome !== undefined) return await this.#record(root, user, outcome);
+    if (record.init === DONE) this.#done.add(user.uid);
     if (user.initSql === undefined || record.init === DONE) return;
     const role = siteRoleOf(this.#options);
     if (role === "locked") {
       throw new EntryError("Pending", "The init SQL waits until the Cluster takes writes");
     }
-    if (role === "standby") {
-      // The script's effect comes from the source, so it must not run again after a promotion.
+    if (role === "standby" || this.#done.has(user.uid)) {
+      // A standby gets the script's effect from its source, so it must not run again after a promotion.
       await root.query(renderRecordUpdate(user.name, { init: DONE }));
-      return log.info("skipped a User's init SQL on a standby", { user: user.object });
+      return log.info("skipped a User's init SQL, which has run before or at the source", {
+        user: user.object,
+      });
     }
     const other = this.running?.user;
     if (other === undefined) {

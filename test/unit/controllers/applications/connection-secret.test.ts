@@ -47,6 +47,9 @@ t.test("derived keys follow the spec, the password and the CA", async (t) => {
     [{ uri: "mysql+x://a:old@h/d?tls=1", host: "proxy" }, {}, {}, {
       uri: "mysql+x://a:p@proxy:3306/shop?tls=1",
     }],
+    [{ jdbcUrl: "jdbc:mysql://h:1/d?ca=/a" }, {}, {}, {
+      jdbcUrl: `jdbc:mysql://${HOST}:3306/shop?ca=/a`,
+    }],
     [{ readHost: "" }, {}, {}, { readHost: "main-readable.db.svc" }],
     [{}, {}, { ca: "" }, undefined],
     [{}, {}, { ca: NEW, isChanging: true }, { certificates: OLD + NEW }],
