@@ -1,4 +1,4 @@
-// The interface of backup storage (S3 or a directory). It stores objects under keys, and writes
+// The interface of backup storage (S3, Azure or a folder). It stores objects under keys, and writes
 // each object completely or not at all. A logical dump is one object that is too large for memory,
 // so it is written and read in parts.
 

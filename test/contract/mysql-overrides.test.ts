@@ -90,7 +90,7 @@ t.test("overrides by SET GLOBAL, SET PERSIST and SET PERSIST_ONLY are reported w
     .map((name) => name.replaceAll("-", "_").replace(/^(loose|skip|default)_/, ""));
   for (const name of dynamic) await run(`SET PERSIST ${name} = @@global.${name}`);
   t.strictSame(await overrides(), [], "every value persisted as the server spells it");
-  await run("RESET PERSIST; SET SESSION sql_mode = ''; SET GLOBAL wait_timeout = 5");
+  await run("RESET PERSIST; SET SESSION sql_mode = ''; SET GLOBAL wait_timeout = 500");
   t.strictSame(await overrides(), [], "session values, and variables that the spec does not name");
 
   // After the restart below, this keeps the value from counting as lowered.
