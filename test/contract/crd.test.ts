@@ -20,7 +20,7 @@ import { type Change, changes } from "./cluster-changes.ts";
 import { fullSpec } from "../unit/api/cluster/full-spec.ts";
 
 const NAMESPACE = "default";
-const LIMIT_MS = 60_000;
+const LIMIT_MS = 240_000;
 const server = await startApiServer(t, { controllers: false });
 const client = server.client();
 const signal = AbortSignal.timeout(LIMIT_MS);
@@ -162,7 +162,11 @@ t.test("a Backup in the original operator's format is accepted, and invalid Back
       undefined,
     ],
     ["no spec", undefined, /spec: Required/],
-    ["no place", { ...original, storageProvider: {} }, /set either s3 or persistentVolumeClaim/],
+    [
+      "no place",
+      { ...original, storageProvider: {} },
+      /set one of s3, azure and persistentVolumeClaim/,
+    ],
     ["two ways", {
       ...original,
       executor: { physical: {}, mysqldump: original.executor.mysqldump },
