@@ -83,7 +83,7 @@ export function areAllContainersReady(pod: Pod): boolean {
   return statuses.length > 0 && statuses.every(({ ready }) => ready);
 }
 
-function containersOf(pod: Pod): ContainerStatus[] {
+export function containersOf(pod: Pod): ContainerStatus[] {
   return [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
 }
 

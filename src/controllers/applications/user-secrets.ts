@@ -12,7 +12,7 @@ import { caSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { describeError } from "../../base/errors.ts";
 import { shortHash } from "../../base/hash.ts";
-import { ApiError, isAlreadyExists } from "../../kube/api-error.ts";
+import { isAlreadyExists } from "../../kube/api-error.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { metadataOnly } from "../../kube/resource.ts";
 import { generateAuthority, splitCertificates } from "../../pki/certificates.ts";
@@ -22,6 +22,7 @@ import type { RenderSettings } from "../cluster/render/context.ts";
 import { renderAuthoritySecret } from "../cluster/render/objects.ts";
 import type { ControllerOptions } from "../options.ts";
 import { decodeSecret } from "../secret-data.ts";
+import { isRefusedWrite } from "../write/apply.ts";
 import type { Accepted } from "./accept.ts";
 import {
   connectionSecretNameOf,
@@ -157,7 +158,7 @@ export class UserSecretTracker {
       // The Cluster's controller would notice the loss only at its next resync.
       const created = renderAuthoritySecret({ cluster, settings }, generateAuthority(clock.now()));
       found = await client.of(secrets).create(created, signal).catch((error: unknown) => {
-        if (!isAlreadyExists(error) && !isRefusal(error)) throw error;
+        if (!isAlreadyExists(error) && !isRefusedWrite(error)) throw error;
         return undefined;
       });
     }
@@ -193,7 +194,8 @@ export class UserSecretTracker {
         signal,
       );
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      // A refusal must not hold up the other Users.
+      if (!isRefusedWrite(error)) throw error;
       const cause = describeError(error);
       if (!update || !connection) return { problem: { reason: "ReconcileFailed", message: cause } };
       refused = { cause, outdated: update.outdated };
@@ -203,9 +205,4 @@ export class UserSecretTracker {
       await client.of(metadataOnly(secrets)).get({ ...ref, ...passwordSecret }, signal);
     return classifyUserSecrets(user, { connection, own, refused });
   }
-}
-
-/** A refusal, such as a quota or an invalid label, must not hold up the other Users. */
-function isRefusal(error: unknown): boolean {
-  return error instanceof ApiError && [400, 403, 422].includes(error.httpStatus);
 }

@@ -8,6 +8,7 @@ import { JOB_OBSTACLE_ANNOTATION, JOB_PROGRESS_ANNOTATION } from "../../api/labe
 import { parseTime } from "../../base/clock.ts";
 import { parseProgress } from "../../base/progress.ts";
 import { latestWarningEventByObject } from "../cluster/observe/pod-warnings.ts";
+import { containersOf, containerStatusOf } from "../pod-problem.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import {
   byAge,
@@ -36,10 +37,10 @@ export function findCurrentPod(pods: readonly Pod[]): Pod | undefined {
 }
 
 /** The running container that logs progress. */
-export function findWorkingContainer({ spec, status }: Pod): string | undefined {
-  const statuses = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
-  return [...spec.initContainers ?? [], ...spec.containers].find(({ args, name }) =>
-    args?.[0] === "backup" && statuses.some((one) => one.name === name && one.state?.running)
+export function findWorkingContainer(pod: Pod): string | undefined {
+  const { containers, initContainers = [] } = pod.spec;
+  return [...initContainers, ...containers].find(({ args, name }) =>
+    args?.[0] === "backup" && containerStatusOf(pod, name)?.state?.running
   )?.name;
 }
 
@@ -105,10 +106,7 @@ function planNotes(observed: JobObservation): KubeWrite["body"] {
 /** Only what a Pod's status does not show. */
 function describeObstacle({ events, pods }: JobObservation): string | undefined {
   const pod = findCurrentPod(pods);
-  const hasStarted = [
-    ...pod?.status?.initContainerStatuses ?? [],
-    ...pod?.status?.containerStatuses ?? [],
-  ].some(({ state }) => !state?.waiting);
+  const hasStarted = pod && containersOf(pod).some(({ state }) => !state?.waiting);
   const reasons = pod === undefined
     ? ["FailedCreate"]
     : pod.spec.nodeName

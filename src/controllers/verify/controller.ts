@@ -7,7 +7,6 @@ import { clusters } from "../../api/group.ts";
 import { jobs } from "../../api/kinds.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
-import { ApiError } from "../../kube/api-error.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import { fetchNamedClaims } from "../cluster/observe/claims.ts";
@@ -18,7 +17,7 @@ import {
 } from "../jobs/job-controller.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import type { ControllerOptions } from "../options.ts";
-import { type KubeWrite, performWrites } from "../write/apply.ts";
+import { isRefusedWrite, type KubeWrite, performWrites } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import {
@@ -28,9 +27,6 @@ import {
   planClaimRecords,
 } from "./claim-record.ts";
 import { finish, planVerification, type VerificationPlan } from "./plan.ts";
-
-/** An admission policy or a quota has refused the Job. */
-const REFUSAL_STATUSES = [400, 403, 422];
 
 export function createVerificationController(options: ControllerOptions): Controller {
   const { clock, stores } = options;
@@ -112,7 +108,7 @@ async function createJob(
     await write(context, { ...how, object, reason: "a comparison" }, signal);
     return plan;
   } catch (error) {
-    if (!(error instanceof ApiError) || !REFUSAL_STATUSES.includes(error.httpStatus)) throw error;
+    if (!isRefusedWrite(error)) throw error;
     return finish({ ...next, job: undefined }, describeError(error), context.clock.now());
   }
 }

@@ -228,3 +228,8 @@ function preconditionsOf({ kind, metadata: { name, uid, resourceVersion } }: Kub
   }
   return { uid, resourceVersion };
 }
+
+/** True if validation, RBAC, an admission policy or a quota has refused an object. */
+export function isRefusedWrite(error: unknown): boolean {
+  return error instanceof ApiError && [400, 403, 422].includes(error.httpStatus);
+}

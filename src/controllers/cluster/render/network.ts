@@ -18,6 +18,7 @@ import {
   replicasServiceName,
 } from "../../../api/names.ts";
 import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
+import { podReadyCondition } from "../../pod-problem.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { METRICS_EXPORTER_NAME } from "./exporter.ts";
 
@@ -82,9 +83,9 @@ export function renderReplicasService(context: RenderContext): Service {
 /** The Service `<cluster>-readable` selects the secondaries, or all members while none is ready. */
 export function renderReadableService(context: RenderContext, pods: readonly Pod[]): Service {
   const { name } = context.cluster.metadata;
-  const hasSecondary = pods.some(({ metadata, status }) =>
-    metadata.labels?.[ROLE_LABEL] === "secondary" && metadata.deletionTimestamp === undefined &&
-    status?.conditions?.some((one) => one.type === "Ready" && one.status === "True")
+  const hasSecondary = pods.some((pod) =>
+    pod.metadata.labels?.[ROLE_LABEL] === "secondary" &&
+    pod.metadata.deletionTimestamp === undefined && podReadyCondition(pod)?.status === "True"
   );
   const selector = hasSecondary ? selectorForRole(context, "secondary") : selectorLabels(name);
   return clientService(context, {
