@@ -18,6 +18,8 @@
 #   backup [--mb 200] [--times 10] [--minutes 60]
 #       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
 #       and the time to replay that many minutes of archived binary logs.
+#   restore [--mb 512] [--delay-ms 30]
+#       Backup, restore and removal on slow storage, and a replay, compared with release 0.3.0.
 #   verify [--rows 200000] [--runs 3] [--seconds 30] [--load 20]
 #       Time and memory of comparing that many rows and ten times as many, and the throughput that
 #       sysbench keeps meanwhile. Three members without Pods; about 10 minutes.
@@ -156,7 +158,7 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | switchover | verify | watch) ;;
+  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"

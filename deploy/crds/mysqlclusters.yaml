@@ -2018,7 +2018,7 @@ spec:
                       format: date-time
                     gap:
                       type: object
-                      description: The archive's newest gap, if it makes all backups unusable for a replay to the present.
+                      description: The newest loss of stored objects or of a key, or the gap that leaves no usable backup.
                       required:
                         - at
                         - cause

@@ -8,6 +8,7 @@ export { ExporterAccountSync } from "./tasks/accounts/exporter-account.ts";
 export { RootPasswordRotation } from "./tasks/accounts/password-rotation.ts";
 export { ApplicationSync } from "./tasks/applications/application-sync.ts";
 export { RevokedConnectionCloser } from "./tasks/applications/revoked-connections.ts";
+export { ArchiveChecker } from "./tasks/archive/archive-checker.ts";
 export { BinlogArchiver } from "./tasks/archive/archive.ts";
 export { CertificateReloader } from "./tasks/certificates.ts";
 export { ErrantTransactionObserver } from "./tasks/drift/errant-transactions.ts";

@@ -140,6 +140,8 @@ export const DROP_FINALIZER = "mysql.oracle.com/drop";
 export const JOB_PROGRESS_ANNOTATION = "mysql.oracle.com/progress";
 /** On a Job, set by the operator: why Kubernetes cannot create or start its Pod. */
 export const JOB_OBSTACLE_ANNOTATION = "mysql.oracle.com/obstacle";
+/** The end of a Job's own container, if the operator had to stop an injected one. */
+export const JOB_RESULT_ANNOTATION = "mysql.oracle.com/result";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 

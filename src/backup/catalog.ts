@@ -15,7 +15,12 @@ import {
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
-import { decodeManifest, type Manifest, manifestObjectKey } from "./manifest.ts";
+import {
+  decodeManifest,
+  findManifestEncryptionKey,
+  type Manifest,
+  manifestObjectKey,
+} from "./manifest.ts";
 
 export type BackupCatalogLocation = {
   readonly store: ObjectStore;
@@ -88,6 +93,8 @@ export async function syncBackupCatalog(
       epoch: manifest.epoch,
       until: manifest.copiedAt,
       gtids: manifest.gtidExecuted,
+      key: key && findManifestEncryptionKey(data, [key])?.id,
+      storedBytes: manifest.chunks.reduce((sum, { bytes }) => sum + bytes, 0),
     };
     await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);

@@ -52,6 +52,8 @@ const manifestSchema = z.object({
    * The backup has every write that was acknowledged up to this time. It may have later ones too.
    */
   completeUntil: z.string().optional(),
+  /** True if the Cluster was a standby, whose source may have had more at `completeUntil`. */
+  standby: z.boolean().optional(),
   completedAt: z.string(),
   chunkBytes: z.int().positive(),
   folders: z.array(filePath),
@@ -74,11 +76,15 @@ export function backupRecoveryPointTime(
 
 const LONG_COPY_MS = 60_000;
 
-/** For a restore without a replay: the warning that a long copy's data is newer than that time. */
-export function deriveLongCopyWarning(
-  manifest: Pick<Manifest, "completeUntil" | "copiedAt">,
+export const STANDBY_WARNING =
+  "the data is what a standby had applied at that time, so it may lack earlier writes of the source";
+
+/** For a restore without a replay: the warning that the data may be older or newer than that time. */
+export function deriveBackupTimeWarning(
+  manifest: Pick<Manifest, "completeUntil" | "copiedAt" | "standby">,
 ): { readonly warning?: string } {
-  const { copiedAt } = manifest;
+  const { copiedAt, standby } = manifest;
+  if (standby) return { warning: STANDBY_WARNING };
   const copyMs = Date.parse(copiedAt) - Date.parse(backupRecoveryPointTime(manifest));
   if (copyMs <= LONG_COPY_MS) return {};
   return {

@@ -6,16 +6,16 @@ import {
   binlogArchiveFolder,
   binlogChunkName,
 } from "../api/backup/log-archive.ts";
+import {
+  listArchiveFolders,
+  listLogChunks,
+  readArchivedLogMetadata,
+} from "../archive/archive-index.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid.ts";
 import { deleteObjects, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { putJsonObject } from "../objectstore/records.ts";
-import {
-  listArchiveFolders,
-  listLogChunks,
-  readArchivedLogMetadata,
-} from "./point-in-time/archive-index.ts";
 import { type BackupCatalogLocation, syncBackupCatalog } from "./catalog.ts";
 
 type PruneCandidate = {

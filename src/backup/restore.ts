@@ -28,7 +28,7 @@ import {
   backupRecoveryPointTime,
   computeChunkLayout,
   decodeManifest,
-  deriveLongCopyWarning,
+  deriveBackupTimeWarning,
   findManifestEncryptionKey,
   type Manifest,
   manifestObjectKey,
@@ -144,7 +144,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     folder,
     gtidExecuted,
     time,
-    ...deriveLongCopyWarning(manifest),
+    ...deriveBackupTimeWarning(manifest),
     beside,
   });
   await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, request);

@@ -224,3 +224,11 @@ export function parseTime(text: string | undefined): number | undefined {
   const written = `${date}T${time}.000Z`;
   return new Date(written).toJSON() === written ? at : undefined;
 }
+
+/**
+ * Formats a time as RFC 3339 and keeps any milliseconds. A user may copy the result as a recovery
+ * target, and a rounded time would select different transactions.
+ */
+export function formatExactTime(at: number): string {
+  return new Date(at).toISOString().replace(".000Z", "Z");
+}

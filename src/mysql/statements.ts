@@ -62,18 +62,19 @@ export async function rejectNewClients(session: Session): Promise<void> {
  * be part of the group's majority. The wait grows with the length of its applier queue.
  * @throws SqlError
  */
-export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void> {
+export async function waitUntilCaughtUpWithGroup(
+  session: Session,
+  timeoutMs = CATCH_UP_TIMEOUT_MS,
+): Promise<void> {
   await session.query(
-    `SET SESSION group_replication_consistency = 'BEFORE', wait_timeout = ${
-      CATCH_UP_TIMEOUT_MS / 1000
-    }`,
+    `SET SESSION group_replication_consistency = 'BEFORE', wait_timeout = ${timeoutMs / 1000}`,
   );
   // This query does the waiting. It reads an arbitrary table, because consistency level BEFORE
   // delays only statements that read a table.
   await session.query(
     "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.clusters",
     [],
-    CATCH_UP_TIMEOUT_MS,
+    timeoutMs,
   );
 }
 

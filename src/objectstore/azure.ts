@@ -36,8 +36,8 @@ export type AzureOptions = RetryOptions & {
     readonly ca?: string | undefined;
     readonly proxy?: string | undefined;
   };
-  /** Returns an access token or the account's key. It is called for each request. */
-  readonly credentials: () => Promise<Secret | { readonly accountKey: Secret }>;
+  /** Returns an access token or the account's key. It renews a token that was refused. */
+  readonly credentials: (refused?: Secret) => Promise<Secret | { readonly accountKey: Secret }>;
 };
 
 const API_VERSION = "2023-11-03";
@@ -147,7 +147,11 @@ export class AzureStore implements ObjectStore {
     );
   }
 
-  async #send(call: S3Request, { idleMs, signal }: RequestAttempt): Promise<S3ResponseOutcome> {
+  async #send(
+    call: S3Request,
+    { idleMs, signal }: RequestAttempt,
+    refused?: Secret,
+  ): Promise<S3ResponseOutcome> {
     const { clock, credentials, place: { account } } = this.#options;
     const { body, key, method, range } = call;
     const { path } = buildS3RequestUrlParts(this.#address, key);
@@ -159,7 +163,7 @@ export class AzureStore implements ObjectStore {
       ...(range && { range: `bytes=${range.first}-${range.last}` }),
       ...(body && { "content-md5": md5Of(body.data) }),
     };
-    const secret = await credentials();
+    const secret = await credentials(refused);
     const authorization = secret instanceof Secret
       ? `Bearer ${secret.reveal()}`
       : buildSharedKeyHeader({ ...call, headers }, { ...secret, account, path });
@@ -171,9 +175,9 @@ export class AzureStore implements ObjectStore {
       body: body?.data,
       idleMs,
     };
-    return classifyAzureResponse(
-      call,
-      await sendHttpRequest({ agent: this.#agent, clock }, request, signal),
-    );
+    const answer = await sendHttpRequest({ agent: this.#agent, clock }, request, signal);
+    return answer.status === 401 && secret instanceof Secret && refused === undefined
+      ? await this.#send(call, { idleMs, signal }, secret)
+      : classifyAzureResponse(call, answer);
   }
 }

@@ -34,7 +34,7 @@ export function createGoogleTokenProvider({ clock, env }: TokenOptions): () => P
 /** @throws StoreError unless Azure's webhook has configured the Pod */
 export function createAzureTokenProvider(
   { clock, env, proxy }: TokenOptions,
-): () => Promise<Secret> {
+): (refused?: Secret) => Promise<Secret> {
   const {
     AZURE_AUTHORITY_HOST: host,
     AZURE_CLIENT_ID: client,

@@ -62,10 +62,13 @@ export function createS3CredentialsProvider(
 export function cacheUntilExpiry<T>(
   fetchTemporary: () => Promise<TemporaryCredentials<T>>,
   clock: Clock,
-): () => Promise<T> {
+): (refused?: unknown) => Promise<T> {
   let cached: TemporaryCredentials<T> | undefined;
-  return async () => {
-    if (cached === undefined || clock.now() > cached.expiresAt - RENEW_MARGIN_MS) {
+  return async (refused) => {
+    if (
+      cached === undefined || cached.keys === refused ||
+      clock.now() > cached.expiresAt - RENEW_MARGIN_MS
+    ) {
       cached = await fetchTemporary();
     }
     return cached.keys;

@@ -15,7 +15,7 @@ import {
   addChunksToIndex,
   listLogChunks,
   readArchiveIndex,
-} from "../../src/backup/point-in-time/archive-index.ts";
+} from "../../src/archive/archive-index.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";

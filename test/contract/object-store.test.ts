@@ -238,3 +238,28 @@ t.test("Google's token replaces the signature, once the metadata server answers"
   for (const _ of [1, 2]) t.equal(String(await store.get("a", signal)), "Bearer t");
   t.equal(asked, 2);
 });
+
+t.test("an Azure token that is refused is renewed once", async (t) => {
+  let issued = 0;
+  const { host } = await serve(
+    t,
+    ({ headers, url }, response) =>
+      url?.endsWith("token")
+        ? response.end(`{"access_token":"${++issued}","expires_in":3600}`)
+        : response.writeHead(headers.authorization === "Bearer 2" && url === "/c/a" ? 202 : 401, {
+          "x-ms-request-id": "1",
+        }).end(),
+  );
+  const env = {
+    AZURE_AUTHORITY_HOST: `http://${host}`,
+    AZURE_TENANT_ID: "t",
+    AZURE_CLIENT_ID: "c",
+    AZURE_FEDERATED_TOKEN_FILE: `${t.testdir({ token: "x" })}/token`,
+  };
+  const azure = { account: "a", container: "c", endpoint: `http://${host}` };
+  const store = openBackupStore({ ...storageAt("", ""), storage: { azure }, env }, 20_000);
+  t.teardown(() => store.close());
+  await store.delete("a", signal);
+  await t.rejects(store.delete("b", signal), /401/);
+  t.equal(issued, 3);
+});

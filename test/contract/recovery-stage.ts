@@ -1,13 +1,15 @@
-// Archives, backs up and restores on real servers, with this checkout's programs or those of 0.2.0.
+// Archives, backs up and restores on real servers, with this checkout's programs or those of a release.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { ArchiveChecker } from "../../src/agent/tasks/archive/archive-checker.ts";
 import { BinlogArchiver as LogArchive } from "../../src/agent/tasks/archive/archive.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
 import { replayLogs } from "../../src/backup/point-in-time/replay.ts";
+import { removeBackup } from "../../src/backup/remove.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -30,20 +32,36 @@ export const SCRATCH = {
 };
 
 /** The keys must match the names that the released source exports. */
-export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs };
-const RELEASED = "696730c";
+export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs, removeBackup };
+const RELEASED_FILES = {
+  "696730c": ["agent/act/archive", "backup/create", "backup/replay"],
+  "cfb2c0a": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
+};
 
 /** The same programs, unpacked from this checkout's history. */
-export async function releasedPrograms(folder: string): Promise<typeof CURRENT> {
+export async function releasedPrograms(
+  folder: string,
+  commit: keyof typeof RELEASED_FILES = "696730c",
+): Promise<typeof CURRENT> {
   const project = resolve(import.meta.dirname, "../..");
-  const git = ["-c", `safe.directory=${project}`, "archive", RELEASED, "src", "package.json"];
+  const git = ["-c", `safe.directory=${project}`, "archive", commit, "src", "package.json"];
   const input = execFileSync("git", git, { cwd: project, maxBuffer: 2 ** 26 });
   mkdirSync(folder, { recursive: true });
   execFileSync("tar", ["-x", "-C", folder], { input });
   symlinkSync(`${project}/node_modules`, `${folder}/node_modules`);
-  const files = ["agent/act/archive", "backup/create", "backup/restore", "backup/replay"];
+  const files = [...RELEASED_FILES[commit], "backup/restore", "backup/remove"];
   const modules = await Promise.all(files.map((file) => import(`${folder}/src/${file}.ts`)));
-  return Object.assign({}, ...modules);
+  const programs = Object.assign({}, ...modules);
+  if (commit === "696730c") return programs;
+  class LogArchive extends programs.BinlogArchiver {
+    #running: Promise<unknown> | undefined;
+    look(archiveRole: string, cluster: object) {
+      const startIfDue = (run: () => Promise<number>) =>
+        this.#running ??= run().finally(() => this.#running = undefined);
+      this.poll({ archiveRole, cluster }, { startIfDue, hurry() {} });
+    }
+  }
+  return { ...programs, LogArchive };
 }
 
 /** Polls an archiver as the primary's agent does. The released one has `look` for that. */
@@ -103,6 +121,19 @@ export class Recovery {
     mkdirSync(this.place.backupsDirectory, { recursive: true });
   }
 
+  /** Stores backups, but not the archive, in an S3 server that checks no signatures. */
+  useS3(endpoint: string): void {
+    for (const name of ["accessKey", "secretKey"]) writeFileSync(`${this.#folder}/${name}`, "any");
+    const s3 = {
+      endpoint,
+      bucket: "backups",
+      region: "us-east-1",
+      forcePathStyle: true,
+      credentialsSecret: { name: "keys" },
+    };
+    Object.assign(this.place, { storage: { s3 }, keysDirectory: this.#folder });
+  }
+
   /** The caller drives and closes it. */
   archiver(
     server: Mysqld,
@@ -138,6 +169,30 @@ export class Recovery {
     }
   }
 
+  /** One run of a member's check. A primary's is made due first. */
+  async check(server: Mysqld, archiveRole: "primary" | "secondary", key?: EncryptionKey) {
+    const store = new FolderStore(this.place.backupsDirectory);
+    if (archiveRole === "primary") await store.delete(`${ROOT}/logs/${EPOCH}/check`);
+    const readKeys = async () => ({ current: key, ids: key ? [key.id] : [] });
+    const openSession = () => openTestSession(server, clock);
+    await new ArchiveChecker({
+      clock,
+      log,
+      openSession,
+      openRootSession: openSession,
+      archiver: this.archiver(server),
+      place: async () => ({ store, root: ROOT, intervalMs: 200, readKeys }),
+      dataDirectory: `${server.directory}/data`,
+    }).run(
+      {
+        archiveRole,
+        cluster: HISTORY,
+        mayWrite: true,
+        isSteady: archiveRole === "secondary",
+      } as never,
+    );
+  }
+
   /** Resolves with the backup's folder. */
   async backUp(member: Mysqld): Promise<string> {
     const scratch = await startMysqld({ port: this.#port, serverId: 98, options: SCRATCH });
@@ -162,12 +217,22 @@ export class Recovery {
   }
 
   /** A server on the unpacked backup. `replay` ends with that server running on the result. */
-  async unpack(t: { teardown(cleanup: () => unknown): unknown }, path: string, env = {}) {
+  async unpack(
+    t: { teardown(cleanup: () => unknown): unknown },
+    path: string,
+    env = {},
+    sizes = {},
+  ) {
     const volume = `${this.#folder}/volume`;
     await rm(volume, { recursive: true, force: true });
     const options = { ...this.place, path, volumeDirectory: volume };
     await this.#programs.restoreBackup({ ...options, until: "latest" }, this.#signal);
-    const server = await createMysqld({ port: this.#port, serverId: 3001, options: SCRATCH, env });
+    const server = await createMysqld({
+      port: this.#port,
+      serverId: 3001,
+      options: { ...SCRATCH, ...sizes },
+      env,
+    });
     t.teardown(() => server.destroy());
     const data = `${server.directory}/data`;
     await rm(data, { recursive: true });

@@ -6,12 +6,9 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { deriveRecoveryWindow } from "../../src/backup/offline/recovery-window.ts";
-import {
-  addChunksToIndex,
-  readArchiveIndex,
-} from "../../src/backup/point-in-time/archive-index.ts";
+import { addChunksToIndex, readArchiveIndex } from "../../src/archive/archive-index.ts";
 import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
+import { deriveRecoveryWindow } from "../../src/archive/recovery-window.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
 import { classifyStatementForReplay } from "../../src/mysql/binlog/logged-statements.ts";
 import {

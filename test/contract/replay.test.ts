@@ -1,5 +1,5 @@
 // Point-in-time recovery from a backup and its archive is exact: across a switchover and a
-// scale-out, with events, accounts and tagged GTIDs, and also if release 0.2.0 wrote both. A target
+// scale-out, with events, accounts and tagged GTIDs, and also if a past release wrote both. A target
 // that they do not cover is refused.
 
 import t from "tap";
@@ -45,8 +45,13 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
     13_770,
     await releasedPrograms(`${folder}/source`),
   );
+  const previous = new Recovery(
+    `${folder}/previous`,
+    13_770,
+    await releasedPrograms(`${folder}/0.3.0`, "cfb2c0a"),
+  );
   const archive = (server: Mysqld) =>
-    Promise.all([current, released].map((r) => r.archive(server)));
+    Promise.all([current, released, previous].map((r) => r.archive(server)));
   await first.query("CREATE DATABASE shop");
   await first.query("CREATE TABLE shop.t (id INT PRIMARY KEY)");
   await first.query("CREATE TABLE shop.many (id INT AUTO_INCREMENT PRIMARY KEY)");
@@ -64,6 +69,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   t.ok(alone.time >= Date.parse(early.after), "the backup's own time is after the last write");
   t.ok(alone.time < Date.parse(alone.backup.copiedAt), "and before the end of its copy");
   const oldBackup = await released.backUp(first);
+  t.equal(await previous.backUp(first), oldBackup);
 
   await first.query("CALL shop.fill()");
   const two = await write(first, "INSERT INTO shop.t VALUES (2)");
@@ -130,6 +136,12 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
     ["to the end of an archive that ends with tagged GTIDs", current, end.after, last],
     ["to a time, in an archive written by 0.2.0", oldArchive, two.after, { ...before, ids: "1,2" }],
     ["to the end of an archive written by 0.2.0", oldArchive, "latest", last],
+    [
+      "to the end of an archive written by 0.3.0",
+      new Recovery(`${folder}/previous`, 13_770),
+      "latest",
+      last,
+    ],
   ];
   for (const [name, recovery, until, expected] of moments) {
     await t.test(safety(name), async (t) => {

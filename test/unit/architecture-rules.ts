@@ -12,15 +12,16 @@ const LAYERS: Readonly<Record<string, number>> = {
   api: 2,
   runtime: 2,
   access: 2,
-  controllers: 3,
-  agent: 3,
-  backup: 3,
-  plugin: 3,
-  verify: 3,
-  migration: 4,
-  commands: 5,
+  archive: 3,
+  controllers: 4,
+  agent: 4,
+  backup: 4,
+  plugin: 4,
+  verify: 4,
+  migration: 5,
+  commands: 6,
 };
-const TOP_LAYER = 5;
+const TOP_LAYER = 6;
 
 /**
  * Folders with an inner order, lowest first: a part imports only itself and the parts before it.

@@ -25,7 +25,12 @@ import { describeCutover, planPromotion } from "./decide/describe-cutover.ts";
 import { deriveReplicaState } from "./decide/describe-state.ts";
 import { describeDifferences } from "./decide/differences.ts";
 import { foreignGtids, peerOf, shouldFollow, type SiteFacts } from "./decide/facts.ts";
-import { deriveLagSeconds, deriveUnappliedSamples, type SourceSample } from "./decide/lag.ts";
+import {
+  deriveAppliedUntil,
+  deriveLagSeconds,
+  deriveUnappliedSamples,
+  type SourceSample,
+} from "./decide/lag.ts";
 import { derivePeerFindings, replicatedGtids } from "./decide/peer-health.ts";
 
 export type SiteReporterOptions = ContextFields<"clock" | "identity" | "log"> & {
@@ -55,6 +60,7 @@ export class SiteReporter {
   #differences: readonly string[] = [];
   #reportedAt = -Infinity;
   #samples: readonly SourceSample[] = [];
+  #appliedUntil = 0;
   #sampledSince: number | undefined;
   #peerFindings: readonly Finding[] = [];
   /** The samples of this site's GTID set that the peer has not applied. */
@@ -70,6 +76,10 @@ export class SiteReporter {
 
   get report(): SiteReport {
     return this.#report;
+  }
+
+  get appliedUntil(): number {
+    return this.#appliedUntil;
   }
 
   get findings(): readonly Finding[] {
@@ -164,11 +174,10 @@ export class SiteReporter {
     }
     const at = this.#options.clock.monotonic();
     const sampledSince = this.#sampledSince ??= at;
-    this.#samples = deriveUnappliedSamples(
-      this.#samples,
-      { at, executed: source.executed },
-      executed,
-    );
+    const latest = { at, executed: source.executed, time: facts.time };
+    this.#appliedUntil = deriveAppliedUntil([...this.#samples, latest], executed) ||
+      this.#appliedUntil;
+    this.#samples = deriveUnappliedSamples(this.#samples, latest, executed);
     return deriveLagSeconds({ at, channel, oldest: this.#samples[0], sampledSince });
   }
 

@@ -97,6 +97,11 @@ export class SiteTask implements Task {
     return this.#role;
   }
 
+  /** The time up to which a standby has all writes of its source, or 0. Undefined if it is active. */
+  get sourceAppliedUntil(): number | undefined {
+    return this.#isSite && this.#role !== "active" ? this.#reporter.appliedUntil : undefined;
+  }
+
   /** Whether the group's primary may have a channel. The answer needs no API server. */
   get mayHaveChannel(): boolean {
     return this.#isSite;

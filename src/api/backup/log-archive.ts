@@ -9,6 +9,7 @@
 //       alive                       the time and GTID set up to which the archive is complete
 //       gap                         the newest gap in the logs; no restore can replay across it
 //       unreplayable                the times and GTIDs of transactions that no replay can apply
+//       check                       which backups reached the present at the last check
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time; older agents read this, not catalog/
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
@@ -107,15 +108,42 @@ const checkpointSchema = z.object({
   gtids,
   log: z.string(),
   bytes: z.int().nonnegative(),
+  /**
+   * Set if several servers write, so that the log is not in the order of its commit times. It replaces
+   * `until` as the time up to which `gtids` has the writes of all primaries, or of a standby's source.
+   */
+  completeUntil: time.optional(),
 });
 const beginSchema = z.object({
   format: z.literal(FORMAT),
   previous: gtids,
   log: z.string().optional(),
   checkpoint: checkpointSchema.optional(),
+  /** The ID of the key of all the log's chunks, or "" without encryption. */
+  key: z.string().optional(),
 });
 const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
-const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
+const catalogSchema = z.object({
+  epoch: z.string(),
+  until: time,
+  gtids,
+  key: z.string().optional(),
+  storedBytes: z.int().optional(),
+});
+const checkSchema = z.object({
+  /** The check is repeated at this time, or as soon as the hash `inputs` changes. */
+  next: time,
+  inputs: z.string(),
+  /** The GTIDs of the record "gap" at the time of the check. */
+  gap: gtids.optional(),
+  /** The folders of the backups that reach the present. */
+  usable: z.array(z.string()),
+  /** The backups that lack objects or a key, by folder and oldest first. */
+  damaged: z.record(z.string(), z.object({ until: time, cause: z.string() })),
+  /** The logs reach the set `reached`, and go on from the set `needed` in the log that began at `until`. */
+  hole: z.object({ reached: gtids, needed: gtids, until: time }).optional(),
+});
+export type ArchiveCheck = z.infer<typeof checkSchema>;
 
 /**
  * A position in the binary log archive: a time and an optional GTID set. The archive stores such
@@ -161,6 +189,7 @@ const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | unde
 export const parseArchivePosition = parser(markerSchema);
 export const parseArchiveCheckpoint = parser(checkpointSchema);
 export const parseBinlogFileEndRecord = parser(endSchema);
+export const parseArchiveCheck = parser(checkSchema);
 export const parseReplayStops = parser(z.array(stopSchema));
 export const parseBackupCatalogEntry = parser(catalogSchema);
 
@@ -187,6 +216,11 @@ const digits = (value: number, length: number): string => String(value).padStart
 /** The folder name of an archived log. Names sort by the time at which the upload started. */
 export function archivedLogFolderName({ time, server, number }: ArchivedLogNameParts): string {
   return `${time.replace(/\D/g, "")}-${server.slice(0, 8)}.${digits(number, 6)}`;
+}
+
+/** When the upload of a log began. */
+export function archivedLogTime({ folder }: ArchivedLog): string {
+  return folder.replace(/.*\/(\d{4})(..)(..)(..)(..)(..)-[^/]*$/, "$1-$2-$3T$4:$5:$6Z");
 }
 
 export const binlogChunkName = (from: number, to: number): string =>

@@ -31,7 +31,7 @@ export const recoveryWindowSchema = z.object({
     at: timestampSchema("When the gap was recorded."),
     cause: z.string().describe("What a replay cannot get past."),
   }).describe(
-    "The archive's newest gap, if it makes all backups unusable for a replay to the present.",
+    "The newest loss of stored objects or of a key, or the gap that leaves no usable backup.",
   ).optional(),
   latest: timestampSchema(
     "The time up to which binary logs are archived. Updated about once a minute.",

@@ -4,6 +4,7 @@
 import { readExecutedGtids, readExecutedGtidsIfCaughtUp } from "../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
+import { waitUntilCaughtUpWithGroup } from "../../mysql/statements.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import { compareGtidNumbering } from "./donor-numbering.ts";
 import { chooseDonor, type GroupMemberRow, podOf, UNCONFIRMED_NUMBERING } from "./donor.ts";
@@ -54,6 +55,9 @@ export async function findCaughtUpDonor(
     if (member !== undefined) rejected.set(member, "is being cloned by a member or another backup");
   }
   const completeUntil = clock.now();
+  if (online.filter(({ role }) => role === "PRIMARY").length > 1) {
+    await withMemberSession(options, primary, waitUntilCaughtUpWithGroup);
+  }
   const gtids = await withMemberSession(options, primary, readExecutedGtids);
   const deadline = clock.monotonic() + catchUpSeconds * 1000;
   for (;;) {

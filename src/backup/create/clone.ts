@@ -5,11 +5,16 @@
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
+import {
+  disableRecordedEvents,
+  enableScheduledEvents,
+  readDisabledEventsTag,
+} from "../../mysql/scheduled-events.ts";
 import { cloneInstance, isDonorBusy } from "../../mysql/replication/clone.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Login, Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
+import { isSiteOpen, readSiteRecord } from "../../mysql/source/site-record.ts";
 import { readSystemZoneRules, type ZoneRules } from "../../mysql/time-zones.ts";
 import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
 import { checkTables } from "./check-tables.ts";
@@ -53,6 +58,7 @@ export type CloneResult = {
   readonly at: string;
   /** The copy has every write that was acknowledged up to this time. */
   readonly completeUntil: string;
+  readonly isStandby: boolean;
   /** The files that the copy's data dictionary lists, relative to the data directory. */
   readonly files: readonly string[];
 };
@@ -105,9 +111,16 @@ export async function cloneMember(
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
   await confirmDonorNumbering(options, caughtUp);
   session = await openClonedServer(options, donor, signal);
+  const site = await readSiteRecord(session);
+  const isStandby = site !== undefined && !isSiteOpen(site, caughtUp.viewId);
+  if (isStandby) await disableRecordedEvents(session);
+  const disabledAtSource = isStandby ? await readDisabledEventsTag(session) : undefined;
   await removeGroupReplicationState(session);
   const copy = await readScheduledEventVersions(session);
-  await enableScheduledEvents(session, selectScheduledEventsToEnable({ before, after, copy }));
+  await enableScheduledEvents(
+    session,
+    selectScheduledEventsToEnable({ before, after, copy, disabledAtSource }),
+  );
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await listInnodbFiles(session));
@@ -117,6 +130,7 @@ export async function cloneMember(
   return {
     at,
     completeUntil,
+    isStandby,
     files,
     systemZone,
     donor: podOf(donor),

@@ -19,6 +19,8 @@ export type ScheduledEventsAroundClone = {
   readonly before: readonly ScheduledEventVersion[];
   readonly after: readonly ScheduledEventVersion[];
   readonly copy: readonly ScheduledEventVersion[];
+  /** A standby's record, because its primary is a replica too. */
+  readonly disabledAtSource?: readonly string[] | undefined;
 };
 
 const EVENT_VERSIONS_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, STATUS status,
@@ -37,8 +39,11 @@ export async function readScheduledEventVersions(
 
 /** Pure: returns the IDs of the copy's events that were enabled on the primary during the clone. */
 export function selectScheduledEventsToEnable(
-  { after, before, copy }: ScheduledEventsAroundClone,
+  { after, before, copy, disabledAtSource }: ScheduledEventsAroundClone,
 ): string[] {
+  if (disabledAtSource) {
+    return copy.map(({ id }) => id).filter((id) => !disabledAtSource.includes(id));
+  }
   // Ignore the status REPLICA_SIDE_DISABLED. A newly elected primary still shows that status until
   // its agent has enabled the events.
   const known = [...after, ...before].filter(({ status }) => !status.endsWith("SIDE_DISABLED"));

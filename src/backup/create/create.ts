@@ -153,6 +153,7 @@ async function copyAndStore(
     ...(options.epoch && { epoch: options.epoch }),
     copiedAt: copy.at,
     completeUntil: copy.completeUntil,
+    ...(copy.isStandby && { standby: true }),
     completedAt: formatTime(options.clock.now()),
     ...packed,
   };

@@ -1,17 +1,17 @@
 // `backup changes`: searches a Cluster's archive for the transactions that a user may want to undo.
 
 import { type ArchivedLog, archivedLogFolderBound } from "../../api/backup/log-archive.ts";
+import {
+  type BinaryLogArchiveIndex,
+  listArchiveFolders,
+  readArchiveIndex,
+} from "../../archive/archive-index.ts";
 import { type Clock, formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { createChangeScanner, type LoggedChange } from "../../mysql/binlog/changes.ts";
 import { describeGtidSet, formatGtid, GtidSet } from "../../mysql/replication/gtid.ts";
-import {
-  type BinaryLogArchiveIndex,
-  listArchiveFolders,
-  readArchiveIndex,
-} from "../point-in-time/archive-index.ts";
 import { readChunks } from "../point-in-time/download-logs.ts";
 import type { CliBackupStorage } from "./access.ts";
 

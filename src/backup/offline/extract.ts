@@ -10,7 +10,7 @@ import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:
 import { join } from "node:path";
 import { isDumpPath } from "../../api/backup/backup.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, formatExactTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
@@ -22,7 +22,7 @@ import { downloadParts, unpackDump } from "../dump-object.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
 import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
-import { formatExactTime, parseRecoveryTargetText } from "../point-in-time/target.ts";
+import { parseRecoveryTargetText } from "../point-in-time/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
 import {
   type BackupExtractionResult,

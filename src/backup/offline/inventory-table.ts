@@ -1,7 +1,7 @@
 // Pure: the result of `backup list` as tables for a terminal.
 
+import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
 import type { BackupInventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
-import type { BackupRecoveryWindow } from "./recovery-window.ts";
 
 const EMPTY_CELL = "-";
 const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];

@@ -7,18 +7,20 @@ import {
   parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../../api/backup/log-archive.ts";
-import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
-import { createProgressLogger } from "../../base/progress.ts";
-import { StoreError } from "../../objectstore/object-store.ts";
-import { getObjectText } from "../../objectstore/records.ts";
 import {
   addChunksToIndex,
   type ArchivedLogWithChunks,
   type BinaryLogArchiveIndex,
   readArchiveIndex,
-} from "../point-in-time/archive-index.ts";
+} from "../../archive/archive-index.ts";
+import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
+import type { Clock } from "../../base/clock.ts";
+import { describeError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { createProgressLogger } from "../../base/progress.ts";
+import { deriveRecoveryWindow } from "../../archive/recovery-window.ts";
+import { StoreError } from "../../objectstore/object-store.ts";
+import { getObjectText } from "../../objectstore/records.ts";
 import { chunkName, computeChunkLayout, type Manifest, manifestObjectKey } from "../manifest.ts";
 import {
   clusterFolderWithoutUid,
@@ -29,7 +31,6 @@ import {
 import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
 import type { CliBackupStorage } from "./access.ts";
 import { decryptAndParseManifest } from "./open-manifest.ts";
-import { type BackupRecoveryWindow, deriveRecoveryWindow } from "./recovery-window.ts";
 
 export type ListedBackup = {
   /** The value for `backup extract --location` and for `initFrom.location.path`. */

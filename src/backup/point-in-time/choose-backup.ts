@@ -5,6 +5,7 @@ import {
   backupCatalogKey,
   parseBackupCatalogEntry,
 } from "../../api/backup/log-archive.ts";
+import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-index.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
@@ -19,7 +20,6 @@ import {
 } from "../manifest.ts";
 import { describeWhyServerCannotOpenBackup, type RestoreTargetServer } from "../preflight.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
-import { listArchiveFolders, readArchiveIndex } from "./archive-index.ts";
 import { checkRecoveryTarget, type RecoveryTargetOptions } from "./open-recovery.ts";
 import { type ParsedRecoveryTarget, parseRecoveryTargetText } from "./target.ts";
 

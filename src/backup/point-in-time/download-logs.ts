@@ -7,6 +7,7 @@ import {
   type BinlogChunk,
   binlogChunkName,
 } from "../../api/backup/log-archive.ts";
+import { listLogChunks, readArchiveIndex } from "../../archive/archive-index.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { prefetch } from "../../base/prefetch.ts";
@@ -18,7 +19,6 @@ import {
   isEncrypted,
 } from "../../objectstore/seal.ts";
 import type { Manifest } from "../manifest.ts";
-import { listLogChunks, readArchiveIndex } from "./archive-index.ts";
 import type { BinaryLogTransactionCollector } from "./log-content.ts";
 import {
   markArchiveIfClusterRecreated,
@@ -130,6 +130,7 @@ export async function downloadArchivedLogs(
   }
   const logs = { ...chain.finish(), count, bytes, largestBytes };
   const warning = [
+    ...logs.shortfall ? [logs.shortfall] : [],
     ...backup.donorChecked ? [] : [UNCHECKED_DONOR_WARNING],
     ...logs.usesSystemZone && backup.systemZone === undefined ? [UNKNOWN_ZONE_WARNING] : [],
   ].join("; ");

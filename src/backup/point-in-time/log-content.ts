@@ -34,6 +34,8 @@ export class BinaryLogTransactionCollector {
   neededBytes = 0;
   /** The time of the last commit up to the recovery target, in milliseconds since 1970. */
   lastCommit = -Infinity;
+  /** The earliest commit among the transactions that are left out. */
+  firstOmitted = Infinity;
   readBytes = 0;
   /** Why the log could not be read or used to its end. */
   damage: string | undefined;
@@ -61,9 +63,13 @@ export class BinaryLogTransactionCollector {
     const { at, bytes, committedAt, gtid, statement } = transaction;
     this.first ??= gtid;
     this.all.add(gtid);
-    if (this.isCut || this.damage !== undefined) return;
+    if (this.damage !== undefined) return;
     const isNew = !this.#recovered.has(gtid);
-    this.isCut = isNew && isPastRecoveryTarget(this.#until, transaction);
+    this.isCut ||= isNew && isPastRecoveryTarget(this.#until, transaction);
+    // A transaction from MySQL 5.7 has no time.
+    if (this.isCut && isNew && committedAt > 0) {
+      this.firstOmitted = Math.min(this.firstOmitted, committedAt);
+    }
     if (this.isCut) return;
     // The applier would report no error, so the recovery must end here. It reports other obstacles.
     if (isNew && findReplayObstacle(transaction) === "filtered") {

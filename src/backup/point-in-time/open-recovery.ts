@@ -11,7 +11,7 @@ import {
 import {
   backupRecoveryPointTime,
   decodeManifest,
-  deriveLongCopyWarning,
+  deriveBackupTimeWarning,
   findManifestEncryptionKey,
   type Manifest,
   manifestObjectKey,
@@ -78,7 +78,7 @@ export async function prepareRecovery(
       const target = new GtidSet(backup.gtidExecuted);
       const time = Date.parse(backupRecoveryPointTime(backup));
       const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0, largestBytes: 0 };
-      return { backup, target, time, ...noLogs, ...deriveLongCopyWarning(backup) };
+      return { backup, target, time, ...noLogs, ...deriveBackupTimeWarning(backup) };
     }
     const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
     const place = { store, root: storageRootOfBackup(path), keys };

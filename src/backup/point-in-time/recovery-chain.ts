@@ -10,22 +10,32 @@
 //   - The set contains all GTIDs of a checkpoint that was taken at or after that time. A checkpoint
 //     is a record in the archive that pairs a time with the GTID set executed by then.
 
+import type { ArchiveCheckpoint } from "../../api/backup/log-archive.ts";
+import type {
+  ArchivedLogWithMetadata,
+  BinaryLogArchiveIndex,
+} from "../../archive/archive-index.ts";
+import { type GtidsAtOffset, LogChain } from "../../archive/log-chain.ts";
+import { formatExactTime } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { describeGtidSet, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { ScheduledEventChange } from "../../mysql/binlog/logged-statements.ts";
-import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
-import { type GtidsAtOffset, LogChain } from "./log-chain.ts";
 import { BinaryLogTransactionCollector } from "./log-content.ts";
-import { backupRecoveryPointTime, type Manifest } from "../manifest.ts";
-import { formatExactTime, type ParsedRecoveryTarget } from "./target.ts";
+import { backupRecoveryPointTime, type Manifest, STANDBY_WARNING } from "../manifest.ts";
+import type { ParsedRecoveryTarget } from "./target.ts";
 
-export type RecoveryBaseBackup = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
+export type RecoveryBaseBackup = Pick<
+  Manifest,
+  "completeUntil" | "copiedAt" | "gtidExecuted" | "standby"
+>;
 
 export type PointInTimeRecoveryPlan = {
   /** The exact GTID set that the server must have afterwards. */
   readonly target: GtidSet;
   /** The point in time that the recovery reaches, in milliseconds since 1970. */
   readonly time: number;
+  /** Why `time` is before the target. */
+  readonly shortfall?: string;
   /**
    * The transactions in `target` that the replay skips, by committing an empty transaction for each
    * GTID. They change recovery accounts or InnoDB Cluster metadata, which a backup does not have.
@@ -106,10 +116,38 @@ export class PointInTimeRecoveryPlanner {
     }
     const backupTime = Date.parse(backupRecoveryPointTime(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
-    return {
-      ...this.soFar,
-      time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
-    };
+    const target = isTime ? until.time : reached === -Infinity ? backupTime : reached;
+    const omitted = isTime ? this.#timeBeforeOmitted : Infinity;
+    const time = Math.min(target, omitted, this.#timeOfAllWriters());
+    if (time === target) return { ...this.soFar, time };
+    if (time === 0) return { ...this.soFar, time: target, shortfall: STANDBY_WARNING };
+    const shortfall =
+      `the data has every write up to ${formatExactTime(time)}, but may lack some from then until ${
+        formatExactTime(target)
+      }, ` +
+      "which reached the archive late from another primary or from a standby's source";
+    return { ...this.soFar, time, shortfall };
+  }
+
+  /** With several writers, only a checkpoint proves that all writes up to a time were read. */
+  #timeOfAllWriters(): number {
+    const { copiedAt, standby } = this.#backup;
+    const { checkpoints } = this.#index;
+    const isRelevant = ({ completeUntil, until }: ArchiveCheckpoint): boolean =>
+      completeUntil !== undefined && Date.parse(until) >= Date.parse(copiedAt);
+    if (!checkpoints.some(isRelevant)) return Infinity;
+    const read = new GtidSet(String(this.#chain.recovered));
+    const last = this.#contents.at(-1);
+    if (last?.isCut) read.addAll(last.all);
+    const proven = checkpoints.filter(({ gtids }) => read.contains(new GtidSet(gtids))).reduce(
+      (time, { completeUntil, until }) => Math.max(time, Date.parse(completeUntil ?? until)),
+      standby ? 0 : Date.parse(backupRecoveryPointTime(this.#backup)),
+    );
+    return Math.min(proven, this.#timeBeforeOmitted);
+  }
+
+  get #timeBeforeOmitted(): number {
+    return Math.ceil(this.#contents.at(-1)?.firstOmitted ?? Infinity) - 1;
   }
 
   /** The plan for the logs that were added. */

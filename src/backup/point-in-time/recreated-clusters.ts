@@ -3,10 +3,10 @@
 // recovery from the older backup does not read that folder, and so cannot reach the latest writes.
 
 import { binlogArchiveFolder, parseArchiveCheckpoint } from "../../api/backup/log-archive.ts";
+import type { BinaryLogArchiveIndex } from "../../archive/archive-index.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
-import type { BinaryLogArchiveIndex } from "./archive-index.ts";
 
 /**
  * One folder (epoch) of archived binary logs. The Cluster that wrote it has the same namespace and

@@ -9,6 +9,7 @@ import {
 } from "../../api/agent/pod-paths.ts";
 import { isClusterFolder } from "../../api/backup/log-archive.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { formatExactTime } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { type Logger, silentLogger } from "../../base/log.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
@@ -34,7 +35,6 @@ import {
   type TemporaryServer,
   waitForTemporaryServer,
 } from "../scratch-server.ts";
-import { formatExactTime } from "./target.ts";
 
 export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   /**

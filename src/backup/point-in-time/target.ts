@@ -32,11 +32,3 @@ export function isPastRecoveryTarget(
 ): boolean {
   return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
 }
-
-/**
- * Formats a time as RFC 3339 and keeps any milliseconds. A user may copy the result as a recovery
- * target, and a rounded time would select different transactions.
- */
-export function formatExactTime(at: number): string {
-  return new Date(at).toISOString().replace(".000Z", "Z");
-}

@@ -35,7 +35,11 @@ import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
 import { readMountedConfigHash } from "../../agent/init/mounted-config.ts";
 import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "../../api/agent/pod-paths.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
-import { openBackupStore, readBackupEncryptionKey } from "../../backup/storage.ts";
+import {
+  openBackupStore,
+  readBackupEncryptionKey,
+  readEncryptionKeysFromSecret,
+} from "../../backup/storage.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
@@ -190,6 +194,10 @@ async function openArchive(
   const { clusterName: name, namespace } = identity;
   return {
     key: await readBackupEncryptionKey(storage),
+    readKeys: async () => ({
+      current: await readBackupEncryptionKey(storage),
+      ids: (await readEncryptionKeysFromSecret(POD_PATHS.encryptionKey)).map(({ id }) => id),
+    }),
     store: openBackupStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
     root: clusterStorageRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,

@@ -90,7 +90,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
   const site = new taskList.SiteTask({ ...base, credentials, root });
   const resources = new taskList.MemoryAndVolumeLimitsObserver({ ...base, pending });
   const variables = new taskList.VariableReconciler({ ...base, pending, resources, site });
-  const archiver = new taskList.BinlogArchiver(base);
+  const archiver = new taskList.BinlogArchiver({ ...base, site });
   const accounts = new taskList.AccountRepairTask({ ...base, root });
   const shared = { accounts, archiver, credentials, pending, resources, root, site, variables };
 

@@ -2,6 +2,7 @@
 // storage with credentials from the user's namespace. The kubelet mounts those credentials, so the
 // operator never sees them.
 
+import { z } from "zod";
 import { type JobFacts, parseJobResult } from "../../api/backup/job-result.ts";
 import { cloudStorageOf } from "../../api/backup/storage-provider.ts";
 import {
@@ -19,8 +20,10 @@ import {
   CLUSTER_LABEL,
   JOB_OBSTACLE_ANNOTATION,
   JOB_PROGRESS_ANNOTATION,
+  JOB_RESULT_ANNOTATION,
 } from "../../api/labels.ts";
 import { controllerRef } from "../../api/owner.ts";
+import { parseJson } from "../../base/json.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
 import { containerInTemplate, type Resources } from "./job-pod.ts";
@@ -187,15 +190,18 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
     const message = attempts.findLast(({ end }) => end?.exitCode === 0)?.end?.message;
     return { state: "succeeded", message };
   }
+  const saved = is("Failed") && savedResultOf(job);
+  if (saved?.exitCode === 0) return { state: "succeeded", message: saved.message };
   const failed = attempts.findLast(({ end, pod }) =>
     end?.exitCode || pod.status?.phase === "Failed"
   );
-  const cause = failed?.end && failureCauseFromLog(failed.end.message ?? "");
-  const failure = failed && (cause || describePodProblem(failed.pod) || "its Pod has failed");
+  const { message = "" } = saved ?? failed?.end ?? {};
+  const failure = failureCauseFromLog(message) ||
+    failed && (describePodProblem(failed.pod) || "its Pod has failed");
   const end = is("Failed");
   if (end !== undefined) {
     const fallback = end.message ?? end.reason ?? "no cause was reported";
-    const { data } = parseJobResult(failed?.end?.message);
+    const { data } = parseJobResult(message);
     return {
       state: "failed",
       failure: (failure ?? fallback).replace(/\.$/, ""),
@@ -238,7 +244,7 @@ function describeBlockingSidecar({ status }: Pod, container: string): string | u
   const other = statuses.find(({ name, state }) => name !== container && state?.running);
   const hasEnded = statuses.some(({ name, state }) => name === container && state?.terminated);
   if (other === undefined || !hasEnded) return undefined;
-  return `the injected container ${other.name} keeps its Pod from ending: ` +
+  return `the injected container ${other.name} keeps its Pod from ending, and is stopped after 30 s: ` +
     "turn the injection off in the Cluster's spec.podMetadata, or inject a native sidecar";
 }
 
@@ -286,3 +292,18 @@ export function byAge(a: Pod, b: Pod): number {
 
 export const progressOf = (job: Job | undefined): string | undefined =>
   job?.metadata.annotations?.[JOB_PROGRESS_ANNOTATION];
+
+const savedResultSchema = z.object({
+  exitCode: z.int(),
+  finishedAt: z.string(),
+  message: z.string().optional(),
+});
+
+export function savedResultOf(job: Job | undefined): z.infer<typeof savedResultSchema> | undefined {
+  return savedResultSchema.safeParse(
+    parseJson(job?.metadata.annotations?.[JOB_RESULT_ANNOTATION] ?? ""),
+  ).data;
+}
+
+export const completionTimeOf = (job: Job | undefined): string | undefined =>
+  job?.status?.completionTime ?? savedResultOf(job)?.finishedAt;

@@ -4,7 +4,11 @@
 // It moves the deadline while there is progress, and frees the volumes of failed attempts.
 
 import { type Event, type Job, jobs, type Pod, pods as podResource } from "../../api/kinds.ts";
-import { JOB_OBSTACLE_ANNOTATION, JOB_PROGRESS_ANNOTATION } from "../../api/labels.ts";
+import {
+  JOB_OBSTACLE_ANNOTATION,
+  JOB_PROGRESS_ANNOTATION,
+  JOB_RESULT_ANNOTATION,
+} from "../../api/labels.ts";
 import { parseTime } from "../../base/clock.ts";
 import { parseProgress } from "../../base/progress.ts";
 import { latestWarningEventByObject } from "../cluster/observe/pod-warnings.ts";
@@ -17,6 +21,7 @@ import {
   JOB_TTL_SECONDS,
   jobOutcome,
   progressOf,
+  savedResultOf,
 } from "./storage-job.ts";
 
 export type JobObservation = {
@@ -26,8 +31,11 @@ export type JobObservation = {
   readonly log: string;
   /** The warnings about the current Pod, or about the Job if it has none. */
   readonly events: readonly Event[];
+  readonly now: number;
 };
 
+/** An injected container may end by itself. */
+const INJECTED_GRACE_MS = 30_000;
 const HOUR_SECONDS = 3_600;
 const NO_POD_REMEDY =
   "Change the namespace's limits, or set spec.jobResources in the Cluster and start the operation again";
@@ -47,7 +55,7 @@ export function findWorkingContainer(pod: Pod): string | undefined {
 export function planSupervision(observed: JobObservation): KubeWrite[] {
   const { job, pods } = observed;
   const body = jobOutcome(job, [], "").state === "running"
-    ? planNotes(observed)
+    ? planEndOfInjected(observed) ?? planNotes(observed)
     : planRetention(job);
   const patch = {
     type: "patch",
@@ -73,6 +81,25 @@ export function planSupervision(observed: JobObservation): KubeWrite[] {
     ...body ? [{ ...patch, body }] : [],
     ...outdated.map((object) => ({ ...eviction, object })),
   ];
+}
+
+/** The deadline makes Kubernetes delete the Pod, so the same write saves its result. */
+function planEndOfInjected({ job, now, pods }: JobObservation): KubeWrite["body"] {
+  const pod = findCurrentPod(pods);
+  const own = job.spec.template.spec?.containers[0]?.name ?? "";
+  const end = pod && containerStatusOf(pod, own)?.state?.terminated;
+  const isHeld = pod?.status?.containerStatuses?.some(({ state }) => !state?.terminated) &&
+    !pod.metadata.deletionTimestamp;
+  if (!end || !isHeld || now - (parseTime(end.finishedAt) ?? now) < INJECTED_GRACE_MS) {
+    return undefined;
+  }
+  const { exitCode, finishedAt, message } = end;
+  const annotations = {
+    [JOB_RESULT_ANNOTATION]: JSON.stringify({ exitCode, finishedAt, message }),
+  };
+  return savedResultOf(job)
+    ? undefined
+    : { metadata: { annotations }, spec: { activeDeadlineSeconds: 1 } };
 }
 
 function planRetention(job: Job): KubeWrite["body"] {

@@ -38,7 +38,7 @@ export function createJobSupervisor(options: ControllerOptions): Controller {
       const stored = stores.of(jobs).get(key);
       if (stored === undefined || !isOurs(stored) || !isRunningOrFailed(stored)) return {};
       const job = caches.recent.latest(stored);
-      const writes = planSupervision(await observe(client, job, signal));
+      const writes = planSupervision({ ...await observe(client, job, signal), now: clock.now() });
       const { failure } = await performWrites(writes, { ...caches, client, log }, signal);
       // After a conflict, the changed Job causes another reconcile.
       if (failure !== undefined && !isConflict(failure.error)) throw failure.error;
@@ -49,7 +49,11 @@ export function createJobSupervisor(options: ControllerOptions): Controller {
   });
 }
 
-async function observe(client: KubeClient, job: Job, signal: AbortSignal): Promise<JobObservation> {
+async function observe(
+  client: KubeClient,
+  job: Job,
+  signal: AbortSignal,
+): Promise<Omit<JobObservation, "now">> {
   const all = await listPodsOfJobs(client, [job], signal);
   const pod = findCurrentPod(all);
   const container = pod && findWorkingContainer(pod);

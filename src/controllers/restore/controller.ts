@@ -69,7 +69,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(jobNameForRestore(metadata)), signal),
         spec.backup && findBackup(client, of(spec.backup.name), signal),
-        spec.backup ? undefined : client.of(jobs).get(of(backupChoiceJobName(metadata)), signal),
+        client.of(jobs).get(of(backupChoiceJobName(metadata)), signal),
         listMemberPods(client, { namespace, name: spec.cluster.name }, signal),
       ]);
       const { areBackupsDisabled, backup } = named ?? {};

@@ -31,6 +31,7 @@ import {
 } from "../jobs/restore-job.ts";
 import { describeRecoveryPoint } from "../jobs/restored-point.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { planPlacementCheck } from "./placement.ts";
 import { describeWhetherOldDataSurvived } from "./previous-data.ts";
 import {
   RECHECK_INTERVAL_MS,
@@ -227,7 +228,8 @@ export function planPhysicalRestoreStart(
       body: { metadata: { annotations: { [RESTORE_ANNOTATION]: name } } },
       reason: `the Cluster's members must be stopped for Restore ${name}`,
     };
-    return running(`Stopping the members of ${what}`, { patch });
+    return planPlacementCheck(snapshot, spec, source) ??
+      running(`Stopping the members of ${what}`, { patch });
   }
   if (holder !== name) return wait(`is in use by Restore ${holder}`);
   if (members.length > 0 || replicas !== 0) return running(`Stopping the members of ${what}`);

@@ -34,6 +34,7 @@ import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
 import {
+  completionTimeOf,
   describeJobProblems,
   jobMetadata,
   jobOutcome,
@@ -106,7 +107,7 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
   )?.state?.terminated?.finishedAt;
   if (
     now -
-        (parseTime(checkedAt ?? choosing?.status?.completionTime ?? metadata.creationTimestamp) ??
+        (parseTime(checkedAt ?? completionTimeOf(choosing) ?? metadata.creationTimestamp) ??
           0) <= START_DEADLINE_MS
   ) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
@@ -227,7 +228,7 @@ export function deriveRestoreStatus(
 ): Omit<RestoreStatus, "conditions"> {
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;
   const { location = status.location, restoredTo } = plan;
-  const timeCompleted = job?.status?.completionTime;
+  const timeCompleted = completionTimeOf(job);
   const isDone = plan.reason === "Loaded" || plan.reason === "Restored";
   return {
     ...(timeStarted !== undefined && { timeStarted }),

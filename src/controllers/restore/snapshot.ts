@@ -12,7 +12,7 @@ import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts"
 export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly restore: Restore;
   readonly parsed: SpecParseResult<RestoreSpec>;
-  /** The Job that chooses the backup. */
+  /** The Job that chooses the backup, or checks that a node can mount it. */
   readonly choice?: { readonly job: Job; readonly pods: readonly Pod[] } | undefined;
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;

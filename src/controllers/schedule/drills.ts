@@ -14,7 +14,7 @@ import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
 import { isSameStorage } from "../../api/backup/storage-provider.ts";
 import { isBackupOfCluster } from "../backup/archive-match.ts";
-import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
+import { completionTimeOf, describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { isAfterLastBootstrapOrRecovery } from "./history.ts";
 import {
   RESTORE_TEST_ANNOTATIONS,
@@ -91,7 +91,7 @@ export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): Resto
   const from = finished?.metadata.annotations?.[RESTORE_TEST_ANNOTATIONS.from];
   const passed: Omit<RestoreTestResult, "verdict"> = hasPassed
     ? {
-      lastVerified: finished.status?.completionTime ?? status?.lastVerified,
+      lastVerified: completionTimeOf(finished) ?? status?.lastVerified,
       lastVerifiedFrom: from === "Oldest" ? from : "Newest",
     }
     : { lastVerified: status?.lastVerified, lastVerifiedFrom: status?.lastVerifiedFrom };

@@ -1,6 +1,6 @@
 // "I dropped a table" in deploy/docs/restore.md, and a Restore by time alone. The namespace has a quota
 // on limits and a LimitRange, and the server closes idle connections after a second. The storage
-// is Azurite.
+// is Azurite behind a slow link.
 
 import t from "tap";
 import { IPV4 } from "../../../fixtures/kubernetes/plan.ts";
@@ -31,6 +31,7 @@ t.setTimeout(LIMIT.timeout);
 
 const { azure, destroy } = await startAzurite({
   port: 10_000,
+  delayMs: 300,
   address: IPV4.api,
   within: ["nsenter", CONTROL_PLANE_NETWORK],
 });

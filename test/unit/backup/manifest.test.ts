@@ -5,7 +5,7 @@ import t from "tap";
 import {
   computeChunkLayout,
   decodeManifest,
-  deriveLongCopyWarning,
+  deriveBackupTimeWarning,
   encodeManifest,
   type Manifest,
 } from "../../../src/backup/manifest.ts";
@@ -111,7 +111,7 @@ t.test("decryption needs the same name, the same key and undamaged data", async 
 
 t.test("the restore of a long copy says up to when its data can reach", async (t) => {
   const warningFor = (completeUntil?: string) =>
-    deriveLongCopyWarning({ ...manifest, completeUntil }).warning;
+    deriveBackupTimeWarning({ ...manifest, completeUntil }).warning;
   t.match(warningFor("2026-01-02T03:02:59Z"), /writes up to 2026-01-02T03:04:00Z/);
   t.equal(warningFor("2026-01-02T03:03:00Z"), undefined);
   t.equal(warningFor(), undefined, "an earlier release's backup reports the end of its copy");

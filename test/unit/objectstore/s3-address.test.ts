@@ -10,6 +10,11 @@ t.test("a redirect may lead only to the same origin, or to the same bucket at AW
     [aws, "https://b.s3.dualstack.us-gov-west-1.amazonaws.com/k", true],
     ["https://s3.amazonaws.com/b/k", "https://s3.eu-west-1.amazonaws.com/b/k", true],
     ["https://s3.example.test/b/k", "https://s3.example.test/other/b/k", true],
+    [
+      "https://b.s3.cn-north-1.amazonaws.com.cn/k",
+      "https://b.s3.cn-northwest-1.amazonaws.com.cn/k",
+      true,
+    ],
     [aws, "http://b.s3.eu-west-1.amazonaws.com/k", false],
     [aws, "https://other.s3.eu-west-1.amazonaws.com/k", false],
     [aws, "https://b.other.s3.amazonaws.com/k", false],

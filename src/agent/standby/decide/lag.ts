@@ -1,12 +1,18 @@
 // Pure: measures a standby's lag by GTID sets. MySQL's Seconds_Behind_Source is 0 whenever the relay
 // log is applied, even if the receiver is far behind or its connection is dead.
 
+import { parseTime } from "../../../base/clock.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Channel } from "../../../mysql/source/channel.ts";
 import { isChannelRunning, MAX_LAG_SECONDS } from "./facts.ts";
 
 /** The source's GTID set at a monotonic time. */
-export type SourceSample = { readonly at: number; readonly executed: string };
+export type SourceSample = {
+  readonly at: number;
+  readonly executed: string;
+  /** A time of day before the set was read. */
+  readonly time?: string;
+};
 
 const MAX_SAMPLES = 600;
 
@@ -53,4 +59,11 @@ export function deriveLagSeconds(
   return channel.isDelaying || atLeast > channel.delaySeconds + MAX_LAG_SECONDS
     ? atLeast
     : undefined;
+}
+
+/** The time of the last sample before the first that is not applied, or 0. */
+export function deriveAppliedUntil(samples: readonly SourceSample[], executed: string): number {
+  const applied = new GtidSet(executed);
+  const first = samples.findIndex((sample) => !applied.contains(new GtidSet(sample.executed)));
+  return parseTime(samples[(first < 0 ? samples.length : first) - 1]?.time) ?? 0;
 }

@@ -5,38 +5,41 @@ import {
   type ArchivePosition,
   type BackupCatalogEntry,
   backupCatalogFolder,
+  backupCatalogKey,
   backupFolderOfCatalogKey,
   binlogArchiveFolder,
+  parseArchiveCheck,
   parseArchivePosition,
   parseBackupCatalogEntry,
 } from "../../../api/backup/log-archive.ts";
-import { GtidSet } from "../../../mysql/replication/gtid.ts";
+import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
+import { hasManifest, isBackupAfterArchiveGap } from "../../../archive/check.ts";
 import { listObjectKeys, requestEach } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { BinlogArchiveLocation } from "./archive-writer.ts";
 
-/**
- * True if the backup contains every transaction that is missing from the binary log archive. This
- * is decided from the GTID sets of `backup` and `gap`. Older operator releases recorded no GTID
- * sets, so for their records the times are compared instead.
- */
-export function isBackupAfterArchiveGap(
-  backup: ArchivePosition,
-  gap: ArchivePosition | undefined,
-): boolean {
-  if (gap === undefined) return true;
-  if (gap.gtids === undefined || backup.gtids === undefined) {
-    return Date.parse(backup.until) >= Date.parse(gap.until);
-  }
-  return new GtidSet(backup.gtids).contains(new GtidSet(gap.gtids));
-}
-
 export type RecoveryWindowStart = {
   /** The time of the oldest backup from which the archived logs continue without a gap. */
   readonly time: string | undefined;
-  /** The newest gap, if it is why no backup is usable. */
+  /** The newest damage, or the newest gap if it is why no backup is usable. */
   readonly gap?: ArchivePosition | undefined;
 };
+
+const MISSING_LOGS_CAUSE = "some transactions were not in the primary's binary logs";
+
+export function deriveWindow(
+  epoch: string,
+  latest: string,
+  start: RecoveryWindowStart | undefined,
+): RecoveryWindow {
+  const { gap, time } = start ?? {};
+  return {
+    epoch,
+    latest,
+    ...(time !== undefined && time <= latest && { earliest: time }),
+    ...(gap && { gap: { at: gap.until, cause: gap.cause ?? MISSING_LOGS_CAUSE } }),
+  };
+}
 
 export class OldestUsableBackupFinder {
   /** Caches the backup catalog, which has one immutable entry for each stored backup. */
@@ -54,27 +57,33 @@ export class OldestUsableBackupFinder {
     const pruned = parseArchivePosition(await getObjectText(store, `${folder}/pruned`, signal));
     await this.#readCatalog(location, signal);
     const ofEpoch = [...this.#entries].filter(([, entry]) => entry.epoch === epoch);
-    const usable = ofEpoch
-      .filter(([, entry]) =>
-        isBackupAfterArchiveGap(entry, gap) && isBackupAfterArchiveGap(entry, pruned)
-      )
-      .sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
-    for (const [key, { until }] of usable) {
-      const manifests = await listObjectKeys(
-        store,
-        `${backupFolderOfCatalogKey(key)}/manifest.json`,
-        signal,
-      );
-      if (manifests.length > 0) return { time: until };
+    const check = parseArchiveCheck(await getObjectText(store, `${folder}/check`, signal));
+    const damaged = check?.damaged ?? {};
+    const damage = Object.entries(damaged).findLast(([backup]) =>
+      this.#entries.has(backupCatalogKey(backup))
+    )?.[1];
+    ofEpoch.sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
+    for (const [key, entry] of ofEpoch) {
+      const backup = backupFolderOfCatalogKey(key);
+      const isFilled = gap?.gtids !== undefined && check?.gap === gap.gtids &&
+        check.usable.includes(backup);
+      const isUsable = (isFilled || isBackupAfterArchiveGap(entry, gap)) &&
+        isBackupAfterArchiveGap(entry, pruned) && !damaged[backup];
+      if (isUsable && await hasManifest(store, backup, signal)) {
+        return { time: entry.until, gap: damage };
+      }
     }
     // The backup catalog lists no usable backup, but it lacks backups taken by older operator
     // releases. Those releases recorded only their newest backup, in the archive's file "backup".
     // So check that file too.
     const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
-    if (isOld && isBackupAfterArchiveGap(newest, gap)) return { time: newest.until };
+    if (isOld && !damage && isBackupAfterArchiveGap(newest, gap)) return { time: newest.until };
     const isCause = ofEpoch.some(([, entry]) => !isBackupAfterArchiveGap(entry, gap));
-    return { time: undefined, gap: isCause ? gap : undefined };
+    return {
+      time: undefined,
+      gap: isCause && (gap?.until ?? "") > (damage?.until ?? "") ? gap : damage,
+    };
   }
 
   async #readCatalog({ root, store }: BinlogArchiveLocation, signal: AbortSignal): Promise<void> {

@@ -13,49 +13,38 @@ import {
   archivedLogId,
   binlogArchiveFolder,
   type BinlogArchiveJsonRecord,
-  binlogChunkName,
   buildBinlogFileStartRecord,
   parseArchiveCheckpoint,
   parseArchivePosition,
   parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
-import { formatTime } from "../../../base/clock.ts";
+import { formatTime, parseTime } from "../../../base/clock.ts";
 import {
   binlogFileName,
   readBinlogPosition,
   readPreviousGtids,
 } from "../../../mysql/binlog/binary-logs.ts";
-import { BINLOG_MAGIC_NUMBER } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
-import { type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";
+import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
-import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../../objectstore/seal.ts";
 import { findArchiveEnd, readStoredBytes } from "./archive-end.ts";
 import { BinlogInspector, type LogInspectorOptions } from "./log-inspector.ts";
-import { readLogPieces } from "./read-log.ts";
+import type { BinlogPositionSample } from "./log-sample.ts";
+import { uploadLog } from "./upload-log.ts";
 
 export type BinlogArchiveLocation = {
   readonly store: ObjectStore;
   readonly key?: EncryptionKey | undefined;
+  /** Reads the Secret again. `ids` include the former keys. */
+  readonly readKeys?: () => Promise<
+    { readonly current: EncryptionKey | undefined; readonly ids: readonly string[] }
+  >;
   /** The prefix of this Cluster's objects in the store. */
   readonly root: string;
   readonly intervalMs: number;
-};
-
-/** The server's binary log position and executed GTID set at one point in time. */
-export type BinlogPositionSample = {
-  /** The Unix time in milliseconds, recorded just before the GTID set and position were read. */
-  readonly at: number;
-  /** The executed GTID set; undefined if the server still had transactions to apply. */
-  readonly gtids: string | undefined;
-  /**
-   * `number` is the sequence number of the current binary log file, and `position` is its size in
-   * bytes. Both are read from the server after `gtids`.
-   */
-  readonly number: number;
-  readonly position: number;
 };
 
 type WriterOptions = LogInspectorOptions & {
@@ -67,7 +56,6 @@ type WriterOptions = LogInspectorOptions & {
 /** The log that is being uploaded, and how many of its bytes are stored. */
 type LogInProgress = { readonly folder: string; readonly number: number; stored: number };
 
-const MAX_CHUNK_BYTES = 8 << 20;
 /** With 2.5 uploads in each interval, a log of this age has at most 21,600 chunks. */
 const MAX_LOG_INTERVALS = 8_640;
 const MAX_LOG_MS = 86_400_000;
@@ -102,7 +90,7 @@ export class BinlogArchiveWriter {
 
   /**
    * Chooses the binary log at which uploading starts. If the archive's last log came from this
-   * server, the upload of that log resumes.
+   * server, the upload of that log resumes, unless the key has changed.
    *
    * Otherwise, as after a failover, uploading starts at the newest local log whose Previous_gtids
    * are all archived. If there is no such log, this method records a gap in the archive.
@@ -115,7 +103,7 @@ export class BinlogArchiveWriter {
     const { number: current, numbers, server } = await readBinlogPosition(session);
     const begin = last && parseBinlogFileStartRecord(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last !== undefined && !isLastClosed && server.startsWith(last.server) &&
-      numbers.includes(last.number);
+      numbers.includes(last.number) && (begin?.key ?? this.#keyId) === this.#keyId;
     // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
     // The server UUID and log number are not enough, because a clone restarts the numbering at 1.
     if (isOwn && begin?.previous === await readPreviousGtids(session, last.number)) {
@@ -133,7 +121,7 @@ export class BinlogArchiveWriter {
       if (covered.contains(previous)) return await this.#openLog(session, number);
     }
     log.info(
-      "some transactions are neither archived nor in this server's binary logs; take a new backup",
+      "some transactions are neither archived nor in this server's binary logs",
     );
     // Round the time of the gap up to a whole second. Older agent versions use only this time to
     // decide whether a backup was taken after the gap. If the time were rounded down, they could
@@ -175,7 +163,7 @@ export class BinlogArchiveWriter {
    * and GTID set. Checkpoints are also stored while the server is idle, so that the latest
    * restorable time keeps advancing.
    */
-  async store({ at, gtids, number, position }: BinlogPositionSample): Promise<void> {
+  async store({ at, completeUntil, gtids, number, position }: BinlogPositionSample): Promise<void> {
     const isCurrent = number === this.#log.number;
     if (isCurrent) await this.#send(position);
     if (gtids === undefined) return;
@@ -189,6 +177,12 @@ export class BinlogArchiveWriter {
       gtids,
       log: archivedLogId(this.#log.folder),
       bytes: isCurrent ? position : 0,
+      ...(completeUntil !== undefined &&
+        {
+          completeUntil: new Date(
+            Math.max(completeUntil, parseTime(before?.completeUntil ?? before?.until) ?? 0),
+          ).toISOString(),
+        }),
     };
     await this.#write(`${this.#epochFolder}/alive`, checkpoint);
     this.#checkpoint = checkpoint;
@@ -218,6 +212,7 @@ export class BinlogArchiveWriter {
       previous,
       log: archivedLogId(folder),
       checkpoint: this.#checkpoint,
+      key: this.#keyId,
     });
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
@@ -258,31 +253,16 @@ export class BinlogArchiveWriter {
   }
 
   async #send(until: number): Promise<void> {
-    const { location: { key, store }, signal } = this.#options;
-    const log = this.#log;
-    while (log.stored < until) {
-      const to = Math.min(until, log.stored + MAX_CHUNK_BYTES);
-      if (log.stored === 0) await this.#assertNotEncrypted();
-      await this.#inspector?.inspect(to);
-      const name = binlogChunkName(log.stored, to);
-      const data = readLogPieces(this.#path, log.stored, to);
-      await store.put(
-        `${log.folder}/${name}`,
-        toUploadBody(await compressAndEncrypt(data, name, key)),
-        signal,
-      );
-      log.stored = to;
-    }
+    const { location, signal } = this.#options;
+    await uploadLog(
+      this.#log,
+      { ...location, path: this.#path, until, inspector: this.#inspector },
+      signal,
+    );
   }
 
-  async #assertNotEncrypted(): Promise<void> {
-    for await (const head of readLogPieces(this.#path, 0, BINLOG_MAGIC_NUMBER.length)) {
-      if (head.equals(BINLOG_MAGIC_NUMBER)) return;
-    }
-    throw new Error(
-      "the server encrypts its binary logs, and a restore could not read them: " +
-        "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
-    );
+  get #keyId(): string {
+    return this.#options.location.key?.id ?? "";
   }
 
   get #path(): string {

@@ -13,34 +13,37 @@ import {
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import {
-  readBinlogPosition,
-  readExecutedGtidsIfCaughtUp,
-} from "../../../mysql/binlog/binary-logs.ts";
+import { sameJson } from "../../../base/json.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
+import type { LocalServerState } from "../../decide/facts.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { ArchiveClosedMarker } from "./archive-closing.ts";
-import { OldestUsableBackupFinder, type RecoveryWindowStart } from "./archive-window.ts";
 import {
-  type BinlogArchiveLocation,
-  BinlogArchiveWriter,
-  type BinlogPositionSample,
-} from "./archive-writer.ts";
+  deriveWindow,
+  OldestUsableBackupFinder,
+  type RecoveryWindowStart,
+} from "./archive-window.ts";
+import { type BinlogArchiveLocation, BinlogArchiveWriter } from "./archive-writer.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
+import {
+  type BinlogPositionSample,
+  numberingOf,
+  readLogSample,
+  type SampleOptions,
+} from "./log-sample.ts";
 
 export type { BinlogArchiveLocation } from "./archive-writer.ts";
 
-type ArchiveOptions = ContextFields<"archive" | "clock" | "log"> & {
+type ArchiveOptions = ContextFields<"archive" | "clock" | "log"> & SampleOptions & {
   /**
    * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
    * @throws if the storage is unusable
    */
   readonly place: () => Promise<BinlogArchiveLocation | undefined>;
-  readonly openSession: () => Promise<Session>;
   /** Opens a session that can see the applications' views. The default is `openSession`. */
   readonly openRootSession?: () => Promise<Session>;
   /** Whether the server's process exists. */
@@ -65,7 +68,6 @@ const MAX_CHECKPOINT_LAG_MS = 30_000;
  */
 const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
-const MISSING_LOGS_CAUSE = "some transactions were not in the primary's binary logs";
 const MISNUMBERED_MESSAGE = "the primary assigns other GTIDs than its peers, so its logs are " +
   "not archived. Switch over to another member, which archives the missing transactions";
 
@@ -173,7 +175,7 @@ export class BinlogArchiver implements Task {
   }
 
   run({ archiveRole: role, cluster, local }: TaskView): Promise<number> {
-    if (role === "primary") return this.#lastRun = this.#round(cluster, numberingOf(local));
+    if (role === "primary") return this.#lastRun = this.#round(cluster, local);
     // A secondary just stops. The new primary has all of its transactions and archives them.
     return this.#lastRun = role === undefined ? this.#finalUpload() : this.#release();
   }
@@ -238,7 +240,7 @@ export class BinlogArchiver implements Task {
 
   async #round(
     history: TransactionHistoryIdInputs | undefined,
-    numbering: Numbering,
+    local: LocalServerState,
   ): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = transactionHistoryId(history);
@@ -257,11 +259,12 @@ export class BinlogArchiver implements Task {
         this.#checkpointDeadline,
         clock.monotonic() + this.#location.intervalMs + MAX_CHECKPOINT_LAG_MS,
       );
+      const numbering = numberingOf(local);
       // Logs with shifted GTIDs would make a replay skip a transaction of the next primary.
       if (numbering === "wrong") throw new Error(MISNUMBERED_MESSAGE);
       if (numbering === "unchecked") return IDLE_POLL_INTERVAL_MS;
       if (this.#session?.broken !== false) this.#session = await openSession();
-      await this.#archive(this.#location, this.#session, epoch);
+      await this.#archive(this.#location, this.#session, { epoch, local });
       return this.#location.intervalMs * 0.4; // run at least twice per archive interval
     } catch (error) {
       this.#isWriterStale = true;
@@ -278,7 +281,11 @@ export class BinlogArchiver implements Task {
     }
   }
 
-  async #archive(location: BinlogArchiveLocation, session: Session, epoch: string): Promise<void> {
+  async #archive(
+    location: BinlogArchiveLocation,
+    session: Session,
+    { epoch, local }: { readonly epoch: string; readonly local: LocalServerState },
+  ): Promise<void> {
     const { clock, log, reached } = this.#options;
     const signal = this.#stop.signal;
     if (this.#writer === undefined) {
@@ -294,12 +301,10 @@ export class BinlogArchiver implements Task {
       await writer.start(session);
       this.#writer = writer;
     }
-    const at = clock.now();
-    const gtids = await readExecutedGtidsIfCaughtUp(session);
-    const { number, position } = await readBinlogPosition(session);
-    await this.#writer.finishLogsBefore(session, number);
+    const sample = await readLogSample(session, local, this.#options);
+    await this.#writer.finishLogsBefore(session, sample.number);
     const previous = this.#sample;
-    this.#sample = { at, gtids, number, position };
+    this.#sample = sample;
     if (previous === undefined) return;
     await this.#writer.store(previous);
     await this.#writer.rotateIfOld(session, previous, this.#sample);
@@ -308,6 +313,8 @@ export class BinlogArchiver implements Task {
       const start = await this.#backups.findOldest(location, epoch, signal);
       this.#oldestBackup = { ...start, readAt: clock.monotonic() };
       await this.#closedMarker.removeIfObsolete(location);
+      const keys = await location.readKeys?.();
+      if (keys && keys.current?.id !== location.key?.id) this.#isWriterStale = true;
     }
     this.#archivedUntil = Date.parse(this.#writer.checkpoint.until);
     this.#checkpointDeadline = clock.monotonic() + location.intervalMs + MAX_CHECKPOINT_LAG_MS;
@@ -320,29 +327,10 @@ export class BinlogArchiver implements Task {
   #publishWindow(epoch: string, { isUrgent }: { readonly isUrgent: boolean }): void {
     if (this.#archivedUntil === undefined) return;
     const before = this.#window;
-    const latest = formatTime(this.#archivedUntil);
-    const oldest = this.#oldestBackup?.time;
-    const earliest = oldest !== undefined && oldest <= latest ? oldest : undefined;
-    const { cause = MISSING_LOGS_CAUSE, until: at } = this.#oldestBackup?.gap ?? {};
-    const gap = at === undefined ? undefined : { at, cause };
-    const isCurrent = before?.epoch === epoch && before.earliest === earliest &&
-      before.gap?.at === gap?.at &&
+    const window = deriveWindow(epoch, formatTime(this.#archivedUntil), this.#oldestBackup);
+    const isCurrent = before !== undefined &&
+      sameJson(before, { ...window, latest: before.latest }) &&
       Math.abs(this.#archivedUntil - Date.parse(before.latest)) < WINDOW_PUBLISH_INTERVAL_MS;
-    if (isCurrent && !isUrgent) return;
-    this.#window = {
-      epoch,
-      latest,
-      ...(earliest !== undefined && { earliest }),
-      ...(gap && { gap }),
-    };
+    if (!isCurrent || isUrgent) this.#window = window;
   }
-}
-
-type Numbering = "right" | "wrong" | "unchecked";
-
-/** The result of this member's GTID numbering check (drift/gtid-numbering.ts). */
-function numberingOf(local: TaskView["local"] | undefined): Numbering {
-  if (local?.server !== "up") return "right";
-  if (local.data?.isMisnumbered) return "wrong";
-  return local.drift?.isNumberingUnchecked ? "unchecked" : "right";
 }

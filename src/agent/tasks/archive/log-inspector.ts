@@ -60,6 +60,23 @@ export class BinlogInspector {
 
   /** Inspects the log up to the offset `until`. @throws StoreError */
   async inspect(until: number): Promise<void> {
+    const found = await this.#findObstacles(until);
+    const [first] = found;
+    if (first !== undefined) {
+      const gtids = new GtidSet(found.map(({ gtid }) => formatGtid(gtid)).join());
+      const cause = `transaction ${formatGtid(first.gtid)} ${first.problem}`;
+      await this.#recordGap({ gtids, cause, at: first.committedAt });
+    }
+    this.#pending = [];
+  }
+
+  /** Whether a replay can apply what the log adds to `held`. Records nothing. */
+  async isReplayable(until: number, held: GtidSet): Promise<boolean> {
+    return (await this.#findObstacles(until)).every(({ gtid }) => held.has(gtid)) &&
+      !this.#isUnreadable;
+  }
+
+  async #findObstacles(until: number): Promise<(BinlogTransaction & { problem: string })[]> {
     const { inspected } = this.#log;
     if (this.#scanned === 0 && inspected > HEAD_BYTES) {
       await this.#scan(HEAD_BYTES);
@@ -68,7 +85,7 @@ export class BinlogInspector {
     await this.#scan(until);
     const needsViews = this.#pending.some(({ statement }) => statement && mayOpenViews(statement));
     const views = needsViews ? await this.#readViewsOnMetadata() : [];
-    const found = this.#pending.flatMap(
+    return this.#pending.flatMap(
       (transaction): (BinlogTransaction & { problem: string })[] => {
         const { statement } = transaction;
         const obstacle = findReplayObstacle(transaction, views ?? []);
@@ -80,13 +97,6 @@ export class BinlogInspector {
         return isUnchecked ? [{ ...transaction, problem: UNCHECKED }] : [];
       },
     );
-    const [first] = found;
-    if (first !== undefined) {
-      const gtids = new GtidSet(found.map(({ gtid }) => formatGtid(gtid)).join());
-      const cause = `transaction ${formatGtid(first.gtid)} ${first.problem}`;
-      await this.#recordGap({ gtids, cause, at: first.committedAt });
-    }
-    this.#pending = [];
   }
 
   /**

@@ -78,7 +78,8 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
     );
   }
   if (reported?.earliest !== undefined) {
-    const message = "Binary logs are archived; status.recoveryWindow has the restorable times";
+    const message = "Binary logs are archived; status.recoveryWindow has the restorable times" +
+      (reported.gap ? `. Not every backup is usable: ${reported.gap.cause}` : "");
     return { status: "True", reason: "Archived", message };
   }
   return reported === undefined && unresolvedFailure(facts) || unconfirmedCondition(primaries);

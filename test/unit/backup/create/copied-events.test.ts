@@ -41,3 +41,11 @@ t.test("an event runs in the copy if it ran at the copy's point in time", async 
     t.strictSame(running, runs ? ["shop.e"] : [], name);
   }
 });
+
+t.test("a standby's copy runs the events that its source runs", async (t) => {
+  const copy = ["on", "off"].map((id) => ({ id, status: "REPLICA_SIDE_DISABLED", alteredAt: 0 }));
+  t.strictSame(
+    selectScheduledEventsToEnable({ before: copy, after: copy, copy, disabledAtSource: ["off"] }),
+    ["on"],
+  );
+});

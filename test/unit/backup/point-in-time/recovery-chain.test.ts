@@ -1,7 +1,7 @@
 // Which GTID set a recovery must reach, or why it is refused. Transaction N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { BinaryLogArchiveIndex } from "../../../../src/backup/point-in-time/archive-index.ts";
+import type { BinaryLogArchiveIndex } from "../../../../src/archive/archive-index.ts";
 import { PointInTimeRecoveryPlanner } from "../../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "../binlog-builder.ts";
 
@@ -24,12 +24,17 @@ type Case = {
   until: number;
   isSuperseded?: boolean;
   isClosed?: boolean;
+  /** The commit seconds of transactions from other writers. */
+  late?: Record<number, number>;
+  completeUntil?: number;
 };
 
-function recover({ alive, isClosed = false, isSuperseded = false, logs, until }: Case): string {
+function recover(
+  { alive, completeUntil, late, isClosed = false, isSuperseded = false, logs, until }: Case,
+): string {
   const built = logs.map(({ closed = false, from, old, stored, to }, number) => {
     const written = Array.from({ length: to - from + 1 }, (_, index) => (
-      { number: from + index, time: (from + index) * 1000 }
+      { number: from + index, time: (late?.[from + index] ?? from + index) * 1000 }
     ));
     const { bytes, ends } = buildLog(written);
     const id = `e/${number}`;
@@ -45,7 +50,13 @@ function recover({ alive, isClosed = false, isSuperseded = false, logs, until }:
       },
       end: closed ? { after: upTo(to), bytes: bytes.length } : undefined,
     };
-    const checkpoint = { until: iso(alive ?? 0), gtids: upTo(to), log: id, bytes: bytes.length };
+    const checkpoint = {
+      until: iso(alive ?? 0),
+      gtids: upTo(to),
+      log: id,
+      bytes: bytes.length,
+      completeUntil: completeUntil ? iso(completeUntil) : undefined,
+    };
     return { log, checkpoint, bytes: bytes.subarray(0, ends[(stored ?? to) - from]) };
   });
   const isOld = logs.at(-1)?.old !== undefined;
@@ -65,8 +76,10 @@ function recover({ alive, isClosed = false, isSuperseded = false, logs, until }:
       next.content.push(built[next.log.number]!.bytes, "key");
       chain.extend(next.log, next.content);
     }
-    const { target, time } = chain.finish();
-    return `${String(target).replace(`${UUID}:`, "")} at ${time / 1000}`;
+    const { shortfall, target, time } = chain.finish();
+    return `${String(target).replace(`${UUID}:`, "")} at ${time / 1000}${
+      shortfall ? ", short" : ""
+    }`;
   } catch (error) {
     return (error as Error).message;
   }
@@ -119,6 +132,24 @@ const CASES: [string, Case, string | RegExp][] = [
     "0.2.0 archive: an idle time before the last heartbeat",
     { logs: [{ from: 1, to: 20, old: 0 }], alive: 40, until: 35 },
     "1-20 at 35",
+  ],
+  ["another primary's write is logged after the cut", {
+    logs: [{ from: 1, to: 20 }],
+    alive: 40,
+    completeUntil: 40,
+    late: { 18: 14 },
+    until: 15,
+  }, "1-15 at 13.999, short"],
+  ["several primaries, all in order", {
+    logs: [{ from: 1, to: 20 }],
+    alive: 40,
+    completeUntil: 40,
+    until: 15,
+  }, "1-15 at 15"],
+  [
+    "a standby that lags",
+    { logs: [{ from: 1, to: 20 }], alive: 40, completeUntil: 20, until: 35 },
+    "1-20 at 20, short",
   ],
   ["0.2.0 archive: a clone that overlaps", {
     logs: [{ from: 1, to: 20, old: 0 }, { from: 18, to: 30, old: 0 }],

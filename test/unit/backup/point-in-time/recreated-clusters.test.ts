@@ -1,7 +1,7 @@
 // Whether a re-created Cluster has continued a backup's history under another root.
 
 import t from "tap";
-import type { BinaryLogArchiveIndex } from "../../../../src/backup/point-in-time/archive-index.ts";
+import type { BinaryLogArchiveIndex } from "../../../../src/archive/archive-index.ts";
 import {
   markArchiveIfClusterRecreated,
   readArchivesOfSameNameClusters,

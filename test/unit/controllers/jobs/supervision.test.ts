@@ -1,6 +1,7 @@
 // What the operator notes on a Job, and when it moves the deadline or frees a volume.
 
 import { JOB_PROGRESS_ANNOTATION } from "../../../../src/api/labels.ts";
+import { jobOutcome } from "../../../../src/controllers/jobs/storage-job.ts";
 import { planSupervision } from "../../../../src/controllers/jobs/supervision.ts";
 
 import t from "tap";
@@ -13,7 +14,7 @@ const plan = (
     {
       job: {
         metadata: { name: "j" },
-        spec: { activeDeadlineSeconds: 48 * HOUR, ...spec as object },
+        spec: { activeDeadlineSeconds: 48 * HOUR, template: {}, ...spec as object },
         status: { startTime: "2026-01-01T00:00:00Z", ...status as object },
       },
       pods,
@@ -63,4 +64,30 @@ t.test("a failed Job keeps only its last Pod, for a day", async (t) => {
   t.strictSame(writes.map(({ body, object }) => body ?? object.metadata.name), [{
     spec: { ttlSecondsAfterFinished: 24 * HOUR },
   }, "1"]);
+});
+
+t.test("a Job that an injected container holds is ended, and keeps its own result", async (t) => {
+  const job = {
+    metadata: { name: "j" },
+    spec: { template: { spec: { containers: [{ name: "own" }] } } },
+  };
+  for (
+    const [exitCode, expected] of [[0, { state: "succeeded", message: "text" }], [1, {
+      state: "failed",
+      failure: "text",
+    }]] as const
+  ) {
+    const terminated = { exitCode, message: "text", finishedAt: "1970-01-01T00:00:00Z" };
+    const containerStatuses = [{ name: "own", state: { terminated } }, {
+      name: "proxy",
+      state: { running: {} },
+    }];
+    const pods = [{ ...aPod("1", "Running"), status: { containerStatuses } }];
+    const bodyAt = (now: number) =>
+      planSupervision({ job, pods, log: "", events: [], now } as never)[0]?.body;
+    t.equal(bodyAt(29_000), undefined);
+    t.strictSame(bodyAt(30_000)?.spec, { activeDeadlineSeconds: 1 });
+    const status = { conditions: [{ type: "Failed", status: "True" }] };
+    t.strictSame(jobOutcome({ ...bodyAt(30_000), status } as never, [], "own"), expected);
+  }
 });

@@ -284,3 +284,27 @@ t.test("until.latest is refused before members stop if the archive has moved", a
     t.strictSame([plan.reason, plan.patch !== undefined], [reason, reason === "Running"], name);
   }
 });
+
+t.test("a backup on a volume stops no member until a node has mounted it", async (t) => {
+  const backup = aBackup(holds("Complete"), {
+    executor: undefined,
+    storageProvider: { persistentVolumeClaim: { claimName: "backups" } },
+  });
+  const plan = (choice?: object) =>
+    planRestore(given({ backup, members: [member], choice: choice as never }), Date.parse(MADE));
+  const { create: job, patch } = plan();
+  t.strictSame([
+    patch,
+    job?.spec.template.spec?.volumes?.map((one) => one.persistentVolumeClaim?.claimName),
+  ], [undefined, ["backups", "data-main-0"]]);
+  const conditions = [{ type: "PodScheduled", status: "False", message: "node affinity conflict" }];
+  t.match(
+    plan({ job, pods: [{ metadata: {}, spec: { containers: [] }, status: { conditions } }] }),
+    {
+      reason: "BackupNotReady",
+      message: /conflict.*keeps running/,
+      patch: undefined,
+    },
+  );
+  t.match(plan({ job: { ...job, status: holds("Complete") }, pods: [] }).message, /^Stopping/);
+});

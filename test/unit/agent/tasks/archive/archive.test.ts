@@ -1,6 +1,7 @@
 // What the archiving agent stores and reports, with a scripted server and fake backup storage.
 
 import t, { type Test } from "tap";
+import { deriveAppliedUntil } from "../../../../../src/agent/standby/decide/lag.ts";
 import { BinlogArchiver } from "../../../../../src/agent/tasks/archive/archive.ts";
 import { parseArchiveCheckpoint } from "../../../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
@@ -31,8 +32,9 @@ function start(t: Test, dataDirectory = "/nowhere") {
     fails: false,
     isDown: false,
     hasExited: false,
+    sourceAppliedUntil: undefined as number | undefined,
     spec: { archive: archiveIn("old") } as object | undefined,
-    local: { server: "up" } as object,
+    local: { member: { members: [] }, server: "up" } as object,
   };
   const objects = new Map<string, Buffer>();
   const uploads: string[] = [];
@@ -70,6 +72,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
     isRunning: async () => !world.hasExited,
     dataDirectory,
     reached: () => {},
+    site: world,
   });
   t.teardown(() => Promise.all([archive.close(), clock.advance(5_000)]));
   const windows = new Set<string>();
@@ -189,14 +192,28 @@ t.test("a storage that cannot be marked as closed is reported, and tried again",
 
 t.test("a primary archives nothing unless its GTID numbering is right", async (t) => {
   const { archive, checkpoint, run, uploads, world } = start(t);
-  world.local = { server: "up", drift: { isNumberingUnchecked: true } };
+  world.local = { member: { members: [] }, server: "up", drift: { isNumberingUnchecked: true } };
   await run(45);
   t.match(archive.failure, /awaits its GTID check/);
-  world.local = { server: "up", data: { isMisnumbered: true } };
+  world.local = { member: { members: [] }, server: "up", data: { isMisnumbered: true } };
   await run(10);
   t.match(archive.failure, /assigns other GTIDs than its peers.*Switch over/);
   t.strictSame(uploads, []);
-  world.local = { server: "up" };
+  world.local = { member: { members: [] }, server: "up" };
   await run(15);
   t.strictSame([checkpoint()?.gtids, archive.failure], [world.executed, ""]);
+});
+
+t.test("a standby's checkpoint has its source's time, also after an agent's restart", async (t) => {
+  const { checkpoint, run, world } = start(t);
+  const samples = [3, 5, 7].map((n) => ({
+    at: n,
+    executed: `${UUID}:1-${n}`,
+    time: `2020-01-0${n}T00:00:00Z`,
+  }));
+  for (const known of [samples, []]) {
+    world.sourceAppliedUntil = deriveAppliedUntil(known, world.executed);
+    await run(20);
+    t.equal(checkpoint()?.completeUntil, "2020-01-05T00:00:00.000Z");
+  }
 });

@@ -60,3 +60,11 @@ t.test("a ServiceMonitor is added without a restart, and deleted before the expo
     "apply StatefulSet main",
   ]);
 });
+
+t.test("the exporter gets metrics.resources", async (t) => {
+  const resources = { limits: { memory: "77Mi" } };
+  const live = liveObjects(aCluster({ metrics: { ...METRICS.metrics, resources } }));
+  t.match(live.find(({ kind }) => kind === "StatefulSet"), {
+    spec: { template: { spec: { containers: [{}, { resources }] } } },
+  });
+});

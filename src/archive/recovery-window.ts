@@ -1,17 +1,13 @@
 // Pure: computes a backup's recovery window, the range of times that it can be restored to. It
-// follows the rules of point-in-time/recovery-chain.ts, but uses only the archive's metadata and
+// follows the rules of backup/point-in-time/recovery-chain.ts, but uses only the archive's metadata and
 // chunk names, not the content of the logs. So the window may be shorter than what a restore can
 // reach, but is never longer.
 
-import { contiguousBytes } from "../../api/backup/log-archive.ts";
-import { GtidSet, parseGtidSet } from "../../mysql/replication/gtid.ts";
-import type {
-  ArchivedLogWithChunks,
-  BinaryLogArchiveIndex,
-} from "../point-in-time/archive-index.ts";
-import { type GtidsAtOffset, LogChain } from "../point-in-time/log-chain.ts";
-import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
-import { formatExactTime } from "../point-in-time/target.ts";
+import { contiguousBytes } from "../api/backup/log-archive.ts";
+import { formatExactTime } from "../base/clock.ts";
+import { GtidSet, parseGtidSet } from "../mysql/replication/gtid.ts";
+import type { ArchivedLogWithChunks, BinaryLogArchiveIndex } from "./archive-index.ts";
+import { type GtidsAtOffset, LogChain } from "./log-chain.ts";
 
 export type BackupRecoveryWindow = {
   /** The time of the backup. */
@@ -38,17 +34,21 @@ export type BackupRecoveryWindow = {
   readonly limit?: "noArchive" | "gap" | "superseded" | "unreplayable" | "closed";
 };
 
-type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
+type ReachedTime = {
+  readonly time: number;
+  readonly isAtEnd: boolean;
+  readonly recovered: GtidSet;
+};
 
 export function deriveRecoveryWindow(
   index: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
-  backup: RecoveryBaseBackup,
+  backup: { readonly copiedAt: string; readonly gtidExecuted: string },
 ): BackupRecoveryWindow {
   const start = Date.parse(backup.copiedAt);
   const earliest = formatExactTime(start);
   if (index.logs.length === 0) return { earliest, limit: "noArchive" };
-  const proven = findReachableTime(index, backup, { trustsUnanchored: false });
-  const possible = findReachableTime(index, backup, { trustsUnanchored: true });
+  const proven = findReachableTime(index, backup.gtidExecuted, { trustsUnanchored: false });
+  const possible = findReachableTime(index, backup.gtidExecuted, { trustsUnanchored: true });
   const held = new GtidSet(backup.gtidExecuted);
   const stops = (index.stops ?? []).filter(({ gtids }) => !held.contains(new GtidSet(gtids)));
   const beforeStop = Math.min(...stops.map(({ until }) => Date.parse(until) - 1));
@@ -66,13 +66,13 @@ export function deriveRecoveryWindow(
   };
 }
 
-function findReachableTime(
+export function findReachableTime(
   index: BinaryLogArchiveIndex<ArchivedLogWithChunks>,
-  backup: RecoveryBaseBackup,
+  backupGtids: string,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
   const { head, logs } = index;
-  const chain = new LogChain(index, backup.gtidExecuted);
+  const chain = new LogChain(index, backupGtids);
   const { recovered, unread } = chain;
   let isIntact = true;
   for (let log = chain.next(); log !== undefined; log = chain.next()) {
@@ -85,12 +85,12 @@ function findReachableTime(
     isIntact &&= isUsable && !hasHole && covered.length === records.length;
   }
   const { isLast, time } = chain.findCheckpoint();
-  if (head === undefined || !isLast) return { time, isAtEnd: false };
-  if ("gtids" in head) return { time, isAtEnd: true };
+  if (head === undefined || !isLast) return { time, isAtEnd: false, recovered };
+  if ("gtids" in head) return { time, isAtEnd: true, recovered };
   // This archive was written by operator release 0.2.0, whose newest checkpoint (`head`) has a
   // time but no GTID set. Without GTIDs to compare, trust that time only if every log is intact.
   const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
-  return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
+  return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd, recovered };
 }
 
 /**

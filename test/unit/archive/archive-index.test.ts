@@ -2,18 +2,18 @@
 
 import { mkdirSync } from "node:fs";
 import t from "tap";
-import { buildSyntheticArchive } from "../../../../fixtures/objectstore/synthetic-archive.ts";
-import { readArchiveIndex } from "../../../../src/backup/point-in-time/archive-index.ts";
-import { downloadArchivedLogs } from "../../../../src/backup/point-in-time/download-logs.ts";
-import { pruneArchivedLogs } from "../../../../src/backup/prune.ts";
-import { silentLogger as log } from "../../../../src/base/log.ts";
-import { binlogChunkName } from "../../../../src/api/backup/log-archive.ts";
-import { FolderStore } from "../../../../src/objectstore/folder.ts";
-import { toUploadBody } from "../../../../src/objectstore/object-store.ts";
-import { compressAndEncrypt } from "../../../../src/objectstore/seal.ts";
-import { FakeClock } from "../../base/fake-clock.ts";
-import { startCountedStore } from "../../objectstore/counted-store.ts";
-import { buildLog, UUID } from "../binlog-builder.ts";
+import { buildSyntheticArchive } from "../../../fixtures/objectstore/synthetic-archive.ts";
+import { readArchiveIndex } from "../../../src/archive/archive-index.ts";
+import { downloadArchivedLogs } from "../../../src/backup/point-in-time/download-logs.ts";
+import { pruneArchivedLogs } from "../../../src/backup/prune.ts";
+import { silentLogger as log } from "../../../src/base/log.ts";
+import { binlogChunkName } from "../../../src/api/backup/log-archive.ts";
+import { FolderStore } from "../../../src/objectstore/folder.ts";
+import { toUploadBody } from "../../../src/objectstore/object-store.ts";
+import { compressAndEncrypt } from "../../../src/objectstore/seal.ts";
+import { FakeClock } from "../base/fake-clock.ts";
+import { startCountedStore } from "../objectstore/counted-store.ts";
+import { buildLog, UUID } from "../backup/binlog-builder.ts";
 
 const signal = new AbortController().signal;
 const clock = new FakeClock();

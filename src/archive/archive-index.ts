@@ -20,9 +20,9 @@ import {
   parseBinlogFileStartRecord,
   parseReplayStops,
   type ReplayStop,
-} from "../../api/backup/log-archive.ts";
-import { type ObjectStore, parseListing, requestEach } from "../../objectstore/object-store.ts";
-import { getObjectText } from "../../objectstore/records.ts";
+} from "../api/backup/log-archive.ts";
+import { type ObjectStore, parseListing, requestEach } from "../objectstore/object-store.ts";
+import { getObjectText } from "../objectstore/records.ts";
 
 /**
  * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined

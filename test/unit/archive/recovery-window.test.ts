@@ -2,14 +2,14 @@
 // N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { ArchiveCheckpoint } from "../../../../src/api/backup/log-archive.ts";
+import type { ArchiveCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import type {
   ArchivedLogWithChunks,
   BinaryLogArchiveIndex,
-} from "../../../../src/backup/point-in-time/archive-index.ts";
-import { deriveRecoveryWindow } from "../../../../src/backup/offline/recovery-window.ts";
-import { PointInTimeRecoveryPlanner } from "../../../../src/backup/point-in-time/recovery-chain.ts";
-import { buildLog, UUID } from "../binlog-builder.ts";
+} from "../../../src/archive/archive-index.ts";
+import { PointInTimeRecoveryPlanner } from "../../../src/backup/point-in-time/recovery-chain.ts";
+import { deriveRecoveryWindow } from "../../../src/archive/recovery-window.ts";
+import { buildLog, UUID } from "../backup/binlog-builder.ts";
 
 type Log = {
   from: number;

@@ -1,8 +1,8 @@
 // Pure: the order in which archived logs continue a backup, and the time that they are known to
 // reach. A restore adds each log's transactions. `backup list` adds what the metadata records.
 
-import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
-import { GtidSet } from "../../mysql/replication/gtid.ts";
+import { type ArchiveCheckpoint, archivedLogId } from "../api/backup/log-archive.ts";
+import { GtidSet } from "../mysql/replication/gtid.ts";
 import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
 
 /** A byte offset in a log, and the server's executed GTID set at that offset. */

@@ -1,0 +1,148 @@
+// Checks which stored backups can still be rolled forward to the present. It reads only listings and
+// metadata, so it finds lost objects and keys, but not changed content.
+
+import {
+  type ArchiveCheck,
+  archivedLogTime,
+  type ArchivePosition,
+  type BackupCatalogEntry,
+  backupCatalogFolder,
+  backupFolderOfCatalogKey,
+  contiguousBytes,
+  parseBackupCatalogEntry,
+} from "../api/backup/log-archive.ts";
+import { GtidSet } from "../mysql/replication/gtid.ts";
+import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { getObjectText } from "../objectstore/records.ts";
+import {
+  type ArchivedLogWithChunks,
+  type ArchiveFolderLocation,
+  type BinaryLogArchiveIndex,
+  listLogChunks,
+  readArchiveIndex,
+} from "./archive-index.ts";
+import { findReachableTime } from "./recovery-window.ts";
+
+export type CheckedBackup = BackupCatalogEntry & {
+  readonly folder: string;
+  /** The size of the chunks that the storage lists. */
+  readonly listedBytes: number;
+};
+
+export type StoredState = {
+  readonly index: BinaryLogArchiveIndex<ArchivedLogWithChunks>;
+  /** Oldest first. */
+  readonly backups: readonly CheckedBackup[];
+};
+
+type CheckInput = StoredState & {
+  /** The IDs of the keys in the archive's Secret. */
+  readonly keys: readonly string[];
+  /** The records "gap" and "pruned". What they explain is no damage. */
+  readonly knownGaps: readonly (ArchivePosition | undefined)[];
+};
+
+export type CheckResult = Pick<ArchiveCheck, "hole" | "usable"> & {
+  readonly causes: ReadonlyMap<string, string>;
+  /** True if the open log is incomplete. It must be closed before the hole can be filled. */
+  readonly needsNewLog: boolean;
+};
+
+const LOST_KEY =
+  "a key that is no longer in the Secret of spec.archive: add that key under any name";
+
+/** @throws StoreError */
+export async function readStoredState(
+  location: ArchiveFolderLocation,
+  signal: AbortSignal,
+): Promise<StoredState> {
+  const { epoch, root, store } = location;
+  const index = await readArchiveIndex(location, signal);
+  const logs = [];
+  // One log at a time, and as one range, because an agent has little memory.
+  for (const log of index.logs) {
+    const to = contiguousBytes(await listLogChunks(store, log, signal));
+    logs.push({ ...log, chunks: [{ from: 0, to }] });
+  }
+  const backups: CheckedBackup[] = [];
+  for (const key of await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal)) {
+    const entry = parseBackupCatalogEntry(await getObjectText(store, key, signal));
+    if (entry?.epoch !== epoch) continue;
+    const folder = backupFolderOfCatalogKey(key);
+    let listedBytes = 0;
+    for await (const { bytes } of store.list(`${folder}/data/`, signal)) listedBytes += bytes;
+    // Retention deletes the manifest first, so a removal does not look like a loss.
+    if (await hasManifest(store, folder, signal)) backups.push({ ...entry, folder, listedBytes });
+  }
+  backups.sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
+  return { index: { ...index, logs }, backups };
+}
+
+/** @throws StoreError */
+export async function hasManifest(
+  store: ObjectStore,
+  folder: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await listObjectKeys(store, `${folder}/manifest.json`, signal)).length > 0;
+}
+
+export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput): CheckResult {
+  // A key that no log has used may be in another Secret.
+  const lost = new Set(
+    index.logs.map(({ begin }) => begin?.key).filter((key) => key && !keys.includes(key)),
+  );
+  const logs = index.logs.map((log) => lost.has(log.begin?.key) ? { ...log, chunks: [] } : log);
+  const usable: string[] = [];
+  const causes = new Map<string, string>();
+  let repair: Pick<CheckResult, "hole" | "needsNewLog"> = { needsNewLog: false };
+  let complete: GtidSet | undefined;
+  for (const backup of backups) {
+    const { folder, gtids, key, listedBytes, storedBytes = listedBytes } = backup;
+    const held = new GtidSet(gtids);
+    if (listedBytes < storedBytes) causes.set(folder, `the backup ${folder} has lost objects`);
+    else if (lost.has(key)) causes.set(folder, `the backup ${folder} needs ${LOST_KEY}`);
+    if (
+      causes.has(folder) || index.stops?.some((stop) => !held.contains(new GtidSet(stop.gtids)))
+    ) continue;
+    const reached = complete && held.contains(complete)
+      ? undefined
+      : findReachableTime({ ...index, logs }, gtids, { trustsUnanchored: true });
+    if (reached?.isAtEnd !== false) {
+      complete = held;
+      usable.push(folder);
+      continue;
+    }
+    const hole = findHole(logs, reached.recovered);
+    repair = { hole, needsNewLog: hole === undefined };
+    if (!knownGaps.every((gap) => isBackupAfterArchiveGap(backup, gap))) continue;
+    const lacksOnlyKey = findReachableTime(index, gtids, { trustsUnanchored: true }).isAtEnd;
+    causes.set(
+      folder,
+      `the logs after ${folder} ${lacksOnlyKey ? `need ${LOST_KEY}` : "have lost objects"}`,
+    );
+  }
+  return { usable, causes, ...repair };
+}
+
+function findHole(logs: readonly ArchivedLogWithChunks[], reached: GtidSet): ArchiveCheck["hole"] {
+  const next = logs.find(({ begin }) => begin && !reached.contains(new GtidSet(begin.previous)));
+  return next?.begin &&
+    { reached: String(reached), needed: next.begin.previous, until: archivedLogTime(next) };
+}
+
+/**
+ * True if the backup contains every transaction that is missing from the binary log archive. This
+ * is decided from the GTID sets of `backup` and `gap`. Older operator releases recorded no GTID
+ * sets, so for their records the times are compared instead.
+ */
+export function isBackupAfterArchiveGap(
+  backup: ArchivePosition,
+  gap: ArchivePosition | undefined,
+): boolean {
+  if (gap === undefined) return true;
+  if (gap.gtids === undefined || backup.gtids === undefined) {
+    return Date.parse(backup.until) >= Date.parse(gap.until);
+  }
+  return new GtidSet(backup.gtids).contains(new GtidSet(gap.gtids));
+}
