@@ -1,6 +1,6 @@
 // bench.sh restore: backup, restore, removal and replay, beside those of release 0.3.0.
 
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -26,7 +26,7 @@ const signal = AbortSignal.timeout(3_600_000);
 const folder = await mkdtemp(`${tmpdir()}/bench-restore-`);
 const stage = new Stage(13_810, folder, false);
 const seconds = new Map<string, number[]>();
-const cleanups: (() => unknown)[] = [() => rm(folder, { recursive: true }), () => stage.strike()];
+const cleanups: (() => unknown)[] = [() => stage.strike()];
 
 async function time<T>(name: string, work: () => Promise<T>): Promise<T> {
   const start = performance.now();

@@ -25,7 +25,7 @@ export type TemporaryServer = {
  * large database.
  */
 const START_STOP_TIMEOUT_MS = 3_600_000;
-const POLL_INTERVAL_MS = 1_000;
+const POLL_INTERVAL_MS = 250;
 /** A Job's session is idle while the Job waits for the storage or for another server. */
 export const KEEP_IDLE_SESSION_SQL = "SET SESSION wait_timeout = 172800";
 export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };

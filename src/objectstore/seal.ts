@@ -20,7 +20,11 @@ export const MIN_ENCRYPTION_KEY_LENGTH = 32;
  */
 const ZSTD_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-const decompress = promisify(zstdDecompress) as (data: Buffer) => Promise<Buffer>;
+/** zstd returns to the event loop whenever its output buffer is full, by default every 16 KiB. */
+const OUTPUT_BYTES = 256 << 10;
+
+const decompress = (data: Buffer): Promise<Buffer> =>
+  promisify(zstdDecompress)(data, { chunkSize: OUTPUT_BYTES });
 
 /** Derives the encryption key from the text in a Secret. @throws if the text is too short */
 export function deriveEncryptionKey(text: string): EncryptionKey {
@@ -43,7 +47,7 @@ export async function compressAndEncrypt(
   name: string,
   key?: EncryptionKey,
 ): Promise<Buffer> {
-  const packed = await compress(Buffer.isBuffer(data) ? [data] : data);
+  const packed = await (Buffer.isBuffer(data) ? compress([data], OUTPUT_BYTES) : compress(data));
   if (key === undefined) return Buffer.concat(packed);
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key.bytes, nonce).setAAD(Buffer.from(name));
@@ -52,9 +56,15 @@ export async function compressAndEncrypt(
 }
 
 // pipeline() would request the next piece while zstd still reads the previous one.
-async function compress(pieces: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<Buffer[]> {
+async function compress(
+  pieces: Iterable<Buffer> | AsyncIterable<Buffer>,
+  chunkSize?: number,
+): Promise<Buffer[]> {
   const packed: Buffer[] = [];
-  const zstd = createZstdCompress(ZSTD_OPTIONS).on("data", (part: Buffer) => packed.push(part));
+  const zstd = createZstdCompress({ ...ZSTD_OPTIONS, chunkSize }).on(
+    "data",
+    (part: Buffer) => packed.push(part),
+  );
   const feed = async (): Promise<void> => {
     for await (const piece of pieces) await new Promise((consumed) => zstd.write(piece, consumed));
     zstd.end();

@@ -6,6 +6,7 @@
 import { hashLiveGroupSettings } from "../../../api/agent/group-settings.ts";
 import { serverMemoryOf } from "../../../api/agent/sizing.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
+import { persistentVolumeClaims } from "../../../api/kinds.ts";
 import { APPLY_SETTINGS_ANNOTATION } from "../../../api/labels.ts";
 import { formatBinaryQuantity, quantityValue } from "../../../api/quantity.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
@@ -64,6 +65,9 @@ export function describeUpdateInProgress(
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
   if (expansion !== undefined) return expansion.message;
+  if (
+    plan.actions.some(({ body, resource }) => resource === persistentVolumeClaims && body?.spec)
+  ) return "Larger volumes are being requested";
   return describeResize(snapshot) ?? describeSupersededSettings(snapshot)[0] ??
     describePendingGroupSettings(snapshot)[0];
 }
