@@ -20,6 +20,9 @@
 #       and the time to replay that many minutes of archived binary logs.
 #   restore [--mb 512] [--delay-ms 30]
 #       Backup, restore and removal on slow storage, and a replay, compared with release 0.3.0.
+#   sql [--runs 30] [--seconds 2] [--gib 3] [--rows 2400000] [--only REGEXP] [--try NAME=VALUE,...]
+#       sysbench with our settings, a control, MOCO's and Percona's, without Pods. With --try, which
+#       can be repeated, changes to our settings replace the peers. An hour, 20 GiB and 40 GB of disk.
 #   verify [--rows 200000] [--runs 3] [--seconds 30] [--load 20]
 #       Time and memory of comparing that many rows and ten times as many, and the throughput that
 #       sysbench keeps meanwhile. Three members without Pods; about 10 minutes.
@@ -46,9 +49,6 @@
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent [--before VERSION|COMMIT]
 #                          CPU and memory of idle agents
-#   sql [--runs 3] [--seconds 10] [--only REGEXP]
-#                          sysbench with our sizing, MySQL's defaults, MOCO's and Percona's;
-#                          30 minutes
 #   sql-overhead [--runs 2] [--seconds 30]
 #                          the throughput that agents and archive cost, and after a rolling restart
 #   replica [--runs 3] [--seconds 30] [--members 3] [--percent 50,...] [--method Clone]
@@ -163,7 +163,7 @@ case ${1:-} in
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | dump | failover | handover | join | outage | replica | rolling | sql | sql-overhead | users)
+  agent | cluster | dump | failover | handover | join | outage | replica | rolling | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)
@@ -173,12 +173,12 @@ case $1 in
     on_cluster "$@" --go "$go_pool" --hikari "$java_pool"
     exit ;;
   backup) need_programs zstd:zstd ;;
-  verify) need_programs sysbench:sysbench ;;
+  sql | verify) need_programs sysbench:sysbench ;;
 esac
 name=$1
 shift
 "$HERE/root.sh" >/dev/null
-[[ $name = backup || $name = verify ]] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
+[[ $name =~ ^(backup|restore|sql|verify)$ ]] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
 if [ "$name" = watch ]; then
   mkdir -p "$CACHE"
   peer_go=$(go_program client-go)

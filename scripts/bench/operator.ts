@@ -170,7 +170,7 @@ function report(all: readonly Figures[]): boolean {
 /** Prints the comparison with MOCO. Returns whether the CPU per change meets its target. */
 function reportPeer(ours: Figures, moco: PeerFigures): boolean {
   const ratio = ours.changeCpuMs / moco.changeCpuMs;
-  const max = 0.5;
+  const max = 0.25;
   const rows: [string, (figures: Figures | PeerFigures) => number, number][] = [
     ["resident MB", (of) => of.residentMb, 0],
     ["startup, CPU s", (of) => of.startCpuS, 1],

@@ -1,4 +1,4 @@
-// The three-member Cluster and the sysbench data that the SQL benchmarks use.
+// The three-member Cluster and the sysbench data that `bench.sh sql-overhead` uses.
 
 import { type Database, manifest, primaryOf, type Spec, sql } from "../../test/e2e/database.ts";
 import { untilApplied } from "../../test/e2e/day-two.ts";
@@ -6,13 +6,13 @@ import { apply, kubectl } from "../../test/e2e/kubectl.ts";
 import { installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 
-export const MEMORY_GIB = 3;
+const MEMORY_GIB = 3;
 /** About 570 MB of data. */
 export const DATA = { "tables": 4, "table-size": 600_000 };
 export const database: Database = { namespace: "bench-sql", name: "main" };
-export const PODS = ["main-0", "main-1", "main-2"];
+const PODS = ["main-0", "main-1", "main-2"];
 
-export async function onPrimary(statement: string): Promise<string[]> {
+async function onPrimary(statement: string): Promise<string[]> {
   return await sql(database, await primaryOf(database), statement);
 }
 

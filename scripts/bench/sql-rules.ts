@@ -1,98 +1,57 @@
-// Pure: the configurations that `bench.sh sql` compares, and its result table. The peers' rules are
-// taken from their sources. All configurations keep sync_binlog, innodb_flush_log_at_trx_commit and
-// the doublewrite buffer at their durable defaults.
+// Pure: the configurations that `bench.sh sql` compares. The peers' have every setting of their
+// operators that affects speed and exists in MySQL 9.7. All keep MySQL's durable defaults.
 
-import { median, table } from "./report.ts";
+import { planStartOptions } from "../../src/agent/tasks/variables/plan-sizes.ts";
+import { computeBinlogSpaceLimits } from "../../src/mysql/binlog/retention.ts";
+import { defaultMysqldSettings } from "../../src/mysql/config/my-cnf.ts";
+import { decideServerSizes } from "../../src/mysql/config/sizing.ts";
 
 export type Variables = Readonly<Record<string, number | string>>;
 
 const MIB = 2 ** 20;
-const CHUNK = 128 * MIB;
+const VOLUME_BYTES = 20 * 2 ** 30;
 
-/** MySQL's defaults for every variable that one of the configurations changes. */
-export const MYSQL_DEFAULTS: Variables = {
-  innodb_buffer_pool_size: CHUNK,
-  innodb_redo_log_capacity: 100 * MIB,
-  max_connections: 151,
-  group_replication_message_cache_size: 1024 * MIB,
-  binlog_transaction_compression: "OFF",
-  replica_parallel_workers: 4,
-};
-
-/** The other configurations, for a container with this much memory. */
-export function otherConfigurations(memory: number): Record<string, Variables> {
-  const share = (part: number): number => Math.ceil(memory * part / CHUNK) * CHUNK;
+/** What a new Cluster gets with this memory limit. */
+export function ourConfiguration(limit: number): Variables {
+  const pod = { memory: { limit }, volumeBytes: VOLUME_BYTES };
   return {
-    "defaults": MYSQL_DEFAULTS,
-    "MOCO": {
-      ...MYSQL_DEFAULTS,
-      innodb_buffer_pool_size: share(0.7),
-      innodb_redo_log_capacity: 1600 * MIB,
-      max_connections: 100_000,
-      binlog_transaction_compression: "ON",
-    },
-    "Percona": {
-      ...MYSQL_DEFAULTS,
-      innodb_buffer_pool_size: share(0.5),
-      max_connections: Math.floor(memory / (12 * MIB)),
-    },
+    ...defaultMysqldSettings,
+    ...decideServerSizes({ ...pod, fixed: {} }),
+    ...Object.fromEntries(planStartOptions({ ...pod, options: new Map() })),
+    max_binlog_size: computeBinlogSpaceLimits(VOLUME_BYTES).file,
+    group_replication_preemptive_garbage_collection: "ON",
   };
 }
 
-export type Sample = {
-  readonly workload: string;
-  readonly configuration: string;
-  /** Transactions a second; rows a second for the bulk load. */
-  readonly rate: number;
-  readonly p99Ms: number;
-  /** CPU time of all members' mysqld. */
-  readonly cpuMsEach: number;
-  /** Pages that the primary read from its disk. */
-  readonly pagesEach: number;
-  /** How long the secondaries needed to catch up after the run. */
-  readonly lagSeconds: number;
-  readonly peakMib: number;
-};
-
-const FIGURES = [
-  ["rate", "per second", 0],
-  ["p99Ms", "p99 ms", 1],
-  ["cpuMsEach", "CPU ms each", 3],
-  ["pagesEach", "pages each", 2],
-  ["lagSeconds", "lag s", 1],
-  ["peakMib", "peak MiB", 0],
-] as const;
-
-/** One row of medians for each workload and configuration. */
-export function sampleTable(samples: readonly Sample[]): string {
-  const groups = Map.groupBy(samples, (one) => `${one.workload}\t${one.configuration}`);
-  const rows = [...groups].sort().map(([key, group]) => [
-    ...key.split("\t"),
-    ...FIGURES.map(([field, , digits]) => {
-      const value = median(group.map((one) => one[field]));
-      return Number.isNaN(value) ? "–" : value.toFixed(digits);
-    }),
-  ]);
-  return table([["workload", "rules", ...FIGURES.map(([, heading]) => heading)], ...rows]);
-}
-
-/** Compares our median rate in each workload with the targets. */
-export function judgeRates(samples: readonly Sample[]): { isMet: boolean; text: string } {
-  const verdicts = [...Map.groupBy(samples, ({ workload }) => workload)].map(
-    ([workload, group]) => {
-      const rateOf = (name: string): number =>
-        median(group.filter(({ configuration }) => configuration === name).map(({ rate }) => rate));
-      const toPeers = rateOf("ours") / Math.max(rateOf("MOCO"), rateOf("Percona"));
-      const toDefaults = rateOf("ours") / rateOf("defaults");
-      const isMet = workload.startsWith("oltp_read_write")
-        ? toPeers >= 1.1 && toDefaults >= 1.5
-        : toPeers >= 1;
-      return { isMet, row: [workload, toPeers.toFixed(2), toDefaults.toFixed(2)] };
-    },
-  );
-  const rows = verdicts.map(({ isMet, row }) => [...row, isMet ? "met" : "MISSED"]);
+export function peerConfigurations(memory: number): Record<string, Variables> {
   return {
-    isMet: verdicts.every(({ isMet }) => isMet),
-    text: table([["workload", "× the better peer", "× the defaults", "target"], ...rows]),
+    MOCO: {
+      back_log: 900,
+      binlog_transaction_compression: "ON",
+      innodb_adaptive_hash_index: "ON",
+      innodb_buffer_pool_size: Math.floor(0.7 * memory / MIB) * MIB,
+      innodb_flush_method: "O_DIRECT",
+      innodb_log_write_ahead_size: 512,
+      innodb_read_ahead_threshold: 0,
+      innodb_redo_log_capacity: 1600 * MIB,
+      join_buffer_size: 2 * MIB,
+      long_query_time: 2,
+      max_connections: 100_000,
+      max_heap_table_size: 64 * MIB,
+      replication_optimize_for_static_plugin_config: "ON",
+      slow_query_log: "ON",
+      sort_buffer_size: 4 * MIB,
+      table_definition_cache: 65_536,
+      table_open_cache: 65_536,
+      thread_cache_size: 100,
+      tmp_table_size: 64 * MIB,
+      transaction_isolation: "READ-COMMITTED",
+    },
+    Percona: {
+      group_replication_paxos_single_leader: "ON",
+      innodb_buffer_pool_chunk_size: memory > 2048 * MIB ? memory / 16 : 128 * MIB,
+      innodb_buffer_pool_size: memory / 2,
+      max_connections: Math.floor(memory / (12 * MIB)),
+    },
   };
 }

@@ -1,163 +1,206 @@
-// bench.sh sql: sysbench through the primary Service of a three-member Cluster. The configurations
-// take turns on the same Pods; they are switched with SET GLOBAL, which the agents leave alone.
+// bench.sh sql: sysbench against one replication group for each configuration. In each round, the
+// groups take short turns in a random order. The control has our settings, and so shows the noise.
 
+import { randomInt } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
 import process from "node:process";
-import { primaryOf, sql } from "../../test/e2e/database.ts";
-import { untilApplied } from "../../test/e2e/day-two.ts";
-import {
-  cgroupFolder,
-  limitDisks,
-  serverPids,
-  unreclaimableMib,
-} from "../../test/e2e/processes.ts";
-import { sysbench } from "../../test/e2e/sysbench.ts";
-import { waitFor } from "../../test/e2e/wait.ts";
-import {
-  catchUp,
-  createLoadedCluster,
-  DATA,
-  database,
-  MEMORY_GIB,
-  onPrimary,
-  PODS,
-} from "./sql-cluster.ts";
-import {
-  judgeRates,
-  MYSQL_DEFAULTS,
-  otherConfigurations,
-  type Sample,
-  sampleTable,
-  type Variables,
-} from "./sql-rules.ts";
-import { readFlags, readRuns, remove, runWithExitCode } from "./stage.ts";
+import { parseArgs } from "node:util";
+import { cgroupFolder, deviceOf, unreclaimableMib } from "../../test/e2e/processes.ts";
+import type { SysbenchResult } from "../../test/e2e/sysbench.ts";
+import { formatRatio, mean, pairedRatio } from "./paired-ratio.ts";
+import { median, table } from "./report.ts";
+import { type Data, Group, loadData, runSysbench } from "./sql-group.ts";
+import { ourConfiguration, peerConfigurations, type Variables } from "./sql-rules.ts";
 import { cpuSeconds, dayAndMachine } from "./usage.ts";
 
-type Workload = { readonly name: string; readonly access?: string; readonly isSlowDisk?: boolean };
+type Workload = {
+  readonly name: string;
+  readonly access?: string;
+  readonly variant?: "64 clients" | "slow disk" | "large data";
+};
 
-const flags = readFlags("seconds", "only");
-const SECONDS = Number(flags["seconds"] ?? 10);
-const BULK_ROWS = 200_000;
+/** `rate` counts the time until the secondaries have caught up, so a backlog gains nothing. */
+type Sample = Record<"rate" | "p99Ms" | "cpuMs" | "syncs" | "mib", number>;
+
+const { values: flags } = parseArgs({
+  options: {
+    runs: { type: "string", default: "30" },
+    seconds: { type: "string", default: "2" },
+    only: { type: "string", default: "" },
+    gib: { type: "string", default: "3" },
+    rows: { type: "string", default: "2400000" },
+    try: { type: "string", multiple: true },
+  },
+});
+const MEMORY = Number(flags.gib) * 2 ** 30;
+const TABLES = 4;
+const BYTES_PER_ROW = 240;
+const BULK_ROWS = 50_000;
+const WARM_UP_ROUNDS = 2;
 /** What the smallest general-purpose volumes of the large clouds allow. */
 const SLOW_DISK_IOPS = 3_000;
+/** The position of the completed cache flushes in a block device's file `stat`. */
+const FLUSHES_FIELD = 15;
 const WORKLOADS: readonly Workload[] = [
-  ...["oltp_read_write", "oltp_point_select", "oltp_write_only"]
-    .flatMap((name) => ["uniform", "pareto"].map((access) => ({ name, access }))),
-  { name: "oltp_read_write", access: "uniform", isSlowDisk: true },
+  ...["oltp_read_write", "oltp_point_select", "oltp_write_only"].flatMap((name) =>
+    ["uniform", "pareto"].map((access) => ({ name, access }))
+  ),
+  ...(["64 clients", "slow disk", "large data"] as const).map((variant) => ({
+    name: "oltp_read_write",
+    access: "uniform",
+    variant,
+  })),
   { name: "bulk load" },
 ];
 
-const titleOf = ({ access, isSlowDisk, name }: Workload): string =>
-  [name, access, isSlowDisk && "slow disk"].filter(Boolean).join(", ");
+const titleOf = ({ access, name, variant }: Workload): string =>
+  [name, access, variant].filter(Boolean).join(", ");
 
-async function statusOf(pod: string, name: string): Promise<number> {
-  const [row = ""] = await sql(database, pod, `SHOW GLOBAL STATUS LIKE '${name}'`);
-  return Number(row.split("\t")[1]);
+function listConfigurations(): Record<string, Variables> {
+  const ours = ourConfiguration(MEMORY);
+  const tried = flags.try?.map((
+    text,
+  ) => [text, {
+    ...ours,
+    ...Object.fromEntries(text.split(",").map((one) => one.split(/=(.*)/))),
+  }]);
+  return { ours, control: ours, ...tried ? Object.fromEntries(tried) : peerConfigurations(MEMORY) };
 }
 
-/** The applier reads its variables when a member joins. The agent rejoins a member that has left. */
-async function rejoinSecondaries(): Promise<void> {
-  const primary = await primaryOf(database);
-  for (const pod of PODS.filter((one) => one !== primary)) {
-    await sql(database, pod, "STOP GROUP_REPLICATION");
-    await waitFor(`${pod} to rejoin`, 120_000, async () => {
-      const online = "SELECT COUNT(*) FROM performance_schema.replication_group_members " +
-        "WHERE MEMBER_STATE = 'ONLINE'";
-      const [count] = await sql(database, primary, online);
-      return Number(count) === PODS.length || `${count} members are ONLINE`;
-    });
-  }
-  await untilApplied(database, 60_000);
-}
-
-/** Sets the variables on all members, and reads the data into each buffer pool as far as it fits. */
-async function configure(variables: Variables): Promise<void> {
-  const assignments = Object.entries(variables).map(([name, value]) => `GLOBAL ${name} = ${value}`);
-  await Promise.all(PODS.map(async (pod) => {
-    await sql(database, pod, `SET ${assignments.join(", ")}`);
-    await waitFor(`the buffer pool of ${pod}`, 120_000, async () => {
-      const pages = await statusOf(pod, "Innodb_buffer_pool_pages_total");
-      const stage = await statusOf(pod, "Innodb_buffer_pool_resize_status_code");
-      const share = pages * 16_384 / Number(variables["innodb_buffer_pool_size"]);
-      return stage === 0 && Math.abs(share - 1) < 0.02 || `stage ${stage}, ${pages} pages`;
-    });
-    for (let table = 1; table <= DATA.tables; table++) {
-      const from = `FROM sbtest.sbtest${table}`;
-      await sql(database, pod, `SELECT SUM(id) ${from} FORCE INDEX (PRIMARY)`);
-      await sql(database, pod, `SELECT SUM(k) ${from} FORCE INDEX (k_${table})`);
-    }
-  }));
-}
-
-async function play({ access, name }: Workload) {
+async function play(
+  { primary }: Group,
+  { access, name, variant }: Workload,
+  data: Data,
+): Promise<SysbenchResult> {
   if (access !== undefined) {
-    const options = { ...DATA, "threads": 8, "time": SECONDS, "rand-type": access };
-    return await sysbench(database, { workload: name, options });
+    const threads = variant === "64 clients" ? 64 : 8;
+    return await runSysbench(primary, [name, "run"], {
+      ...data,
+      threads,
+      "time": flags.seconds,
+      "rand-type": access,
+    });
   }
-  await onPrimary("DROP DATABASE IF EXISTS bulk");
-  await onPrimary("CREATE DATABASE bulk");
-  const options = { "mysql-db": "bulk", "tables": 2, "table-size": BULK_ROWS / 2, "threads": 2 };
-  const start = Date.now();
-  await sysbench(database, { workload: "oltp_insert", command: "prepare", options });
-  const perSecond = BULK_ROWS * 1000 / (Date.now() - start);
-  return { transactions: BULK_ROWS, perSecond, p99Ms: NaN };
+  await primary.query("DROP DATABASE IF EXISTS bulk");
+  await primary.query("CREATE DATABASE bulk");
+  const start = performance.now();
+  const result = await runSysbench(primary, ["oltp_insert", "prepare"], {
+    "mysql-db": "bulk",
+    "tables": 2,
+    "table-size": BULK_ROWS / 2,
+    "threads": 2,
+  });
+  return {
+    ...result,
+    transactions: BULK_ROWS,
+    perSecond: BULK_ROWS * 1000 / (performance.now() - start),
+  };
 }
 
-async function measure(workload: Workload, configuration: string): Promise<Sample> {
-  const pids = [...(await serverPids(database)).values()];
-  const primary = await primaryOf(database);
-  const cpu = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-  const pages = (): Promise<number> => statusOf(primary, "Innodb_pages_read");
-  const before = { cpu: cpu(), pages: await pages() };
-  let peakMib = 0;
-  const sampler = setInterval(
-    () => peakMib = Math.max(peakMib, ...pids.map(unreclaimableMib)),
-    500,
-  );
-  if (workload.isSlowDisk) limitDisks(pids, SLOW_DISK_IOPS);
-  try {
-    const { p99Ms, perSecond, transactions } = await play(workload);
-    const lagSeconds = await catchUp();
-    const cpuMsEach = (cpu() - before.cpu) * 1000 / transactions;
-    const pagesEach = (await pages() - before.pages) / transactions;
-    const figures = { rate: perSecond, p99Ms, cpuMsEach, pagesEach, lagSeconds, peakMib };
-    return { workload: titleOf(workload), configuration, ...figures };
-  } finally {
-    clearInterval(sampler);
-    if (workload.isSlowDisk) limitDisks(pids, 0);
-  }
+async function measure(group: Group, workload: Workload, data: Data): Promise<Sample> {
+  const cpu = (): number => group.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  const stat = `/sys/dev/block/${deviceOf(group.primary.directory)}/stat`;
+  const syncs = (): number =>
+    existsSync(stat) ? Number(readFileSync(stat, "utf8").trim().split(/ +/)[FLUSHES_FIELD]) : NaN;
+  const before = { cpu: cpu(), syncs: syncs() };
+  const { p99Ms, perSecond, transactions } = await play(group, workload, data);
+  const rate = transactions / (transactions / perSecond + await group.catchUp());
+  return {
+    rate,
+    p99Ms,
+    cpuMs: (cpu() - before.cpu) * 1000 / transactions,
+    syncs: (syncs() - before.syncs) / transactions,
+    mib: Math.max(...group.pids.map(unreclaimableMib)),
+  };
 }
 
-/** The values that the agents have chosen. */
-async function readOurVariables(): Promise<Variables> {
-  const names = Object.keys(MYSQL_DEFAULTS);
-  const [row = ""] = await onPrimary(`SELECT ${names.map((name) => `@@global.${name}`).join()}`);
-  return Object.fromEntries(row.split("\t").map((value, index) => [names[index], value]));
-}
-
-await runWithExitCode(async () => {
-  await createLoadedCluster();
-  const ours = await readOurVariables();
-  const canSlowDisks = cgroupFolder(process.pid, "blkio") !== undefined;
-  const workloads = WORKLOADS.filter((one) =>
-    new RegExp(flags["only"] ?? "").test(titleOf(one)) && (canSlowDisks || !one.isSlowDisk)
-  );
-  const all = Object.entries({ ours, ...otherConfigurations(MEMORY_GIB * 2 ** 30) });
-  const samples: Sample[] = [];
-  const runs = readRuns(3, flags);
-  for (let run = 1; run <= runs; run++) {
-    for (const [name, variables] of run % 2 === 1 ? all : all.toReversed()) {
-      await configure(variables);
-      await rejoinSecondaries();
-      for (const workload of workloads) samples.push(await measure(workload, name));
-      const rates = samples.slice(-workloads.length).map(({ rate }) => rate.toFixed(0));
-      process.stdout.write(`run ${run}, ${name}: ${rates.join(", ")} a second\n`);
+async function takeTurns(
+  groups: ReadonlyMap<string, Group>,
+  workload: Workload,
+  data: Data,
+): Promise<Map<string, Sample[]>> {
+  const samples = new Map([...groups.keys()].map((name) => [name, [] as Sample[]]));
+  for (let round = -WARM_UP_ROUNDS; round < Number(flags.runs); round++) {
+    for (const waiting = [...groups]; waiting.length > 0;) {
+      const [name, group] = waiting.splice(randomInt(waiting.length), 1)[0]!;
+      const sample = await measure(group, workload, data);
+      if (round >= 0) samples.get(name)?.push(sample);
     }
   }
-  const { isMet, text } = judgeRates(samples);
-  const head = `${dayAndMachine()}, medians of ${runs} runs of ${SECONDS} s`;
-  process.stdout.write(
-    `${head}; ours: ${JSON.stringify(ours)}\n\n${sampleTable(samples)}\n\n${text}\n`,
-  );
-  await remove(database);
-  return isMet;
-});
+  return samples;
+}
+
+function report(workload: Workload, samples: ReadonlyMap<string, readonly Sample[]>): void {
+  const target = workload.name === "oltp_read_write" ? 1.1 : 1;
+  const of = (name: string, field: keyof Sample): number[] =>
+    samples.get(name)?.map((one) => one[field]) ?? [];
+  const rows = [...samples.keys()].map((name) => {
+    const ratio = pairedRatio(of("ours", "rate"), of(name, "rate"));
+    const isMet = name === "control" ? ratio.low <= 1 && ratio.high >= 1 : ratio.value >= target;
+    return [
+      name,
+      mean(of(name, "rate")).toFixed(0),
+      median(of(name, "p99Ms")).toFixed(0),
+      mean(of(name, "cpuMs")).toPrecision(3),
+      mean(of(name, "syncs")).toFixed(2),
+      Math.max(...of(name, "mib")).toFixed(0),
+      ...name === "ours"
+        ? ["", ""]
+        : [formatRatio(ratio), flags.try?.includes(name) ? "" : isMet ? "met" : "MISSED"],
+    ];
+  });
+  if (rows.flat().includes("MISSED")) process.exitCode = 1;
+  const head = [
+    titleOf(workload),
+    "per second",
+    "p99 ms",
+    "CPU ms each",
+    "syncs each",
+    "MiB",
+    "ours ÷ this (95 %)",
+    "target",
+  ];
+  process.stdout.write(`\n${table([head, ...rows])}\n`);
+}
+
+/** Large data is twice the memory. Its groups have one member, so that they fit one machine. */
+async function compare(workloads: readonly Workload[], isLarge: boolean): Promise<void> {
+  const rows = isLarge ? 2 * MEMORY / BYTES_PER_ROW : Number(flags.rows);
+  const data = { "tables": TABLES, "table-size": Math.ceil(rows / TABLES) };
+  const source = await loadData(data);
+  const groups = new Map<string, Group>();
+  try {
+    for (const [name, variables] of Object.entries(listConfigurations())) {
+      const group = new Group();
+      groups.set(name, group);
+      while (group.members.length < (isLarge ? 1 : 3)) await group.addMember(source, variables);
+      await group.warmUp(data);
+    }
+    for (const workload of workloads) {
+      const lifts = workload.variant === "slow disk"
+        ? [...groups.values()].map((group) => group.slowDisks(SLOW_DISK_IOPS))
+        : [];
+      report(
+        workload,
+        await takeTurns(groups, workload, data).finally(() => lifts.forEach((lift) => lift())),
+      );
+    }
+  } finally {
+    await Promise.all(
+      [source, ...[...groups.values()].flatMap(({ members }) => members)].map((server) =>
+        server.destroy()
+      ),
+    );
+  }
+}
+
+const canSlowDisks = cgroupFolder(process.pid, "blkio") !== undefined;
+const chosen = WORKLOADS.filter((one) =>
+  RegExp(flags.only).test(titleOf(one)) && (canSlowDisks || one.variant !== "slow disk")
+);
+process.stdout.write(
+  `${dayAndMachine()}, ${flags.gib} GiB, ${flags.runs} rounds of ${flags.seconds} s\n`,
+);
+for (const [isLarge, workloads] of Map.groupBy(chosen, ({ variant }) => variant === "large data")) {
+  await compare(workloads, isLarge);
+}

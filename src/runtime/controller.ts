@@ -36,6 +36,8 @@ export interface WatchSource<T extends KubeObject = KubeObject> {
    * property, TypeScript would reject a WatchSource<Pod> where a WatchSource is expected.
    */
   keys(object: T): readonly string[];
+  /** True for a change that needs no reconcile. */
+  ignores?(change: CachedObjectChange<T>): boolean;
 }
 
 /** A reconcile that takes longer than this is aborted, and its worker takes the next key. */
@@ -118,10 +120,12 @@ export class Controller {
     await this.#queue.shutDown();
   }
 
-  #onChange(source: WatchSource, { before, after }: CachedObjectChange<KubeObject>): void {
+  #onChange(source: WatchSource, change: CachedObjectChange<KubeObject>): void {
+    const { after, before } = change;
     const { kind } = source.type;
     const reason = `${kind} ${before && after ? "changed" : after ? "appeared" : "gone"}`;
     try {
+      if (source.ignores?.(change)) return;
       const keys = [before, after].flatMap((object) => object ? source.keys(object) : []);
       for (const key of new Set(keys)) this.enqueue(key, reason);
     } catch (error) {

@@ -47,10 +47,9 @@ export function cgroupFolder(pid: number, controller: string): string | undefine
 }
 
 /** Limits each mysqld's disk operations, or with 0 lifts the limit. Needs cgroup v1. */
-export function limitDisks(pids: readonly number[], iops: number): void {
+export function limitDisks(pids: readonly number[], iops: number, folder = "/var/lib/mysql"): void {
   for (const pid of pids) {
-    const { dev } = statSync(`/proc/${pid}/root/var/lib/mysql`);
-    const device = `${dev >> 8 & 0xfff}:${dev & 0xff | dev >> 12 & 0xfff00}`;
+    const device = deviceOf(`/proc/${pid}/root${folder}`);
     for (const direction of ["read", "write"]) {
       const file = `${cgroupFolder(pid, "blkio")}/blkio.throttle.${direction}_iops_device`;
       writeFileSync(file, `${device} ${iops / 2}`);
@@ -63,4 +62,10 @@ export function unreclaimableMib(pid: number): number {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   const sizes = [...status.matchAll(/^(?:RssAnon|RssShmem|VmPTE):\s+(\d+) kB$/gm)];
   return sizes.reduce((sum, [, kib]) => sum + Number(kib), 0) / 1024;
+}
+
+/** The major and minor number of the device that holds a file. */
+export function deviceOf(path: string): string {
+  const { dev } = statSync(path);
+  return `${dev >> 8 & 0xfff}:${dev & 0xff | dev >> 12 & 0xfff00}`;
 }

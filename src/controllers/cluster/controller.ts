@@ -16,7 +16,7 @@ import { pods } from "../../api/kinds.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import { Controller, type WatchSource } from "../../runtime/controller.ts";
+import { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
@@ -26,6 +26,7 @@ import { NodeZoneCache } from "./observe/nodes.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { ClusterPlanOptions } from "./plan.ts";
 import { type ClusterReconcileContext, reconcileCluster } from "./reconcile.ts";
+import { SettledClusters } from "./settled.ts";
 
 /**
  * The minimum time between two reconciles of one Cluster. A starting Cluster causes dozens of watch
@@ -54,13 +55,21 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     recent: new WriteResponseCache(clock),
     overruled: new WebhookMutationCache(clock),
     secrets: new SecretKeyNamesCache(clock, plan.resyncMs),
+    settled: new SettledClusters(),
     zones: new NodeZoneCache(clock, plan.resyncMs),
   };
   const controller = new Controller({
     ...options,
     name: "cluster",
     debounceMs: MIN_RECONCILE_INTERVAL_MS,
-    sources: WATCH_SOURCES,
+    sources: [
+      {
+        type: clusters,
+        keys: (cluster) => [keyOf(cluster)],
+        ignores: (change) => reconciler.settled.takeOwnWrite(change),
+      },
+      ...[pods, ...WATCHED_OWNED_KINDS].map((type) => ({ type, keys: owningClusterKeys })),
+    ],
     async reconcile(key, { log, retryWithin }, signal) {
       const why = stores.clusters.unreadable(key);
       if (why !== undefined) {
@@ -73,6 +82,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       const stored = stores.clusters.get(key);
       if (stored === undefined) {
         counter.gone(key);
+        reconciler.settled.forget(key);
         return {};
       }
       counter.seen(stored);
@@ -102,11 +112,6 @@ export function clusterWatches(namespaces: readonly string[]): WatchedKind[] {
     ...WATCHED_OWNED_KINDS.map((type) => ({ ...labelled, type })),
   ];
 }
-
-const WATCH_SOURCES: readonly WatchSource[] = [
-  { type: clusters, keys: (cluster) => [keyOf(cluster)] },
-  ...[pods, ...WATCHED_OWNED_KINDS].map((type) => ({ type, keys: owningClusterKeys })),
-];
 
 /** The keys of the Clusters that an object belongs to, by label and by owner reference. */
 export function owningClusterKeys(object: KubeObject): string[] {

@@ -11,7 +11,7 @@ import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from ".
 import { membersMarkedAbsentInRecoveryPlans } from "./model/stop-proof.ts";
 import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
-import type { EffectiveSpec } from "./operations/effective-spec.ts";
+import { type EffectiveSpec, isSettled } from "./operations/effective-spec.ts";
 import {
   pendingVolumeExpansions,
   planVolumeClaimExpansion,
@@ -89,7 +89,9 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "apply the StatefulSet (this is also how the Cluster is scaled or stopped)",
     plan: ({ snapshot, effective }) => {
-      const actions = planApplyIfDifferent(snapshot, effective.statefulSet);
+      const actions = isSettled(snapshot, effective)
+        ? []
+        : planApplyIfDifferent(snapshot, effective.statefulSet);
       const step = stepForAppliedObjects(
         actions.map((action) => ({ ...action, skipAfterFailure: true })),
       );

@@ -10,7 +10,11 @@ import { planClusterOperations } from "./operation-order.ts";
 import { type NewPasswords, planSupportingObjectWrites } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
-import { computeEffectiveSpec, type EffectiveSpec } from "./operations/effective-spec.ts";
+import {
+  computeEffectiveSpec,
+  type EffectiveSpec,
+  isSettled,
+} from "./operations/effective-spec.ts";
 import { planInitFromBackup } from "./operations/restore/init-from-backup.ts";
 import { planReclone } from "./operations/restore/reclone.ts";
 import { deriveRecloneOffer } from "./operations/restore/reclone-offer.ts";
@@ -53,7 +57,9 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
     }
     case "free": {
       const prerequisites = [
-        ...planSupportingObjectWrites(snapshot, effective.context, options.passwords),
+        ...isSettled(snapshot, effective)
+          ? []
+          : planSupportingObjectWrites(snapshot, effective.context, options.passwords),
         ...planEvictionOfPodsBlockingClaimDeletion(snapshot.podsBlockingClaimDeletion),
       ];
       // With spec.initFrom, no member starts until the backup has been restored.

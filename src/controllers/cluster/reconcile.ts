@@ -14,6 +14,7 @@ import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { type KubeWriteResults, performWrites } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
+import type { SettledClusters } from "./settled.ts";
 import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
 import { type ClusterSnapshotSources, readClusterSnapshot } from "./observe/observe.ts";
@@ -29,6 +30,7 @@ import {
 
 export type ClusterReconcileContext = ClusterSnapshotSources & {
   readonly clock: Clock;
+  readonly settled: SettledClusters;
   readonly recorder: Pick<EventRecorder, "emit">;
   readonly options: Omit<ClusterPlanOptions, "passwords">;
 };
@@ -50,10 +52,13 @@ export async function reconcileCluster(
   { stored, log, retryWithin }: ReconcileRequest,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { clock, options, recent } = reconciler;
+  const { clock, options, recent, settled } = reconciler;
   const cluster = recent.latest(stored);
   const observeAndPlan = async (mayUseSecretCache: boolean) => {
-    const snapshot = await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal);
+    const snapshot = {
+      ...await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal),
+      settledInputs: settled.renderInputsOf(cluster),
+    };
     const passwords = {
       root: generatePassword(),
       agent: generatePassword(),
@@ -89,7 +94,9 @@ export async function reconcileCluster(
     ...(failure !== undefined && { failure }),
     now: clock.now(),
   });
-  if (differsFromStoredStatus(cluster, status)) {
+  const isChanged = differsFromStoredStatus(cluster, status);
+  settled.note(cluster, plan, isChanged ? status : undefined);
+  if (isChanged) {
     const written = { type: clusters, object: cluster, status };
     if (await writeStatus(reconciler, written, signal)) logTransitions(cluster, status, log);
   }

@@ -5,6 +5,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { verificationOf } from "../../api/cluster/verification.ts";
 import { clusters } from "../../api/group.ts";
 import { jobs } from "../../api/kinds.ts";
+import { VERIFY_ANNOTATION } from "../../api/labels.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import { keyOf } from "../../kube/store.ts";
@@ -38,7 +39,7 @@ export function createVerificationController(options: ControllerOptions): Contro
   return new Controller({
     ...options,
     name: "verification",
-    sources: [{ type: clusters, keys: (cluster) => [keyOf(cluster)] }, {
+    sources: [{ type: clusters, keys: (cluster) => mayHaveWork(cluster) ? [keyOf(cluster)] : [] }, {
       type: jobs,
       keys: (job) =>
         ownerIndexKeysOf(job).flatMap((key) =>
@@ -51,6 +52,12 @@ export function createVerificationController(options: ControllerOptions): Contro
       return await reconcile({ ...options, ...caches, log }, caches.recent.latest(stored), signal);
     },
   });
+}
+
+/** A new Cluster may inherit a result from its claims. */
+function mayHaveWork({ metadata, status }: Cluster): boolean {
+  return status?.bootstrap?.at === undefined || status.verification !== undefined ||
+    metadata.annotations?.[VERIFY_ANNOTATION] !== undefined;
 }
 
 async function reconcile(

@@ -1,5 +1,6 @@
 import t from "tap";
 import { digest } from "../../../scripts/bench/driver.ts";
+import { formatRatio, pairedRatio } from "../../../scripts/bench/paired-ratio.ts";
 import {
   clientTable,
   judge,
@@ -69,4 +70,11 @@ t.test("digest() depends on keys and versions and on nothing else", async (t) =>
   t.not(digest([one, two]), digest([one, pod("b", "3")]));
   t.not(digest([one, two]), digest([one, pod("c", "2")]));
   t.match(digest([one, two]), /^2 [0-9a-f]{64}$/);
+});
+
+t.test("a paired ratio ignores drift, and has Student's interval", async (t) => {
+  t.equal(formatRatio(pairedRatio([110, 220, 55], [100, 200, 50])), "1.10 (1.10–1.10)");
+  // The logarithms are ±1, so the standard error is 1/3, and t is 2.262.
+  const values = Array.from({ length: 10 }, (_, round) => Math.exp(round % 2 ? 1 : -1));
+  t.equal(formatRatio(pairedRatio(values, values.map(() => 1))), "1.00 (0.47–2.13)");
 });

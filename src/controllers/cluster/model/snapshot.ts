@@ -50,6 +50,8 @@ export type RecloneObjects = Pick<InitFromBackupObjects, "job" | "pods" | "missi
 export type PendingOperation = { readonly reason: ConditionReason; readonly message: string };
 
 export type ClusterSnapshot = {
+  /** The `renderInputs` of the previous plan, if that plan had no writes. */
+  readonly settledInputs?: string | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;
   readonly cluster: Cluster;

@@ -7,6 +7,7 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
+import { shortHash } from "../../../base/hash.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
 import { deriveAcceptedSettings } from "./accepted-settings.ts";
@@ -39,6 +40,8 @@ export type EffectiveSpecSettings = RenderSettings & {
 export type EffectiveSpec = {
   readonly context: RenderContext;
   readonly statefulSet: StatefulSet;
+  /** A hash of everything that the rendered objects and their comparison depend on. */
+  readonly renderInputs: string;
   /** One message, with its remedy, for each refused change. */
   readonly refusals: readonly string[];
   /**
@@ -96,6 +99,7 @@ export function computeEffectiveSpec(
   const limit = stop?.replicas ?? (mustStartOnlyFirstMember(snapshot, replicas) ? 1 : undefined);
   const effective = {
     context,
+    renderInputs: hashRenderInputs(snapshot, context, limit),
     statefulSet: limit === undefined
       ? rendered
       : { ...rendered, spec: { ...rendered.spec, replicas: limit } },
@@ -108,6 +112,27 @@ export function computeEffectiveSpec(
   };
   return keepExistingClaimTemplates(effective, running);
 }
+
+function hashRenderInputs(
+  { live, overruled }: ClusterSnapshot,
+  { cluster, ...context }: RenderContext,
+  replicas: number | undefined,
+): string {
+  const versions = [...live.values()].map((
+    { metadata },
+  ) => [metadata.uid, metadata.resourceVersion]);
+  return shortHash(
+    JSON.stringify([cluster.metadata.uid, cluster.status?.bootstrap, context, replicas, versions, [
+      ...overruled ?? [],
+    ]]),
+  );
+}
+
+/** True if the supporting objects and the StatefulSet are known to need no write. */
+export const isSettled = (
+  { settledInputs }: ClusterSnapshot,
+  { renderInputs }: EffectiveSpec,
+): boolean => settledInputs === renderInputs;
 
 /** If the version change is not allowed, returns the image to keep and the refusal message. */
 function checkVersionChange(

@@ -25,6 +25,7 @@ export type RenderSettings = {
 };
 
 export type RenderContext = {
+  /** Render only its identity and `status.bootstrap`. No other change causes a new comparison. */
   readonly cluster: Cluster;
   /** The spec with its defaults. */
   readonly spec: ClusterSpec;

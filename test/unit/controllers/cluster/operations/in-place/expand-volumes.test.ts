@@ -3,6 +3,7 @@
 import t from "tap";
 import type { PersistentVolumeClaim } from "../../../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
+import { describeUpdateInProgress } from "../../../../../../src/controllers/cluster/status/progress.ts";
 import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS } from "../../builders.ts";
 
 const volume = (storage: string) => ({
@@ -87,4 +88,16 @@ t.test("a volume that has not grown is reported with the claim's conditions", as
     t.match(planFor("1Gi", types).waits, [{ reason: "VolumeExpansionPending", message }]);
   }
   t.equal(planFor("3Gi", []).waits, undefined);
+});
+
+t.test("an expansion is in progress from the reconcile that requests it", async (t) => {
+  const snapshot = aSnapshot({
+    cluster: aCluster(volume("2Gi"), bootstrapped()),
+    live: liveObjects(aCluster(volume("1Gi"), bootstrapped())),
+    claims: [claim(0, "1Gi")],
+  });
+  t.equal(
+    describeUpdateInProgress(snapshot, planCluster(snapshot, OPTIONS)),
+    "Larger volumes are being requested",
+  );
 });
