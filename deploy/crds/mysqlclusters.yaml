@@ -2030,6 +2030,11 @@ spec:
                         cause:
                           type: string
                           description: What a replay cannot get past.
+                    damagedBackups:
+                      type: array
+                      description: The folders of the newest backups that lack objects, logs or a key.
+                      items:
+                        type: string
                     latest:
                       type: string
                       description: The time up to which binary logs are archived. Updated about once a minute.

@@ -90,7 +90,7 @@ t.test("the archive is checked and repaired", async (t) => {
   });
 
   rmSync(stored("backups/*/data/*")[0]!);
-  t.match(await window(), lost(/the backup .* has lost objects/));
+  t.match(await window(), { ...lost(/the backup .* has lost objects/), damagedBackups: [backup] });
 
   await t.test("a bucket with a retention policy takes one backup after another", async (t) => {
     const s3 = await startMemoryS3({ hasRetentionPolicy: true });

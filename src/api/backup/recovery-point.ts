@@ -33,6 +33,9 @@ export const recoveryWindowSchema = z.object({
   }).describe(
     "The newest loss of stored objects or of a key, or the gap that leaves no usable backup.",
   ).optional(),
+  damagedBackups: z.array(z.string()).describe(
+    "The folders of the newest backups that lack objects, logs or a key.",
+  ).optional(),
   latest: timestampSchema(
     "The time up to which binary logs are archived. Updated about once a minute.",
   ),

@@ -99,8 +99,9 @@ export async function findChanges(
   let until: string | undefined;
   for (const { epoch } of epochs) {
     const index = await readArchiveIndex({ store, root, epoch }, signal);
-    until = index.head?.until;
-    if (Date.parse(until ?? "") < since) continue;
+    const { head } = index;
+    until = head && "gtids" in head && head.completeUntil || head?.until;
+    if (Date.parse(head?.until ?? "") < since) continue;
     const visit: Visitor = ({ committedAt, gtid }, changes) => {
       for (
         const change of changes.filter((one) =>

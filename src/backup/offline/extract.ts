@@ -20,7 +20,12 @@ import { readItems } from "../../mysql/dump/source/decode.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { downloadParts, unpackDump } from "../dump-object.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
-import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
+import {
+  backupRecoveryPointTime,
+  deriveBackupTimeWarning,
+  type Manifest,
+  manifestObjectKey,
+} from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
 import { parseRecoveryTargetText } from "../point-in-time/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
@@ -143,6 +148,7 @@ async function extractPhysical(
     location,
     output,
     serverVersion: manifest.serverVersion,
+    warning: (plan ?? deriveBackupTimeWarning(manifest)).warning,
     time: formatExactTime(plan?.time ?? Date.parse(backupRecoveryPointTime(manifest))),
     gtidExecuted: plan === undefined ? manifest.gtidExecuted : String(plan.target),
     logs,

@@ -17,6 +17,7 @@ export type BackupExtractionResult =
     readonly serverVersion: string;
     /** The point in time that the data reaches once the user has run `commands`. */
     readonly time: string;
+    readonly warning?: string | undefined;
     /** The server's GTID set at that time. */
     readonly gtidExecuted: string;
     readonly logs: number;
@@ -118,12 +119,13 @@ export function renderExtractionSummary(extraction: BackupExtractionResult): str
     const title = `Extracted ${location} to ${output}/${DUMP_FILE}.`;
     return [title, "", "Load the dump into a running server:", "", ...indented].join("\n");
   }
-  const { gtidExecuted, logs, serverVersion, time } = extraction;
+  const { gtidExecuted, logs, serverVersion, time, warning } = extraction;
   const replay = logs === 0 ? "" : ` and apply the ${logs === 1 ? "log" : `${logs} logs`}`;
   return [
     `Extracted ${location} to ${output}.`,
     "",
     `Time:     ${time}`,
+    ...warning ? [`Warning:  ${warning}`] : [],
     `GTID set: ${gtidExecuted}`,
     "",
     `To reach this state, start MySQL ${serverVersion}${replay}. Stop if a command fails;`,

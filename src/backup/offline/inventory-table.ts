@@ -9,7 +9,8 @@ const WINDOW_LIMIT_NOTES: Readonly<
   Record<NonNullable<BackupRecoveryWindow["limit"]>, string | undefined>
 > = {
   noArchive: undefined,
-  gap: "the archive has a gap or a missing object after the time in the column RESTORABLE UNTIL",
+  gap:
+    "the archive has a gap or a missing object after the time in the column RESTORABLE UNTIL, or else right after the backup",
   superseded:
     "log archiving for this backup was ended by a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
   unreplayable:

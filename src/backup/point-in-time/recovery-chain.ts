@@ -119,13 +119,13 @@ export class PointInTimeRecoveryPlanner {
     const target = isTime ? until.time : reached === -Infinity ? backupTime : reached;
     const omitted = isTime ? this.#timeBeforeOmitted : Infinity;
     const time = Math.min(target, omitted, this.#timeOfAllWriters());
-    if (time === target) return { ...this.soFar, time };
+    if (time === target || "gtid" in until && time > 0) return { ...this.soFar, time };
     if (time === 0) return { ...this.soFar, time: target, shortfall: STANDBY_WARNING };
     const shortfall =
-      `the data has every write up to ${formatExactTime(time)}, but may lack some from then until ${
+      `writes between ${formatExactTime(time)} and ${
         formatExactTime(target)
-      }, ` +
-      "which reached the archive late from another primary or from a standby's source";
+      } may be missing, because ` +
+      "they reached the archive late from another primary or from a standby's source. To include one, use a later target or a GTID";
     return { ...this.soFar, time, shortfall };
   }
 
@@ -236,7 +236,11 @@ export class PointInTimeRecoveryPlanner {
     }
     if (until.time !== Infinity) {
       if (reached >= until.time) return undefined;
-      const cause = obstacle ?? "the archive ends before that time";
+      const cause = obstacle ??
+        "the archive ends before that time" +
+          (this.#index.isSuperseded
+            ? ", with this history. The next history can be restored only from its first backup on"
+            : "");
       return `cannot restore to ${formatExactTime(until.time)}: ${cause}`;
     }
     const superseded = "a Restore, a recovery plan or the re-creation of the Cluster ended this " +

@@ -48,7 +48,7 @@ export type JobPlan<R extends string> = {
   /** The work is complete, but the message says how its result differs from the original. */
   readonly hasWarning?: boolean;
   readonly create?: Job;
-  /** A patch to apply to the Cluster object in this reconcile. */
+  /** A patch to apply to the Cluster or the Job in this reconcile. */
   readonly patch?: KubeWrite;
   /** Requeue after this delay, because the object that blocks progress is not watched. */
   readonly recheckAfterMs?: number;

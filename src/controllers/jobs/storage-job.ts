@@ -198,9 +198,10 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const { message = "" } = saved ?? failed?.end ?? {};
   const failure = failureCauseFromLog(message) ||
     failed && (describePodProblem(failed.pod) || "its Pod has failed");
+  const noted = job.metadata.annotations?.[JOB_OBSTACLE_ANNOTATION];
   const end = is("Failed");
   if (end !== undefined) {
-    const fallback = end.message ?? end.reason ?? "no cause was reported";
+    const fallback = noted ?? end.message ?? end.reason ?? "no cause was reported";
     const { data } = parseJobResult(message);
     return {
       state: "failed",
@@ -219,7 +220,6 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const remedy = last !== undefined && isWaitingForImage(last)
     ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
     : "";
-  const noted = job.metadata.annotations?.[JOB_OBSTACLE_ANNOTATION];
   return { state: "running", failure, obstacle: noted ?? (obstacle && obstacle + remedy) };
 }
 

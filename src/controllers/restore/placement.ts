@@ -1,8 +1,10 @@
-// Checks that one node can mount both the backup's volume and the first member's, before an in-place
-// Restore stops any member. Pure.
+// Keeps an in-place Restore whose Job cannot start from leaving the Cluster stopped. Pure.
 
 import type { RestoreSpec } from "../../api/backup/restore.ts";
+import type { Job } from "../../api/kinds.ts";
 import { backupChoiceJobName, dataClaimName, podName } from "../../api/names.ts";
+import { parseTime } from "../../base/clock.ts";
+import { jobs } from "../../api/kinds.ts";
 import { mysqlImageScriptContainer } from "../jobs/job-pod.ts";
 import type { RestoreSource } from "../jobs/restore-job.ts";
 import {
@@ -20,7 +22,30 @@ const REMEDY =
   "One node must be able to mount both volumes. Otherwise delete this Restore, and restore into a new Cluster with spec.initFrom. " +
   "If the running members are the obstacle, set spec.stopped, which skips this check";
 
-/** Returns undefined if the members may be stopped. */
+/** A quota needs some time to release what the stopped members have used. */
+const MAX_REFUSED_MS = 120_000;
+
+/** Ends a Job whose first Pod the API server keeps refusing. The members then start again. */
+export function planEndOfRefusedJob(
+  { pods }: RestoreReconcileInput,
+  job: Job,
+  now: number,
+): RestorePlan | undefined {
+  const outcome = jobOutcome(job, pods, "");
+  const isRefused = outcome.state === "running" && outcome.obstacle && pods.length === 0;
+  if (!isRefused || now - (parseTime(job.metadata.creationTimestamp) ?? now) < MAX_REFUSED_MS) {
+    return undefined;
+  }
+  const message = `Job ${job.metadata.name} is being ended${describeJobProblems(outcome)}`;
+  const body = { spec: { activeDeadlineSeconds: 1 } };
+  return {
+    reason: "Running",
+    message,
+    patch: { type: "patch", resource: jobs, object: job, body, reason: "its Pod is refused" },
+  };
+}
+
+/** Returns undefined once a node is known to mount both the backup's volume and the first member's. */
 export function planPlacementCheck(
   { choice, members, restore, statefulSet }: RestoreReconcileInput,
   { backup, cluster }: RestoreSpec,

@@ -49,6 +49,7 @@ import {
   planPhysicalRestoreStart,
   planStartupAfterRestore,
 } from "./in-place.ts";
+import { planEndOfRefusedJob } from "./placement.ts";
 import {
   RECHECK_INTERVAL_MS,
   type RestorePlan,
@@ -73,7 +74,7 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
   }
   if (job !== undefined) {
     return isPhysicalRestoreJob(job)
-      ? planPhysicalRestoreProgress(snapshot, job, spec)
+      ? planEndOfRefusedJob(snapshot, job, now) ?? planPhysicalRestoreProgress(snapshot, job, spec)
       : planFromJobOutcome(snapshot, job);
   }
   if (status?.timeStarted !== undefined) {

@@ -55,7 +55,7 @@ export function planBackupRemovals(
 ): BackupRemovalPlan {
   const { backups, cluster } = snapshot;
   const starts = bootstrapAndRecoveryTimes(backups, cluster);
-  const expired = findExpiredBackups(backups, { retention, now });
+  const expired = findExpiredBackups(backups, { cluster, retention, now });
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
     jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(compareByCreationTime);

@@ -7,6 +7,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
 import { backupStartTime, isUnscheduledBackup } from "./history.ts";
@@ -20,7 +21,11 @@ const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
  */
 export function findExpiredBackups(
   backups: readonly Backup[],
-  { retention, now }: { readonly retention: ScheduleSpec["retention"]; readonly now: number },
+  { cluster, retention, now }: {
+    readonly cluster?: Cluster | undefined;
+    readonly retention: ScheduleSpec["retention"];
+    readonly now: number;
+  },
 ): Backup[] {
   if (retention === undefined) return [];
   const complete = backups.filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
@@ -28,7 +33,8 @@ export function findExpiredBackups(
   const { keepDays = 0, keepLast } = retention;
   const lastKept =
     complete.filter((backup) =>
-      !isUnscheduledBackup(backup) && !backup.status?.mayLackTables
+      !isUnscheduledBackup(backup) && !backup.status?.mayLackTables &&
+      !isDamagedBackup(backup, cluster)
     )[Math.max(1, keepLast) - 1];
   const surplus = lastKept === undefined ? [] : complete.slice(complete.indexOf(lastKept) + 1);
   const old = surplus.filter((backup) => backupCompletionTime(backup) < now - keepDays * DAY_MS);
@@ -53,6 +59,12 @@ export function extendedRetentionEndTime(
   const endedAt = bootstrapAndRecoveryTimes.find((start) => start > backupStartTime(backup));
   const isComplete = isConditionTrue(backup.status?.conditions, "Complete");
   return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
+}
+
+export function isDamagedBackup({ status }: Backup, cluster: Cluster | undefined): boolean {
+  return cluster?.status?.recoveryWindow?.damagedBackups?.includes(
+    status?.outcome?.location ?? "",
+  ) === true;
 }
 
 export function backupCompletionTime(backup: Backup): number {

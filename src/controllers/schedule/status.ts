@@ -17,6 +17,7 @@ import { formatTime } from "../../base/clock.ts";
 import { findBackupArchiveMismatches } from "../backup/archive-match.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
 import { lacksBackupForLogReplay, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
+import { isDamagedBackup } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
@@ -32,7 +33,9 @@ export function deriveScheduleStatus(
   now: number,
 ): ScheduleStatus {
   const { backups, schedule: { metadata: { generation }, status = {} } } = snapshot;
-  const newest = newestCompleteBackup(backups)?.status?.timeCompleted ?? status.lastComplete;
+  const good = backups.filter((one) => !isDamagedBackup(one, snapshot.cluster));
+  const newest = newestCompleteBackup(good)?.status?.timeCompleted ??
+    (good.length < backups.length ? undefined : status.lastComplete);
   const { lastVerified, lastVerifiedFrom, verdict: verified } = deriveRestoreTestResult(snapshot);
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
@@ -79,7 +82,7 @@ export function deriveScheduleStatus(
 }
 
 function deriveBackupHealth(
-  { backups, parsed }: ScheduleReconcileInput,
+  { backups, cluster, parsed }: ScheduleReconcileInput,
   plan: SchedulePlan,
 ): ScheduleCondition {
   const no = (reason: ScheduleConditionReason, message: string): ScheduleCondition => (
@@ -95,6 +98,12 @@ function deriveBackupHealth(
   const last = sorted.findLast((one) => is("Complete")(one) || is("Failed")(one));
   if (last !== undefined && is("Failed")(last)) {
     return no("BackupFailed", `Backup ${last.metadata.name} has failed: ${messageOf(last)}`);
+  }
+  if (last !== undefined && isDamagedBackup(last, cluster)) {
+    return no(
+      "BackupFailed",
+      `Backup ${last.metadata.name} has lost objects, logs or a key. See the Cluster's condition Archiving, and take a new backup`,
+    );
   }
   if (plan.late !== undefined) return no("BackupLate", plan.late);
   const newest = sorted.at(-1);

@@ -5,6 +5,7 @@ import { gzipSync } from "node:zlib";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ACKNOWLEDGE_DROP_ANNOTATION } from "../../../src/api/labels.ts";
 import {
   credentialsOf,
   databaseManifest,
@@ -14,10 +15,11 @@ import {
   untilReason,
   userManifest,
 } from "../applications.ts";
-import { getCluster, sql } from "../database.ts";
+import { getCluster, primaryOf, sql } from "../database.ts";
 import { SERVER, untilApplied } from "../day-two.ts";
 import { apply, kubectl, patchSpec } from "../kubectl.ts";
 import { runPlugin } from "../run-plugin.ts";
+import { waitFor } from "../wait.ts";
 import { type History, STEP_TIMEOUT_MS } from "./history.ts";
 import type { Operation } from "./operations.ts";
 
@@ -40,6 +42,7 @@ export const APPLICATIONS = {
 async function createAndRotateUser(history: History): Promise<void> {
   const { database } = history;
   const check = async (): Promise<void> => {
+    if (history.wasRestored) await acknowledgeRemovedDatabase(history);
     await untilReason(database, "mysqlusers/tenant");
     await untilPasswordIsSet(database, "tenant");
     const login = await credentialsOf(database, "tenant");
@@ -52,6 +55,24 @@ async function createAndRotateUser(history: History): Promise<void> {
   await check();
   await kubectl(["-n", database.namespace, "delete", "secret", "tenant-connection"]);
   history.lastingChecks.push(check);
+}
+
+/** A restore to before the Database's creation removes it, which must be reported. */
+async function acknowledgeRemovedDatabase({ database }: History): Promise<void> {
+  const object = ["-n", database.namespace, "mysqldatabases/tenant"];
+  await waitFor("the database, or the report of its removal", STEP_TIMEOUT_MS, async () => {
+    const droppedAt = await kubectl(["get", ...object, "-o", "jsonpath={.status.droppedAt}"]);
+    if (droppedAt) {
+      await kubectl([
+        "annotate",
+        "--overwrite",
+        ...object,
+        `${ACKNOWLEDGE_DROP_ANNOTATION}=${droppedAt}`,
+      ]);
+    }
+    const [name] = await sql(database, await primaryOf(database), "SHOW DATABASES LIKE 'tenant'");
+    return name === "tenant" || "it is missing";
+  });
 }
 
 async function importDump({ database, pods }: History): Promise<void> {

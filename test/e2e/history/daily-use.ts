@@ -2,11 +2,12 @@
 // generator's model as it is, so plan.ts can put them between any steps while the storage works.
 
 import type { Connection } from "mysql2/promise";
+import { POD_PATHS, previousDataDirectory } from "../../../src/api/agent/pod-paths.ts";
 import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import type { Chance } from "../../model/random.ts";
 import { getCluster, primaryOf, secondariesOf, sql, uids, waitUntilRight } from "../database.ts";
 import { deletePod } from "../faults.ts";
-import { patchSpec } from "../kubectl.ts";
+import { kubectl, patchSpec } from "../kubectl.ts";
 import { actionsOf } from "../large.ts";
 import { requestPrimary } from "../pools.ts";
 import { waitFor } from "../wait.ts";
@@ -166,7 +167,23 @@ async function useUpConnections(history: History, chance: Chance): Promise<void>
   await sql(database, primary, "SET GLOBAL max_connections = DEFAULT");
 }
 
-async function outgrowLogShare({ database, pods }: History): Promise<void> {
+async function outgrowLogShare({ database, pods, wasRestored }: History): Promise<void> {
+  // Beside a Restore's previous data, the volume has no room for the logs' whole share.
+  const removal = `rm -rf ${previousDataDirectory(POD_PATHS.volume, "*")}`;
+  for (const pod of wasRestored ? pods : []) {
+    await kubectl([
+      "-n",
+      database.namespace,
+      "exec",
+      pod,
+      "-c",
+      "mysql",
+      "--",
+      "/bin/sh",
+      "-c",
+      removal,
+    ]);
+  }
   const oldestLog = async (pod: string) =>
     (await sql(database, pod, "SHOW BINARY LOGS"))[0]?.split("\t")[0];
   const before = await Promise.all(pods.map(oldestLog));

@@ -6,7 +6,7 @@ import t from "tap";
 import { IPV4 } from "../../../fixtures/kubernetes/plan.ts";
 import { ACCOUNT_KEY, startAzurite } from "../../../fixtures/objectstore/azurite.ts";
 import { manifest, waitUntilRight } from "../database.ts";
-import { apply } from "../kubectl.ts";
+import { apply, patchSpec } from "../kubectl.ts";
 import { scriptOf } from "../manual.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { CONTROL_PLANE_NETWORK } from "../outside-writer.ts";
@@ -121,6 +121,18 @@ await t.test("a restore test passes", LIMIT, async (t) => {
     type("kubectl wait mysqlbackupschedule/often --for=condition=Verified --timeout=8m"),
   );
   await type("kubectl delete mysqlbackupschedule/often");
+});
+
+await t.test("the members start again if the restore's Pod is refused", LIMIT, async (t) => {
+  await patchSpec(main, { jobResources: { server: { limits: { memory: "9Gi" } } } });
+  await apply(restore(main, "large", { backup: { name: "first" } }));
+  t.match(await waitUntilEnded(main, ["mysqlrestores", "large"], STEP_MS), {
+    reason: "JobFailed",
+    message: /Pod cannot be created/,
+  });
+  await patchSpec(main, { jobResources: null });
+  await waitUntilRight(main, 1, STEP_MS);
+  t.equal(await query("SELECT COUNT(*) FROM shop.later"), "2");
 });
 
 await t.test("a Restore chooses its backup before any member stops", LIMIT, async (t) => {

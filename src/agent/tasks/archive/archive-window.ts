@@ -23,8 +23,10 @@ export type RecoveryWindowStart = {
   readonly time: string | undefined;
   /** The newest damage, or the newest gap if it is why no backup is usable. */
   readonly gap?: ArchivePosition | undefined;
+  readonly damagedBackups?: string[];
 };
 
+const MAX_REPORTED_BACKUPS = 100;
 const MISSING_LOGS_CAUSE = "some transactions were not in the primary's binary logs";
 
 export function deriveWindow(
@@ -32,11 +34,12 @@ export function deriveWindow(
   latest: string,
   start: RecoveryWindowStart | undefined,
 ): RecoveryWindow {
-  const { gap, time } = start ?? {};
+  const { damagedBackups = [], gap, time } = start ?? {};
   return {
     epoch,
     latest,
     ...(time !== undefined && time <= latest && { earliest: time }),
+    ...(damagedBackups.length > 0 && { damagedBackups }),
     ...(gap && { gap: { at: gap.until, cause: gap.cause ?? MISSING_LOGS_CAUSE } }),
   };
 }
@@ -59,9 +62,10 @@ export class OldestUsableBackupFinder {
     const ofEpoch = [...this.#entries].filter(([, entry]) => entry.epoch === epoch);
     const check = parseArchiveCheck(await getObjectText(store, `${folder}/check`, signal));
     const damaged = check?.damaged ?? {};
-    const damage = Object.entries(damaged).findLast(([backup]) =>
+    const damagedBackups = Object.keys(damaged).filter((backup) =>
       this.#entries.has(backupCatalogKey(backup))
-    )?.[1];
+    ).slice(-MAX_REPORTED_BACKUPS);
+    const damage = damaged[damagedBackups.at(-1) ?? ""];
     ofEpoch.sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
     for (const [key, entry] of ofEpoch) {
       const backup = backupFolderOfCatalogKey(key);
@@ -70,7 +74,7 @@ export class OldestUsableBackupFinder {
       const isUsable = (isFilled || isBackupAfterArchiveGap(entry, gap)) &&
         isBackupAfterArchiveGap(entry, pruned) && !damaged[backup];
       if (isUsable && await hasManifest(store, backup, signal)) {
-        return { time: entry.until, gap: damage };
+        return { time: entry.until, gap: damage, damagedBackups };
       }
     }
     // The backup catalog lists no usable backup, but it lacks backups taken by older operator
@@ -83,6 +87,7 @@ export class OldestUsableBackupFinder {
     return {
       time: undefined,
       gap: isCause && (gap?.until ?? "") > (damage?.until ?? "") ? gap : damage,
+      damagedBackups,
     };
   }
 

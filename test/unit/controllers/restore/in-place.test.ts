@@ -7,6 +7,7 @@ import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import { clusterStorageRoot } from "../../../../src/api/backup/log-archive.ts";
 import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
+import { JOB_OBSTACLE_ANNOTATION } from "../../../../src/api/labels.ts";
 import {
   activeRestoreName,
   planRestoreAnnotationRemoval,
@@ -307,4 +308,20 @@ t.test("a backup on a volume stops no member until a node has mounted it", async
     },
   );
   t.match(plan({ job: { ...job, status: holds("Complete") }, pods: [] }).message, /^Stopping/);
+});
+
+t.test("a Job whose Pod is refused for two minutes fails the Restore with that cause", async (t) => {
+  const metadata = {
+    name: "back-load",
+    creationTimestamp: MADE,
+    annotations: { [JOB_OBSTACLE_ANNOTATION]: "exceeded quota" },
+  };
+  const plan = (seconds: number, status = {}) =>
+    planRestore(
+      given({ cluster: waits, jobs: [{ ...aCopy("failed"), metadata, status }] }),
+      Date.parse(MADE) + seconds * 1000,
+    );
+  t.equal(plan(119).patch, undefined);
+  t.strictSame(plan(120).patch?.body, { spec: { activeDeadlineSeconds: 1 } });
+  t.match(plan(125, holds("Failed")), { reason: "JobFailed", message: /exceeded quota/ });
 });

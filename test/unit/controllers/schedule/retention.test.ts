@@ -7,6 +7,7 @@ import { isConditionTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { UNSCHEDULED_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
+import { deriveScheduleStatus } from "../../../../src/controllers/schedule/status.ts";
 import { Chance } from "../../../model/random.ts";
 
 const DAY = 86_400_000;
@@ -116,4 +117,25 @@ t.test("a backup that may lack tables displaces no other", async (t) => {
   const doubtful = aBackup("doubtful", 1);
   Object.assign(doubtful.status!, { mayLackTables: true });
   t.strictSame(expired([doubtful, aBackup("good", 2), aBackup("old", 3)], 1), ["old"]);
+});
+
+t.test("a damaged backup displaces no other, and is not the last good one", async (t) => {
+  const backups = [aBackup("3-damaged", 1), aBackup("2-good", 2), aBackup("1-old", 3)];
+  Object.assign(backups[0]!.status!, { outcome: { location: "b" } });
+  const cluster = { status: { recoveryWindow: { damagedBackups: ["b"] } } } as never;
+  t.strictSame(findExpiredBackups(backups, { cluster, retention: { keepLast: 1 }, now: NOW }), [
+    backups[2],
+  ]);
+  const snapshot = {
+    backups,
+    cluster,
+    jobs: [],
+    pods: [],
+    schedule: { metadata: {} },
+    parsed: { ok: true, spec: { backupTemplate: {} } },
+  };
+  t.match(deriveScheduleStatus(snapshot as never, {} as never, NOW), {
+    lastComplete: backups[1]?.status?.timeCompleted,
+    conditions: [{ type: "Healthy", status: "False", message: /3-damaged has lost/ }],
+  });
 });
