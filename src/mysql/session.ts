@@ -76,7 +76,8 @@ export function sqlErrno(error: unknown): number | undefined {
 }
 
 const SESSION_SETTINGS = [
-  "autocommit = 1, sql_mode = '', lock_wait_timeout = 3, " +
+  // The user's wait_timeout must not end a session that waits for a storage or a peer.
+  "autocommit = 1, sql_mode = '', lock_wait_timeout = 3, wait_timeout = 28800, " +
   `group_concat_max_len = 1048576, ${NO_QUERY_LIMITS}`,
   // With EVENTUAL consistency, this session's reads never wait for other members. The variable
   // exists only if the Group Replication plugin is loaded.
