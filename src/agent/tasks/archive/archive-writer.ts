@@ -180,7 +180,7 @@ export class BinlogArchiveWriter {
       ...(completeUntil !== undefined &&
         {
           completeUntil: new Date(
-            Math.max(completeUntil, parseTime(before?.completeUntil ?? before?.until) ?? 0),
+            Math.max(completeUntil, parseTime(before?.completeUntil) ?? 0),
           ).toISOString(),
         }),
     };
