@@ -6,6 +6,7 @@ import {
 } from "../../../mysql/binlog/binary-logs.ts";
 import { isTimeout } from "../../../mysql/dictionary/pace.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import { NO_METADATA_ERRORS } from "../../../mysql/source/site-record.ts";
 import { waitUntilCaughtUpWithGroup } from "../../../mysql/statements.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, primariesOf } from "../../decide/facts.ts";
@@ -33,7 +34,6 @@ export type SampleOptions = ContextFields<"clock"> & {
 };
 
 const BARRIER_TIMEOUT_MS = 2_000;
-const MISSING_TABLE_ERRORS = [1049, 1146];
 
 /** @throws SqlError */
 export async function readLogSample(
@@ -58,7 +58,7 @@ async function passBarrier(session: Session): Promise<boolean> {
   } catch (error) {
     if (isTimeout(error)) return false;
     // The server waits before it looks for the table, so damaged metadata does not stop the archive.
-    if (MISSING_TABLE_ERRORS.includes(sqlErrno(error) ?? 0)) return true;
+    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return true;
     throw error;
   } finally {
     session.close();
