@@ -107,6 +107,11 @@ export async function purgeBinlogsBefore(session: Session, number: number): Prom
   await session.query("PURGE BINARY LOGS TO ?", [binlogFileName(number)], PURGE_TIMEOUT_MS);
 }
 
+/** Starts a new binary log. LOCAL keeps the statement from getting a GTID. @throws SqlError */
+export async function rotateBinaryLog(session: Session): Promise<void> {
+  await session.query("FLUSH LOCAL BINARY LOGS");
+}
+
 /**
  * Starts a new relay log, so that the applier can delete the previous one. The keyword LOCAL keeps
  * the FLUSH statement out of the binary log, so it gets no GTID.

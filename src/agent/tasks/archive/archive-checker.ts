@@ -12,6 +12,7 @@ import { classifyBackups, readStoredState } from "../../../archive/check.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { shortHash } from "../../../base/hash.ts";
 import { sameJson } from "../../../base/json.ts";
+import { rotateBinaryLog } from "../../../mysql/binlog/binary-logs.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { requestEach, StoreError } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
@@ -138,7 +139,7 @@ export class ArchiveChecker implements Task {
     await this.#store(place, check);
     if (rotates) {
       const session = await openSession();
-      await session.query("FLUSH LOCAL BINARY LOGS").finally(() => session.close());
+      await rotateBinaryLog(session).finally(() => session.close());
     }
     return check;
   }

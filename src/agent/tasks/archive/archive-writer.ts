@@ -23,6 +23,7 @@ import {
   binlogFileName,
   readBinlogPosition,
   readPreviousGtids,
+  rotateBinaryLog,
 } from "../../../mysql/binlog/binary-logs.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
@@ -198,8 +199,7 @@ export class BinlogArchiveWriter {
     current: BinlogPositionSample,
   ): Promise<void> {
     const isGrowing = current.number === previous.number && current.position > previous.position;
-    // LOCAL keeps the statement from getting a GTID.
-    if (isGrowing && this.#isOld(this.#log.folder)) await session.query("FLUSH LOCAL BINARY LOGS");
+    if (isGrowing && this.#isOld(this.#log.folder)) await rotateBinaryLog(session);
   }
 
   async #openLog(session: Session, number: number): Promise<void> {

@@ -15,6 +15,7 @@ import {
   readBinlogPosition,
   readExecutedGtids,
   readPreviousGtids,
+  rotateBinaryLog,
 } from "../../../mysql/binlog/binary-logs.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
@@ -44,7 +45,7 @@ export async function fillHole(
   const first = await findOldestNeededBinlog(session, numbers, reached);
   if (first === undefined) return "unable";
   if (!new GtidSet(await readPreviousGtids(session, current)).contains(needed)) {
-    await session.query("FLUSH LOCAL BINARY LOGS");
+    await rotateBinaryLog(session);
   }
   const logs = [];
   let after = await readPreviousGtids(session, first);
