@@ -4,7 +4,7 @@
 import { readExecutedGtids, readExecutedGtidsIfCaughtUp } from "../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
-import { waitUntilCaughtUpWithGroup } from "../../mysql/statements.ts";
+import { waitForOtherPrimaries } from "../../mysql/replication/barrier.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import { compareGtidNumbering } from "./donor-numbering.ts";
 import { chooseDonor, type GroupMemberRow, podOf, UNCONFIRMED_NUMBERING } from "./donor.ts";
@@ -56,7 +56,7 @@ export async function findCaughtUpDonor(
   }
   const completeUntil = clock.now();
   if (online.filter(({ role }) => role === "PRIMARY").length > 1) {
-    await withMemberSession(options, primary, waitUntilCaughtUpWithGroup);
+    await withMemberSession(options, primary, waitForOtherPrimaries);
   }
   const gtids = await withMemberSession(options, primary, readExecutedGtids);
   const deadline = clock.monotonic() + catchUpSeconds * 1000;

@@ -5,9 +5,8 @@ import {
   readExecutedGtidsIfCaughtUp,
 } from "../../../mysql/binlog/binary-logs.ts";
 import { isTimeout } from "../../../mysql/dictionary/pace.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import { NO_METADATA_ERRORS } from "../../../mysql/source/site-record.ts";
-import { waitUntilCaughtUpWithGroup } from "../../../mysql/statements.ts";
+import { waitForOtherPrimaries } from "../../../mysql/replication/barrier.ts";
+import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, primariesOf } from "../../decide/facts.ts";
 import type { TaskView } from "../task.ts";
@@ -50,15 +49,13 @@ export async function readLogSample(
   return { at, completeUntil, gtids, number, position };
 }
 
-/** Another primary can acknowledge a write before this member has even received it. */
+/** Returns false after a timeout. Closes the session. */
 async function passBarrier(session: Session): Promise<boolean> {
   try {
-    await waitUntilCaughtUpWithGroup(session, BARRIER_TIMEOUT_MS);
+    await waitForOtherPrimaries(session, BARRIER_TIMEOUT_MS);
     return true;
   } catch (error) {
     if (isTimeout(error)) return false;
-    // The server waits before it looks for the table, so damaged metadata does not stop the archive.
-    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return true;
     throw error;
   } finally {
     session.close();
