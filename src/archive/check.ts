@@ -55,7 +55,7 @@ const LOST_KEY =
 export async function readStoredState(
   location: ArchiveFolderLocation,
   signal: AbortSignal,
-): Promise<StoredState> {
+): Promise<StoredState & Pick<ArchiveCheck, "absent">> {
   const { epoch, root, store } = location;
   const index = await readArchiveIndex(location, signal);
   const logs = [];
@@ -65,17 +65,19 @@ export async function readStoredState(
     logs.push({ ...log, chunks: [{ from: 0, to }] });
   }
   const backups: CheckedBackup[] = [];
+  const absent: string[] = [];
   for (const key of await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal)) {
     const entry = parseBackupCatalogEntry(await getObjectText(store, key, signal));
     if (entry?.epoch !== epoch) continue;
     const folder = backupFolderOfCatalogKey(key);
     let listedBytes = 0;
     for await (const { bytes } of store.list(`${folder}/data/`, signal)) listedBytes += bytes;
-    // Retention deletes the manifest first, so a removal does not look like a loss.
+    // Retention deletes the manifest first, so a removal does not look like lost chunks.
     if (await hasManifest(store, folder, signal)) backups.push({ ...entry, folder, listedBytes });
+    else absent.push(folder);
   }
   backups.sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
-  return { index: { ...index, logs }, backups };
+  return { index: { ...index, logs }, backups, absent };
 }
 
 /** @throws StoreError */

@@ -61,8 +61,9 @@ export async function addBackupToCatalog(
 }
 
 /**
- * Brings the catalog up to date: adds the missing entries, and removes the entries of deleted
- * backups. For example, backups made by operator release 0.2.0 have no entry at first.
+ * Adds the missing entries: for example, backups made by operator release 0.2.0 have none at first.
+ * The entry of a vanished backup is the only evidence of the loss. It stays as long as retention
+ * could delete an older backup in that backup's favour.
  * @throws StoreError
  */
 export async function syncBackupCatalog(
@@ -99,6 +100,11 @@ export async function syncBackupCatalog(
     await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);
   }
-  for (const entry of stale) await store.delete(entry, signal);
+  for (const entry of stale) {
+    const { until = "" } = parseBackupCatalogEntry(await getObjectText(store, entry, signal)) ?? {};
+    if (!entries.some((one) => Date.parse(one.until) <= Date.parse(until))) {
+      await store.delete(entry, signal);
+    }
+  }
   return { entries, unknown };
 }

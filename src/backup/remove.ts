@@ -3,7 +3,7 @@
 // so that a partly removed backup is never mistaken for a complete one.
 
 import { isDumpPath } from "../api/backup/backup.ts";
-import { storageRootOfBackup } from "../api/backup/log-archive.ts";
+import { backupCatalogKey, storageRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
 import { assertNotHeld } from "./holds.ts";
@@ -36,6 +36,8 @@ export async function removeBackup(
     await store.delete(path, signal);
     const root = storageRootOfBackup(path);
     const isDump = isDumpPath(path) || root === path;
+    const entries = isDump ? [] : await listObjectKeys(store, `${backupCatalogKey(path)}-`, signal);
+    for (const entry of entries) await store.delete(entry, signal);
     const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };
     const logs = isDump ? 0 : await pruneArchivedLogs(location, signal);

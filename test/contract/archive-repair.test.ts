@@ -4,6 +4,7 @@ import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
 import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
+import { removeBackup } from "../../src/backup/remove.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../src/objectstore/seal.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { executed, Recovery, ROOT, write } from "./recovery-stage.ts";
@@ -91,6 +92,18 @@ t.test("the archive is checked and repaired", async (t) => {
 
   rmSync(stored("backups/*/data/*")[0]!);
   t.match(await window(), { ...lost(/the backup .* has lost objects/), damagedBackups: [backup] });
+
+  await t.test(safety("a vanished backup is reported until its Backup is removed"), async (t) => {
+    const vanished = await recovery.backUp(primary);
+    rmSync(`${recovery.place.backupsDirectory}/${vanished}`, { recursive: true });
+    await recovery.backUp(primary);
+    t.strictSame((await window())?.damagedBackups, [vanished, backup]);
+    await removeBackup(
+      { ...recovery.place, path: vanished.replace(/-[^-]*$/, "") },
+      AbortSignal.timeout(60_000),
+    );
+    t.strictSame((await window())?.damagedBackups, [backup]);
+  });
 
   await t.test("a bucket with a retention policy takes one backup after another", async (t) => {
     const s3 = await startMemoryS3({ hasRetentionPolicy: true });

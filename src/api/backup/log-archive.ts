@@ -140,6 +140,8 @@ const checkSchema = z.object({
   usable: z.array(z.string()),
   /** The backups that lack objects or a key, by folder and oldest first. */
   damaged: z.record(z.string(), z.object({ until: time, cause: z.string() })),
+  /** The catalog's backups without a manifest. They are lost, or were deleted by hand. */
+  absent: z.array(z.string()).optional(),
   /** The logs reach the set `reached`, and go on from the set `needed` in the log that began at `until`. */
   hole: z.object({ reached: gtids, needed: gtids, until: time }).optional(),
 });

@@ -102,7 +102,7 @@ function deriveBackupHealth(
   if (last !== undefined && isDamagedBackup(last, cluster)) {
     return no(
       "BackupFailed",
-      `Backup ${last.metadata.name} has lost objects, logs or a key. See the Cluster's condition Archiving, and take a new backup`,
+      `Backup ${last.metadata.name} has lost objects, logs or a key. Check the storage and the Cluster's condition Archiving, and take a new backup`,
     );
   }
   if (plan.late !== undefined) return no("BackupLate", plan.late);

@@ -135,7 +135,7 @@ export class ArchiveChecker implements Task {
       ? location.intervalMs
       : Math.max(CHECK_INTERVALS * location.intervalMs, PAUSE_FACTOR * (clock.now() - startedAt));
     const next = formatTime(clock.now() + Math.min(pauseMs, MAX_PAUSE_MS));
-    const check = { next, inputs, gap: gap?.gtids, usable, damaged, hole };
+    const check = { next, inputs, gap: gap?.gtids, usable, damaged, absent: state.absent, hole };
     await this.#store(place, check);
     if (rotates) {
       const session = await openSession();

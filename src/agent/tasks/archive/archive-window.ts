@@ -62,7 +62,8 @@ export class OldestUsableBackupFinder {
     const ofEpoch = [...this.#entries].filter(([, entry]) => entry.epoch === epoch);
     const check = parseArchiveCheck(await getObjectText(store, `${folder}/check`, signal));
     const damaged = check?.damaged ?? {};
-    const damagedBackups = Object.keys(damaged).filter((backup) =>
+    // An absent backup must not count for retention. It is no gap, because users may delete backups.
+    const damagedBackups = [...check?.absent ?? [], ...Object.keys(damaged)].filter((backup) =>
       this.#entries.has(backupCatalogKey(backup))
     ).slice(-MAX_REPORTED_BACKUPS);
     const damage = damaged[damagedBackups.at(-1) ?? ""];
