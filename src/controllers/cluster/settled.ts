@@ -23,7 +23,9 @@ export class SettledClusters {
     written: OperatorOwnedStatus | undefined,
   ): void {
     if (verdict.state !== "free" || actions.length > 0) return this.forget(keyOf(cluster));
-    this.#entries.set(keyOf(cluster), { renderInputs: effective?.renderInputs, status: written });
+    // A refused change of the volumes is found only by rendering.
+    const renderInputs = effective?.refusals.length ? undefined : effective?.renderInputs;
+    this.#entries.set(keyOf(cluster), { renderInputs, status: written });
   }
 
   forget(key: string): void {

@@ -5,6 +5,7 @@
 // change is never applied in part. The current value stays in effect, and the status explains why.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { shortHash } from "../../../base/hash.ts";
@@ -39,6 +40,7 @@ export type EffectiveSpecSettings = RenderSettings & {
 
 export type EffectiveSpec = {
   readonly context: RenderContext;
+  /** For a settled Cluster, this is the existing StatefulSet. */
   readonly statefulSet: StatefulSet;
   /** A hash of everything that the rendered objects and their comparison depend on. */
   readonly renderInputs: string;
@@ -95,14 +97,10 @@ export function computeEffectiveSpec(
     // Keep the existing StatefulSet's cluster domain, because the members' host names contain it.
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };
-  const rendered = renderStatefulSet(context);
   const limit = stop?.replicas ?? (mustStartOnlyFirstMember(snapshot, replicas) ? 1 : undefined);
   const effective = {
     context,
     renderInputs: hashRenderInputs(snapshot, context, limit),
-    statefulSet: limit === undefined
-      ? rendered
-      : { ...rendered, spec: { ...rendered.spec, replicas: limit } },
     refusals,
     ...(scaleDown !== undefined && stop === undefined && { scaleDown }),
     ...(stop !== undefined && { stopping: stop }),
@@ -110,7 +108,12 @@ export function computeEffectiveSpec(
     ...(settings.areBackupsDisabled && spec.archive &&
       { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS_WARNING }),
   };
-  return keepExistingClaimTemplates(effective, running);
+  if (running && isSettled(snapshot, effective)) return { ...effective, statefulSet: running };
+  const rendered = renderStatefulSet(context);
+  const statefulSet = limit === undefined
+    ? rendered
+    : { ...rendered, spec: { ...rendered.spec, replicas: limit } };
+  return keepExistingClaimTemplates({ ...effective, statefulSet }, running);
 }
 
 function hashRenderInputs(
@@ -128,11 +131,15 @@ function hashRenderInputs(
   );
 }
 
-/** True if the supporting objects and the StatefulSet are known to need no write. */
+/**
+ * True if the supporting objects and the StatefulSet are known to match the rendered ones. They may
+ * not after admission control has changed one. A reclone's Job needs the rendered Pod template.
+ */
 export const isSettled = (
-  { settledInputs }: ClusterSnapshot,
-  { renderInputs }: EffectiveSpec,
-): boolean => settledInputs === renderInputs;
+  { cluster, overruled, settledInputs }: ClusterSnapshot,
+  { renderInputs }: Pick<EffectiveSpec, "renderInputs">,
+): boolean =>
+  settledInputs === renderInputs && !overruled?.size && !runningRecloneOf(cluster.status);
 
 /** If the version change is not allowed, returns the image to keep and the refusal message. */
 function checkVersionChange(

@@ -60,3 +60,18 @@ t.test("only the operator's own write of a report's details is ignored, and only
     ]
   ) t.equal(ignores(given), 0, JSON.stringify(given));
 });
+
+t.test("a refusal outlasts reconciles that write nothing", async (t) => {
+  const volumeClaimTemplate = { spec: { resources: { requests: { storage: "1Gi" } } } };
+  const changed = aCluster({ volumeClaimTemplate }, bootstrapped());
+  const settled = new SettledClusters();
+  for (const _ of [1, 2]) {
+    const snapshot = {
+      ...aSnapshot({ cluster: changed, live }),
+      settledInputs: settled.renderInputsOf(changed),
+    };
+    const refused = planCluster(snapshot, OPTIONS);
+    t.match(refused.effective?.refusals, [/can only become larger/]);
+    settled.note(changed, { ...refused, actions: [] }, undefined);
+  }
+});
