@@ -75,6 +75,8 @@ export class Group {
       ...Object.fromEntries(Object.keys(sizeOptions()).map((name) => [name, undefined])),
       plugin_load_add: "group_replication.so",
       skip_name_resolve: "ON",
+      // A waiting group would otherwise write its pages at the expense of the next one.
+      innodb_idle_flush_pct: "0",
       group_replication_communication_stack: "MYSQL",
       group_replication_group_name: this.#name,
       group_replication_group_seeds: `127.0.0.1:${this.members[0]?.port ?? port}`,

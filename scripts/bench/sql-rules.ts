@@ -1,6 +1,7 @@
 // Pure: the configurations that `bench.sh sql` compares. The peers' have every setting of their
 // operators that affects speed and exists in MySQL 9.7. All keep MySQL's durable defaults.
 
+import { availableParallelism } from "node:os";
 import { planStartOptions } from "../../src/agent/tasks/variables/plan-sizes.ts";
 import { computeBinlogSpaceLimits } from "../../src/mysql/binlog/retention.ts";
 import { defaultMysqldSettings } from "../../src/mysql/config/my-cnf.ts";
@@ -13,11 +14,13 @@ const VOLUME_BYTES = 20 * 2 ** 30;
 
 /** What a new Cluster gets with this memory limit. */
 export function ourConfiguration(limit: number): Variables {
-  const pod = { memory: { limit }, volumeBytes: VOLUME_BYTES };
+  const pod = { memory: { limit }, volumeBytes: VOLUME_BYTES, hasPreemptiveCollection: true };
   return {
     ...defaultMysqldSettings,
     ...decideServerSizes({ ...pod, fixed: {} }),
-    ...Object.fromEntries(planStartOptions({ ...pod, options: new Map() })),
+    ...Object.fromEntries(
+      planStartOptions({ ...pod, cpus: availableParallelism(), options: new Map() }),
+    ),
     max_binlog_size: computeBinlogSpaceLimits(VOLUME_BYTES).file,
     group_replication_preemptive_garbage_collection: "ON",
   };

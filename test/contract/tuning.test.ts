@@ -15,6 +15,7 @@ import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { type LogFields, silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { whySettingIsForbidden } from "../../src/mysql/config/enforced-settings.ts";
+import { COLLECTION_VARIABLE } from "../../src/mysql/config/garbage-collection.ts";
 import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
@@ -128,6 +129,18 @@ await t.test("the buffer pool follows the memory", async (t) => {
     t.equal(await valueOf("max_connections"), connections);
   }
   await until("the start options", () => startOptions().includes(` ${384 * 2 ** 20}\n`));
+});
+
+await t.test("the buffer pool has the certification reserve only with preemptive collection", async (t) => {
+  await server.query("INSTALL PLUGIN group_replication SONAME 'group_replication.so'");
+  world.limit = 4 * GIB;
+  for (const [value, mib] of [["1", 1920], ["OFF", 1664]] as const) {
+    await server.query(`SET PERSIST ${COLLECTION_VARIABLE} = ${value}`);
+    await hasPool(mib);
+    t.match(readFileSync(`${runDirectory}/sizes`, "utf8"), ` ${mib * 2 ** 20}\n`);
+  }
+  world.limit = 2 * GIB;
+  await hasPool(384);
 });
 
 await t.test("dynamic variables are set after approval, in every spelling", async (t) => {

@@ -1,6 +1,7 @@
 // A variable reconciler for a test server, with the agent's account.
 
 import { AGENT_PASSWORD } from "../../fixtures/mysqld/accounts.ts";
+import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
 import { VariableReconciler } from "../../src/agent/tasks/variables/reconciler.ts";
 import { AGENT_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -28,6 +29,7 @@ export async function applyGroupSettings(server: Mysqld, groupReplication: objec
       withSession: (work: (one: Session) => unknown) => work(session),
     },
     pending: {},
+    volume: new DataVolumeFiles(server.directory),
     resources: { current: {} },
     readMyCnf: () => "",
     runDirectory: server.directory,

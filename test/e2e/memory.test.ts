@@ -52,6 +52,9 @@ for (const gib of LIMITS) {
       "SELECT @@innodb_buffer_pool_size DIV 220, @@max_connections",
     );
     const [rows = 0, connections = 0] = sizes.split("\t").map(Number);
+    const origin =
+      "SELECT VARIABLE_SOURCE FROM performance_schema.variables_info WHERE VARIABLE_NAME = 'innodb_log_writer_threads'";
+    t.strictSame(await sql(database, "main-0", origin), ["COMMAND_LINE"], "the threads are sized");
     const data = { "tables": 4, "table-size": Math.ceil(rows / 4) };
     const workload = "oltp_read_write";
     await sql(database, "main-0", "CREATE DATABASE sbtest");

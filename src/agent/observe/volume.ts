@@ -40,6 +40,11 @@ export class DataVolumeFiles {
     return { total: blocks * bsize, free: bavail * bsize };
   }
 
+  /** The text of mysqld-auto.cnf, or "". */
+  async persistedVariables(): Promise<string> {
+    return await readFile(this.#pathOf("mysqld-auto.cnf"), "utf8").catch(ignoreNotFound) ?? "";
+  }
+
   /** The binary logs, oldest first. */
   async binaryLogs(): Promise<readonly BinlogFile[]> {
     const names = await this.#namesIn("binlog.index");

@@ -44,3 +44,8 @@ export function parsePreemptiveCollection(value: unknown): boolean | undefined {
 export async function persistPreemptiveCollection(session: Session, isOn: boolean): Promise<void> {
   await session.query(`SET PERSIST ${COLLECTION_VARIABLE} = ${isOn ? "ON" : "OFF"}`);
 }
+
+/** Pure: reads the value from the text of mysqld-auto.cnf, because mysqld is sized before it starts. */
+export function isCollectionPersisted(text: string): boolean {
+  return RegExp(`"${COLLECTION_VARIABLE}": *\\{"Value": *"ON"`).test(text);
+}

@@ -1,4 +1,4 @@
-// Pure: sizes mysqld to fit its container's memory and its volume. deploy/docs/sizing.md documents
+// Pure: sizes mysqld to fit its container's memory, CPUs and volume. deploy/docs/sizing.md documents
 // these rules for users.
 
 const MIB = 2 ** 20;
@@ -16,7 +16,8 @@ const SMALL_MEMORY_BYTES = 1.5 * GIB;
 const BUFFER_POOL_SHARE = 0.7;
 /**
  * A bulk load's certification data grows for up to two minutes, and mysqld keeps that memory. Larger
- * servers get longer loads, so 1/8 of the memory above `fromBytes` is not given to any cache.
+ * servers get longer loads, so 1/8 of the memory above `fromBytes` is not given to any cache,
+ * unless the group has preemptive garbage collection.
  */
 const CERTIFICATION_RESERVE = { fromBytes: 2 * GIB, share: 1 / 8, maxBytes: 256 * MIB };
 /** InnoDB's page descriptors and hash tables add about 5% to the buffer pool. */
@@ -94,6 +95,7 @@ export type SizingInput = {
   readonly volumeBytes: number;
   /** The values that must not change, such as the user's. The other sizes adapt to them. */
   readonly fixed: Partial<ServerSizes>;
+  readonly hasPreemptiveCollection?: boolean | undefined;
   /** Defaults to one instance with chunks of 128 MiB. */
   readonly layout?: BufferPoolLayout | undefined;
 };
@@ -102,8 +104,9 @@ export type SizingInput = {
 export function decideServerSizes(input: SizingInput): ServerSizes {
   const { fixed, memory: { limit, request }, volumeBytes } = input;
   const memory = limit ?? request ?? 0;
-  const pool = fixed.innodb_buffer_pool_size ?? decideBufferPool(usableMemory(memory), input);
-  const spare = (total = Infinity): number => usableMemory(total) - pool - BASE_MEMORY_BYTES;
+  const pool = fixed.innodb_buffer_pool_size ??
+    decideBufferPool(usableMemory(memory, input), input);
+  const spare = (total = Infinity): number => usableMemory(total, input) - pool - BASE_MEMORY_BYTES;
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   const redoLog = roundDown(Math.min(volumeBytes / 12, pool, 8 * GIB), 256 * MIB);
@@ -136,6 +139,19 @@ export function decideSmallServerOptions(memory: ContainerMemory): Record<string
   return isSmall(memory) ? SMALL_SERVER_OPTIONS : {};
 }
 
+/**
+ * The start options for a server that may use this many CPUs. They are MySQL 9.7's own rules, but mysqld
+ * counts the node's CPUs, and older versions always start log writer threads.
+ */
+export function decideThreadOptions(cpus: number): Record<string, number> {
+  return {
+    // With few CPUs, these threads nearly double the disk syncs and cost a fifth of the throughput.
+    innodb_log_writer_threads: cpus < 32 ? 0 : 1,
+    // Each takes 256 of the node's slots for asynchronous I/O. Without enough, mysqld cannot start.
+    innodb_read_io_threads: Math.min(Math.max(Math.floor(cpus / 2), 4), 64),
+  };
+}
+
 /** The largest transaction that fits into the memory limit beside the smallest caches. */
 export function decideTransactionSizeLimit(memoryLimit = Infinity): number {
   const spare = memoryLimit - BASE_MEMORY_BYTES - MYSQL_DEFAULT_SIZES.innodb_buffer_pool_size -
@@ -148,7 +164,8 @@ export function decideTransactionSizeLimit(memoryLimit = Infinity): number {
   return Math.min(fitting, DEFAULT_TRANSACTION_SIZE_LIMIT);
 }
 
-function usableMemory(bytes: number): number {
+function usableMemory(bytes: number, { hasPreemptiveCollection }: SizingInput): number {
+  if (hasPreemptiveCollection) return bytes;
   const { fromBytes, maxBytes, share } = CERTIFICATION_RESERVE;
   return bytes - clampAndRoundToMiB((bytes - fromBytes) * share, 0, maxBytes);
 }

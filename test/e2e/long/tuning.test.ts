@@ -156,7 +156,7 @@ await undisturbed("the buffer pool follows 2 → 4 → 2 GiB of memory", async (
     );
   };
   try {
-    await resize("4Gi", 1664);
+    await resize("4Gi", 1920);
     // Fill the larger buffer pool and the page cache, so that the usage exceeds the next limit.
     for (let lap = 0; lap < 4; lap++) {
       await onPrimary("INSERT INTO sbtest.filler (text) SELECT text FROM sbtest.filler LIMIT 40");

@@ -2,6 +2,7 @@
 // not taken from the Cluster's spec, because a LimitRange, a webhook or a resize can make them
 // differ from it. Reading mysqld's cgroup is not possible from the agent's container.
 
+import { cpus } from "node:os";
 import { memoryBytes, memoryToSizeFor, serverMemoryOf } from "../../../api/agent/sizing.ts";
 import { persistentVolumeClaims, type Pod, pods } from "../../../api/kinds.ts";
 import { APPLY_SETTINGS_ANNOTATION, MEMORY_TARGET_ANNOTATION } from "../../../api/labels.ts";
@@ -20,6 +21,8 @@ type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim"
 export type MemoryAndVolumeLimits = {
   /** Undefined until the Pod has been read. */
   readonly memory: ContainerMemory | undefined;
+  /** mysqld's CPU limit, or else the node's CPUs. */
+  readonly cpus?: number;
   /** Infinite until the claim has been read, so that no binary log is purged too early. */
   readonly volumeBytes: number;
   /** True from the announcement of a lower memory until the kubelet has applied it. */
@@ -51,6 +54,7 @@ export class MemoryAndVolumeLimitsObserver implements Task {
   };
 
   readonly #options: GrantedResourcesOptions;
+  readonly #nodeCpus = cpus().length;
   /** The last known values. */
   current: MemoryAndVolumeLimits = { memory: undefined, volumeBytes: Infinity };
   #resize = { step: "", since: 0 };
@@ -76,6 +80,7 @@ export class MemoryAndVolumeLimitsObserver implements Task {
     const isResizing = this.#isResizeRecent(growth === 0 && !target ? "" : `${target} ${growth}`);
     this.current = {
       memory: memoryToSizeFor(pod),
+      cpus: Math.min(cpuLimitOf(pod), this.#nodeCpus),
       volumeBytes: await this.#volumeBytes(signal),
       isShrinking: isResizing && growth <= 0,
       approvedConfig: annotations[APPLY_SETTINGS_ANNOTATION],
@@ -116,4 +121,9 @@ export class MemoryAndVolumeLimitsObserver implements Task {
 function pendingMemoryGrowth({ spec, status }: Pod): number {
   const current = memoryBytes(serverMemoryOf(status?.containerStatuses ?? []));
   return current === 0 ? 0 : memoryBytes(serverMemoryOf(spec.containers)) - current;
+}
+
+function cpuLimitOf({ spec }: Pod): number {
+  const server = spec.containers.find(({ name }) => name === "mysql");
+  return quantityValue(server?.resources?.limits?.["cpu"] ?? 0) || Infinity;
 }

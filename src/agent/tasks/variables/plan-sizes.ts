@@ -9,6 +9,7 @@ import {
   decideBufferPoolInstances,
   decideServerSizes,
   decideSmallServerOptions,
+  decideThreadOptions,
   estimateLeastMemory,
   MYSQL_DEFAULT_SIZES,
   type ServerSizes,
@@ -40,11 +41,13 @@ export const SIZING_VARIABLES = [
 export type PodSizingFacts = {
   /** Undefined while the Pod cannot be read. */
   readonly memory: ContainerMemory | undefined;
+  readonly cpus?: number;
   readonly volumeBytes: number;
   /** The settings in the Pod's my.cnf, by variable name. */
   readonly options: ReadonlyMap<string, string>;
   /** The value of spec.groupReplication.messageCacheSize. */
   readonly messageCacheSize?: number | undefined;
+  readonly hasPreemptiveCollection?: boolean;
 };
 
 export type ServerSizingFacts = PodSizingFacts & {
@@ -71,8 +74,8 @@ export type SizingPlan = {
  * InnoDB would reload only a part of its pages. mysqld.sh leaves out the options that my.cnf sets.
  */
 export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
-  const { memory = {}, options, volumeBytes } = facts;
-  const input = { memory, volumeBytes, fixed: sizesInSpec(facts) };
+  const { cpus, memory = {}, options } = facts;
+  const input = { ...facts, memory, fixed: sizesInSpec(facts) };
   const pool = decideServerSizes(input)[POOL];
   // InnoDB uses one instance for a buffer pool below 1 GiB, whatever the option says.
   const instances = pool < 2 ** 30
@@ -85,7 +88,8 @@ export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
     largestChunk,
   );
   const sizes = decideServerSizes({ ...input, layout: { chunkBytes, instances } });
-  const start = new Map(Object.entries(decideSmallServerOptions(memory)))
+  const threads = cpus === undefined ? {} : decideThreadOptions(cpus);
+  const start = new Map(Object.entries({ ...decideSmallServerOptions(memory), ...threads }))
     .set(CONNECTIONS, sizes[CONNECTIONS]);
   if (isSetByOptions(POOL, options)) return start;
   return start.set(POOL, sizes[POOL]).set(INSTANCES, instances);
@@ -111,7 +115,7 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
     : isEnabled
     ? {}
     : MYSQL_DEFAULT_SIZES;
-  const input: SizingInput = { memory: memory ?? { limit: 0 }, volumeBytes, fixed, layout };
+  const input: SizingInput = { ...facts, memory: memory ?? { limit: 0 }, fixed, layout };
   const decided = decideServerSizes({ ...input, fixed: { ...kept, ...fixed } });
   const { file, reserve } = computeBinlogSpaceLimits(volumeBytes);
   // InnoDB allocates a larger redo log at once, which must not fill the volume.

@@ -11,6 +11,7 @@ import { quantityValue } from "../../../api/quantity.ts";
 import { describeError } from "../../../base/errors.ts";
 import { acquireAgentTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
 import { withoutReserve } from "../../../mysql/config/connection-limits.ts";
+import { isCollectionPersisted } from "../../../mysql/config/garbage-collection.ts";
 import { parseOptionValues } from "../../../mysql/config/live-variables.ts";
 import { describeOverriddenVariables } from "../../../mysql/config/overrides.ts";
 import {
@@ -169,12 +170,13 @@ export class VariableReconciler implements Task {
   }
 
   async #readPod(spec: ClusterSpec | undefined): Promise<PodSizingFacts & MemoryAndVolumeLimits> {
-    const { readMyCnf, resources } = this.#options;
+    const { readMyCnf, resources, volume } = this.#options;
     const { messageCacheSize } = spec?.groupReplication ?? {};
     return {
       ...resources.current,
       options: parseOptionValues(await readMyCnf()),
       messageCacheSize,
+      hasPreemptiveCollection: isCollectionPersisted(await volume.persistedVariables()),
     };
   }
 

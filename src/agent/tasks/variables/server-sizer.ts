@@ -26,7 +26,7 @@ import {
 import { StartOptionFiles } from "./start-options.ts";
 
 export type ServerSizerOptions = ContextFields<"clock"> & {
-  readonly volume: Pick<DataVolumeFiles, "space">;
+  readonly volume: Pick<DataVolumeFiles, "persistedVariables" | "space">;
   readonly runDirectory: string;
 };
 

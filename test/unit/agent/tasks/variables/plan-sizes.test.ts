@@ -96,6 +96,27 @@ t.test("planStartOptions() derives mysqld's start options from the memory limit"
   t.end();
 });
 
+t.test("start options follow the CPUs and preemptive garbage collection", async (t) => {
+  const start = (more: object) =>
+    planStartOptions({ memory: { limit: 4 * GIB }, volumeBytes: GIB, options: options(), ...more });
+  for (const [cpus, ...expected] of [[0.5, 0, 4], [31.5, 0, 15], [32, 1, 16], [256, 1, 64]]) {
+    t.strictSame(
+      ["innodb_log_writer_threads", "innodb_read_io_threads"].map((name) =>
+        start({ cpus }).get(name)
+      ),
+      expected,
+      `${cpus} CPUs`,
+    );
+  }
+  for (const [gib, mib] of [[1, 128], [2, 384], [3, 1152], [4, 1920]] as const) {
+    t.equal(
+      start({ memory: { limit: gib * GIB }, hasPreemptiveCollection: true }).get(POOL),
+      mib * MIB,
+      `${gib} GiB`,
+    );
+  }
+});
+
 const AT_2_GIB = {
   ...decideServerSizes({ memory: { limit: 2 * GIB }, fixed: {}, volumeBytes: 64 * GIB }),
   max_binlog_size: GIB,
