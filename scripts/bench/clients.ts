@@ -18,13 +18,18 @@ export const CLIENT_NODE = "client-node";
 
 const DOCKERFILE = readFileSync(new URL("../../deploy/Dockerfile", import.meta.url), "utf8");
 
-/** Node.js as the product's image runs it. */
-export const NODE: [string, ...string[]] = [
-  "env",
-  ...DOCKERFILE.match(/\bMALLOC_\w+=\d+/g) ?? [],
-  process.execPath,
-  .../^ENTRYPOINT .*\/node".*/m.exec(DOCKERFILE)?.[0].match(/--[^"]+/g) ?? [],
-];
+function nodeOf(entrypoint: RegExp): [string, ...string[]] {
+  return [
+    "env",
+    ...DOCKERFILE.match(/\bMALLOC_\w+=\d+/g) ?? [],
+    process.execPath,
+    ...entrypoint.exec(DOCKERFILE)?.[0].match(/--[^"]+/g) ?? [],
+  ];
+}
+
+/** Node.js as the full image and the minimal image run it. */
+export const NODE = nodeOf(/^ENTRYPOINT .*\/node".*/m);
+export const MINIMAL_NODE = nodeOf(/^ENTRYPOINT .*"--permission".*/m);
 
 export type Options = {
   pods: number;

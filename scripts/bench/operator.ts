@@ -10,7 +10,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { type OperatorProcess, spawnOperator } from "../../test/integration/operator-process.ts";
 import { LIMIT, World } from "../../test/integration/operator-world.ts";
-import { NODE } from "./clients.ts";
+import { MINIMAL_NODE } from "./clients.ts";
 import { seriesOf, sum, untilIdle } from "./controller-metrics.ts";
 import { Fleet } from "./fleet.ts";
 import { Moco, type PeerFigures } from "./moco.ts";
@@ -54,11 +54,12 @@ const cleanups: (() => unknown)[] = [];
 const teardown = (end: () => unknown): void => void cleanups.push(end);
 
 async function start(world: World): Promise<{ operator: OperatorProcess; port: number }> {
+  const cache = join(world.server.dir, "compiled");
   const operator = spawnOperator({ teardown }, {
     kubeconfig: world.operatorKubeconfig,
-    runtime: NODE,
+    runtime: [...MINIMAL_NODE, `--allow-fs-write=${cache}`, `--allow-fs-write=${cache}/*`],
     args: ["--leader-elect=false", "--mysql-agent-image=x/y:1"],
-    env: { NODE_COMPILE_CACHE: join(world.server.dir, "compiled") },
+    env: { NODE_COMPILE_CACHE: cache },
   });
   return { operator, port: (await operator.ports()).metricsPort };
 }
@@ -167,7 +168,7 @@ function report(all: readonly Figures[]): boolean {
   return rows.every(isMet);
 }
 
-/** Prints the comparison with MOCO. Returns whether the CPU per change meets its target. */
+/** Prints the comparison with MOCO. Returns whether the CPU per change and the memory meet their targets. */
 function reportPeer(ours: Figures, moco: PeerFigures): boolean {
   const ratio = ours.changeCpuMs / moco.changeCpuMs;
   const max = 0.25;
@@ -187,7 +188,9 @@ function reportPeer(ours: Figures, moco: PeerFigures): boolean {
   }\n\nCPU per change: ${ratio.toFixed(2)} × MOCO's; the target is ${max} ×: ${
     ratio <= max ? "met" : "MISSED"
   }\n`);
-  return ratio <= max;
+  const isSmaller = ours.residentMb < moco.residentMb;
+  process.stdout.write(`Memory below MOCO's: ${isSmaller ? "met" : "MISSED"}\n`);
+  return ratio <= max && isSmaller;
 }
 
 try {

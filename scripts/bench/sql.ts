@@ -25,7 +25,7 @@ type Sample = Record<"rate" | "p99Ms" | "cpuMs" | "syncs" | "mib", number>;
 const { values: flags } = parseArgs({
   options: {
     runs: { type: "string", default: "30" },
-    seconds: { type: "string", default: "2" },
+    seconds: { type: "string", default: "1" },
     only: { type: "string", default: "" },
     gib: { type: "string", default: "3" },
     rows: { type: "string", default: "2400000" },
