@@ -8,7 +8,7 @@ import type { KubeWrite } from "../write/apply.ts";
 import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
 import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
-import { membersMarkedAbsentInRecoveryPlans } from "./model/stop-proof.ts";
+import { listMembersToProve } from "./model/stop-proof.ts";
 import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { type EffectiveSpec, isSettled } from "./operations/effective-spec.ts";
@@ -273,7 +273,7 @@ export function planClusterOperations(
  */
 function dependsOnUnwatchedObjects(snapshot: ClusterSnapshot): boolean {
   return snapshot.configChanges.length > 0 ||
-    membersMarkedAbsentInRecoveryPlans([...snapshot.reports.values()]).size > 0 ||
+    listMembersToProve(snapshot.reports.values(), snapshot.cluster.status).size > 0 ||
     hasUnstartedPods(snapshot.pods, ownedStatefulSet(snapshot));
 }
 

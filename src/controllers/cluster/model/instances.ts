@@ -28,7 +28,7 @@ import {
   classifyMemberWithoutNode,
   findEvidenceThatMysqldExited,
   lastNodeOf,
-  membersMarkedAbsentInRecoveryPlans,
+  listMembersToProve,
 } from "./stop-proof.ts";
 import { findPodStartWarning } from "./pod-warnings.ts";
 
@@ -92,7 +92,12 @@ export function deriveInstances(
     return deriveFromPod({ name, ordinal, node }, { now, pod, warning, report: reports.get(name) });
   });
   const checked = withoutFalseOutage(unverified.map((one) => checkAgainstPeers(one, unverified)));
-  const absent = membersMarkedAbsentInRecoveryPlans(checked.flatMap(({ report }) => report ?? []));
+  // Evidence must not outlast its outage.
+  const isOutage = !checked.some(({ state }) => state === "Online");
+  const absent = listMembersToProve(
+    checked.flatMap(({ report }) => report ?? []),
+    isOutage ? cluster.status : undefined,
+  );
   return checked
     .map((instance) =>
       absent.has(instance.name) ? withStopEvidence(instance, { cluster, nodes, reports }) : instance

@@ -82,14 +82,16 @@ export function classifyMemberWithoutNode(
 }
 
 /**
- * Returns the names of the members that the agents could not reach after an outage. The agents'
- * recovery plans list these members as "Absent".
+ * The members that a recovery plan lists as "Absent", and those for which `status` has evidence. An agent
+ * reports no plan while it acts or restarts, and the taint of a deleted Node cannot be read again.
  */
-export function membersMarkedAbsentInRecoveryPlans(
-  reports: readonly InstanceReport[],
+export function listMembersToProve(
+  reports: Iterable<InstanceReport>,
+  status: Cluster["status"],
 ): Set<string> {
-  return new Set(
-    reports.flatMap((report) => report.plan?.members ?? [])
-      .filter(({ fate }) => fate === "Absent").map(({ name }) => name),
+  const absent = [...reports].flatMap(({ plan }) => plan?.members ?? []).filter(({ fate }) =>
+    fate === "Absent"
   );
+  const proven = status?.instances?.filter(({ stopped }) => stopped !== undefined) ?? [];
+  return new Set([...absent, ...proven].map(({ name }) => name));
 }

@@ -57,7 +57,7 @@ import { describePodProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
 import { fetchClaimsToDelete, fetchNamedClaims, fetchPodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
-import { lastNodeOf, membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
+import { lastNodeOf, listMembersToProve } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
 import { getNodes, type NodeZoneCache } from "./nodes.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
@@ -228,7 +228,7 @@ async function observeNodes(
   seen: Pick<ClusterSnapshot, "cluster" | "pods" | "reports">,
   signal: AbortSignal,
 ): Promise<Map<string, Node>> {
-  const absent = membersMarkedAbsentInRecoveryPlans([...seen.reports.values()]);
+  const absent = listMembersToProve(seen.reports.values(), seen.cluster.status);
   return await getNodes(
     client,
     [...absent].flatMap((name) => lastNodeOf(name, seen) ?? []),

@@ -231,3 +231,18 @@ t.test("without a recovery plan, no member is marked as stopped", (t) => {
   t.notOk(status.instances?.[2]?.stopped);
   t.end();
 });
+
+t.test("evidence outlasts a report without a plan, but not the outage or the node's return", async (t) => {
+  const stopped = findEvidenceThatMysqldExited(undefined, node("Unknown", OUT_OF_SERVICE));
+  const instances = [{ name: "main-2", node: "node-2", stopped }] as never;
+  const cluster = aCluster({}, { ...bootstrapped(), instances });
+  const evidence = (survivor: Pod, nodes = new Map<string, Node>()) => {
+    const snapshot = aSnapshot({ cluster, pods: [survivor], nodes });
+    return deriveClusterStatus({ snapshot, plan: planCluster(snapshot, OPTIONS), now: NOW })
+      .instances?.[2]?.stopped;
+  };
+  const acting = aPod(0, { report: { state: "Offline" } });
+  t.match(evidence(acting), /has the taint/);
+  t.equal(evidence(acting, new Map([["node-2", node("True")]])), undefined);
+  t.equal(evidence(anOnlinePod(0)), undefined);
+});
