@@ -20,7 +20,7 @@ import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origin
 import { openSession } from "../../src/mysql/session.ts";
 import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { findingsOf, pollTask } from "../unit/agent/poll-task.ts";
+import { findingsOf, pollTask, settleTask } from "../unit/agent/poll-task.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 
 t.setTimeout(300_000);
@@ -75,6 +75,8 @@ const serverFiles = () =>
 const pending = new PendingRestartChecker({ ...parts, serverFiles });
 const live = new VariableReconciler({ ...parts, pending });
 const slow = new SlowQueryLogger(parts);
+// A run that outlasts the last test would write to the folder while it is removed.
+t.afterEach(() => Promise.all([pending, live, slow].map(settleTask)));
 
 function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
   return waitFor(what, 60_000, async () => {

@@ -16,6 +16,8 @@ export function pollTask(task: Task, view: object, clock: Clock): TaskRunner {
   return runner;
 }
 
+export const settleTask = (task: Task) => runners.get(task)?.settle();
+
 /** The task's warnings, and the runner's about its failures. */
 export const findingsOf = (task: Task) => runners.get(task)?.findings ?? [];
 
