@@ -104,7 +104,9 @@ export class Transport {
       /** Streams the body. The stream is closed if the caller stops iterating. */
       chunks: () => {
         limit.disarm();
-        if (headers["content-encoding"] === "gzip") return decompressGzipStream(body);
+        if (headers["content-encoding"] === "gzip") {
+          return decompressGzipStream(body, (ms) => this.#options.clock.sleep(ms, how.signal));
+        }
         return body[Symbol.asyncIterator]() as AsyncGenerator<Uint8Array>;
       },
     };
