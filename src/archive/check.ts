@@ -86,7 +86,8 @@ export async function hasManifest(
   folder: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  return (await listObjectKeys(store, `${folder}/manifest.json`, signal)).length > 0;
+  const key = `${folder}/manifest.json`;
+  return (await listObjectKeys(store, key, signal)).includes(key);
 }
 
 export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput): CheckResult {

@@ -12,6 +12,7 @@ import {
   parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../api/backup/log-archive.ts";
+import { hasManifest } from "../archive/check.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
@@ -76,8 +77,7 @@ export async function syncBackupCatalog(
   const entries: BackupCatalogEntry[] = [];
   const unknown: string[] = [];
   for (const folder of await store.folders(`${root}/backups/`, signal)) {
-    const manifestKey = manifestObjectKey(folder);
-    if (!(await listObjectKeys(store, manifestKey, signal)).includes(manifestKey)) continue;
+    if (!await hasManifest(store, folder, signal)) continue;
     stale.delete(backupCatalogKey(folder));
     const listed = parseBackupCatalogEntry(
       await getObjectText(store, backupCatalogKey(folder), signal),
@@ -86,7 +86,7 @@ export async function syncBackupCatalog(
       entries.push(listed);
       continue;
     }
-    const data = await store.get(manifestKey, signal);
+    const data = await store.get(manifestObjectKey(folder), signal);
     if (data === undefined) continue;
     const manifest = await decodeManifest(data, key).catch(() => void unknown.push(folder));
     if (manifest?.epoch === undefined) continue;
