@@ -140,7 +140,7 @@ function report(workload: Workload, samples: ReadonlyMap<string, readonly Sample
     return [
       name,
       mean(of(name, "rate")).toFixed(0),
-      median(of(name, "p99Ms")).toFixed(0),
+      workload.access ? median(of(name, "p99Ms")).toFixed(0) : "",
       mean(of(name, "cpuMs")).toPrecision(3),
       mean(of(name, "syncs")).toFixed(2),
       Math.max(...of(name, "mib")).toFixed(0),

@@ -8,8 +8,8 @@ const GIB = 2 ** 30;
 const BASE_MEMORY_BYTES = 512 * MIB;
 /**
  * Up to this much memory, the buffer pool keeps MySQL's default size. Besides the caches and the
- * connections, this leaves room for Group Replication's certification data, which has no limit and
- * takes several hundred MiB during a bulk load.
+ * connections, this leaves room for the largest transaction, or for a bulk load's certification data.
+ * The former needs it with preemptive garbage collection too.
  */
 const SMALL_MEMORY_BYTES = 1.5 * GIB;
 /** The buffer pool's share of the memory above SMALL_MEMORY_BYTES. */
