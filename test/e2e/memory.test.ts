@@ -64,9 +64,10 @@ for (const gib of LIMITS) {
     await sysbench(database, { workload, options });
     fits(`${threads} clients for ${SECONDS} s`);
 
+    // The temporary tables grow to several times the buffer pool, so their time grows with the memory.
     const sorts = Array.from(
       { length: 4 },
-      () => runPlugin(namespace, ["connect", "main"], { input: SORT, limitMs: LIMIT_MS }),
+      () => runPlugin(namespace, ["connect", "main"], { input: SORT, limitMs: gib * LIMIT_MS }),
     );
     t.strictSame((await Promise.all(sorts)).map(({ stderr }) => stderr), ["", "", "", ""]);
     fits("four large sorts");
