@@ -21,7 +21,6 @@ const LIMIT_MS = 600_000;
 const S3_PORT = 9020;
 /** The agents and the test need some of the connections. */
 const OWN_CONNECTIONS = 8;
-const VOLUME = { spec: { resources: { requests: { storage: "20Gi" } } } };
 const SORT = "SELECT COUNT(*) FROM (SELECT c, pad, COUNT(*) FROM sbtest.sbtest1 " +
   "GROUP BY c, pad ORDER BY pad, c LIMIT 1000000) sorted";
 
@@ -33,7 +32,10 @@ for (const gib of LIMITS) {
     const namespace = await restrictedNamespace(t, `memory-${gib}`);
     const database: Database = { namespace, name: "main" };
     const resources = { server: { limits: { memory: `${gib}Gi` } } };
-    const spec = { members: 1, resources, volumeClaimTemplate: VOLUME };
+    // The sorts' temporary files take most of the volume.
+    const requests = { storage: `${Math.max(20, 8 * gib)}Gi` };
+    const volumeClaimTemplate = { spec: { resources: { requests } } };
+    const spec = { members: 1, resources, volumeClaimTemplate };
     await apply(...secretsOf(namespace), manifest(database, spec));
     await untilApplied(database, LIMIT_MS);
     const pid = (await serverPids(database)).get("main-0") ?? 0;
