@@ -171,7 +171,9 @@ export class RoleLabelWriter {
     // already selects the wanted Pod), read the Service again to be sure.
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
-    if (service === undefined || selectedPod(service) === to.pod) return;
+    if (service === undefined) return;
+    const removals = foreignSelectorKeys(service).map((key) => [key, null] as const);
+    if (selectedPod(service) === to.pod && removals.length === 0) return;
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ID_ANNOTATION] ?? "";
     // Abort if the Service's annotation has a newer Group Replication view ID than this server has.
     // Throwing here also stops this agent from writing outdated role labels.
@@ -187,7 +189,14 @@ export class RoleLabelWriter {
         resourceVersion: service.metadata.resourceVersion,
         annotations: { [PRIMARY_VIEW_ID_ANNOTATION]: to.viewId },
       },
-      spec: { ...override, selector: { ...override?.selector, [POD_NAME_LABEL]: to.pod } },
+      spec: {
+        ...override,
+        selector: {
+          ...Object.fromEntries(removals),
+          ...override?.selector,
+          [POD_NAME_LABEL]: to.pod,
+        },
+      },
     };
     const { name, namespace } = service.metadata;
     await client.of(services).patch({ namespace, name }, { body }, signal);
@@ -234,6 +243,13 @@ function runsServer({ metadata: { annotations } }: Pod, server: string | undefin
 /** The name of the Pod that the primary Service selects. */
 function selectedPod(service: Service): string | undefined {
   return service.spec.selector?.[POD_NAME_LABEL];
+}
+
+/** The keys that no agent has written. They could keep the Service from selecting the primary. */
+function foreignSelectorKeys({ spec: { selector = {} } }: Service): string[] {
+  return Object.keys(selector).filter((key) =>
+    key !== POD_NAME_LABEL && (key !== ROLE_LABEL || selector[key] !== "primary")
+  );
 }
 
 function isSamePlan(a: RoleLabelPlan, b: RoleLabelPlan | undefined): boolean {

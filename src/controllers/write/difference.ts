@@ -1,7 +1,8 @@
 // Finds the first field in which a live object differs from the desired one. Pure.
 //
 // These differences are ignored:
-//   - Fields that only the live object has. They are defaults or belong to other writers.
+//   - Fields that only the live object has. They are defaults or belong to other writers. The
+//     object's selector is an exception, because an added key makes it match other Pods.
 //   - Extra items in a list that Kubernetes merges by key, such as an injected sidecar or
 //     environment variable. All other lists must match exactly.
 //   - Owner references. cluster/classify.ts checks ownership before any write.
@@ -11,6 +12,9 @@ import { quantityValue } from "../../api/quantity.ts";
 
 /** Paths whose strings are quantities. */
 const QUANTITY_PATH = /\.(requests|limits)\.[^.]+$|\.sizeLimit$/;
+
+/** Server-side apply replaces these selectors as a whole. */
+const SELECTOR_PATH = /^\.spec\.(selector|podSelector)(\.matchLabels)?$/;
 
 /** Lists that server-side apply merges, with their merge keys. */
 const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
@@ -44,6 +48,10 @@ function compareMaps(desired: object, live: unknown, path: string): string | und
   if (typeof live !== "object" || live === null) {
     // The API server often omits an empty map (it keeps emptyDir: {}, but may drop resources: {}).
     return Object.keys(desired).length === 0 ? undefined : `${path.slice(1)} is missing`;
+  }
+  if (SELECTOR_PATH.test(path)) {
+    const added = Object.keys(live).find((key) => fieldOf(desired, key) === undefined);
+    if (added !== undefined) return `${path.slice(1)}.${added} is not wanted`;
   }
   for (const key of Object.keys(desired).sort()) {
     const difference = compare(fieldOf(desired, key), fieldOf(live, key), `${path}.${key}`);

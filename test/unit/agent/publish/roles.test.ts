@@ -249,3 +249,28 @@ t.test("an early move ends the readiness override, whose selector would match no
     { selector: { [POD]: "main-1" } },
   ]);
 });
+
+t.test("keys that no agent has written are removed from the primary Service's selector", async (t) => {
+  const own = { "statefulset.kubernetes.io/pod-name": "main-0" };
+  const patchesFor = async (added: object) => {
+    const patches: unknown[] = [];
+    const service = { metadata: {}, spec: { selector: { ...own, ...added } } };
+    const roles = new RoleLabelWriter({
+      client: {
+        of: () => ({
+          get: () => service,
+          patch: (_: unknown, { body }: { body: typeof service }) =>
+            patches.push(body.spec.selector),
+        }),
+      },
+      identity: a.identity(0),
+      primaryService: "main-primary",
+      log: silentLogger,
+    } as unknown as RoleLabelWriterOptions);
+    await roles.pointServiceToPrimary("main-0", "1:6", NEVER);
+    return patches;
+  };
+  t.strictSame(await patchesFor({ x: "y" }), [{ ...own, x: null }]);
+  t.strictSame(await patchesFor({ [ROLE_LABEL]: "secondary" }), [{ ...own, [ROLE_LABEL]: null }]);
+  t.strictSame(await patchesFor({ [ROLE_LABEL]: "primary" }), [], "the readiness override stays");
+});

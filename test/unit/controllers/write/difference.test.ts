@@ -92,3 +92,20 @@ t.test("fingerprint() changes with every field and not with the order of keys", 
     fingerprint(object),
   );
 });
+
+t.test("describeFirstDifference() finds a key that was added to a selector", async (t) => {
+  const compare = (spec: object, live: object) => describeFirstDifference({ spec }, { spec: live });
+  const [matchLabels, more] = [{ a: "b" }, { a: "b", x: "y" }];
+  t.equal(compare({ selector: matchLabels }, { selector: more }), "spec.selector.x is not wanted");
+  t.equal(
+    compare({ selector: { matchLabels } }, { selector: { matchLabels: more } }),
+    "spec.selector.matchLabels.x is not wanted",
+  );
+  t.equal(
+    compare({ podSelector: { matchLabels } }, {
+      podSelector: { matchLabels, matchExpressions: [{}] },
+    }),
+    "spec.podSelector.matchExpressions is not wanted",
+  );
+  t.equal(compare({}, { selector: more }), undefined, "the agents own the primary's selector");
+});
