@@ -12,6 +12,8 @@ export type GlobalVariable = {
    * shows only in my.cnf, because the agent applies changes of the spec with SET GLOBAL too.
    */
   readonly isSetBySql: boolean;
+  /** The value for the next start. After SET PERSIST_ONLY, it differs from `value`. */
+  readonly persisted?: string | undefined;
 };
 
 /**
@@ -26,7 +28,11 @@ export function classifyVariable(
   agentUser: string,
 ): GlobalVariable {
   const isPersisted = persisted !== undefined || source === "PERSISTED";
-  return { value, isSetBySql: isPersisted || source === "DYNAMIC" && setBy !== agentUser };
+  return {
+    value,
+    persisted,
+    isSetBySql: isPersisted || source === "DYNAMIC" && setBy !== agentUser,
+  };
 }
 
 /** The values of the variables that `myCnf` or the user's SQL sets. @throws SqlError */

@@ -64,7 +64,7 @@ export type SizingPlan = {
   readonly sizes: Readonly<Record<string, number>>;
   /** The variables that must be set now. */
   readonly changes: ReadonlyMap<string, number>;
-  /** True if the buffer pool's instances keep it from becoming small enough. */
+  /** True if the buffer pool's instances, or SET PERSIST_ONLY, keep mysqld from shrinking enough. */
   readonly needsRestart: boolean;
   readonly findings: readonly Finding[];
 };
@@ -133,14 +133,19 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
   const changes = Object.entries(sizes)
     .filter(([name, size]) => variables.has(name) && size !== current(name) && mayChange(name));
   const ideal = decideServerSizes({ ...input, layout: undefined });
+  const lowered = chosen.filter((name) =>
+    name !== REDO_LOG && Number(variables.get(name)?.persisted) < current(name)
+  );
+  const overcommit = overcommitWarnings(decided, input, lowered);
   const findings = memory === undefined ? [] : [
-    ...overcommitWarnings(decided, input),
+    ...overcommit,
     ...isEnabled
       ? startOptionWarnings(facts, memory)
       : pendingSizingWarnings(decided, decideServerSizes(input)),
   ];
   const needsRestart = isEnabled && memory !== undefined &&
-    decided[POOL] - ideal[POOL] >= MYSQL_DEFAULT_SIZES[POOL];
+    (decided[POOL] - ideal[POOL] >= MYSQL_DEFAULT_SIZES[POOL] ||
+      overcommit.length > 0 && lowered.length > 0);
   return { sizes, changes: new Map(changes), needsRestart, findings };
 }
 
@@ -176,7 +181,12 @@ function sizeOf(value = ""): number | undefined {
   return Number(parseSizeWithSuffix(value)) || undefined;
 }
 
-function overcommitWarnings(sizes: ServerSizes, input: SizingInput): Finding[] {
+/** `lowered` names the variables whose persisted value is below the running one. */
+function overcommitWarnings(
+  sizes: ServerSizes,
+  input: SizingInput,
+  lowered: readonly string[],
+): Finding[] {
   const { limit = Infinity } = input.memory;
   const needed = estimateLeastMemory(sizes);
   const automatic = decideServerSizes({ ...input, fixed: {} });
@@ -184,9 +194,12 @@ function overcommitWarnings(sizes: ServerSizes, input: SizingInput): Finding[] {
     name !== REDO_LOG && (input.fixed[name] ?? 0) > automatic[name]
   );
   if (needed <= limit || causes.length === 0) return [];
+  const remedy = lowered.length > 0
+    ? `Apply the lower persisted ${lowered.join(" and ")} with SET GLOBAL or a restart`
+    : "Lower or remove the setting";
   const message = `with your ${causes.join(" and ")}, mysqld can need ${mebibytes(needed)} MiB ` +
-    `or more, but its memory limit is ${mebibytes(memoryBytes(input.memory))} MiB. Lower or ` +
-    "remove the setting, or raise spec.resources.server.limits.memory";
+    `or more, but its memory limit is ${mebibytes(memoryBytes(input.memory))} MiB. ` +
+    `${remedy}, or raise spec.resources.server.limits.memory`;
   return [{ reason: "MemoryOvercommitted", message }];
 }
 

@@ -160,7 +160,7 @@ export function reasonToRestart(
   const refused = report?.liveSettings === "impossible"
     ? report.needRestart?.filter(isAppliedByRestart) ?? []
     : [];
-  if (refused.length > 0) return `${refused.join(", ")} cannot be set while mysqld runs`;
+  if (refused.length > 0) return `this change of ${refused.join(", ")} needs a restart`;
   const change = classifyPodChange(pod, spec.template);
   if (change === "settings" || change === "restart") return "its Pod spec was changed";
   if (wanted[RESTARTED_AT_ANNOTATION] !== own[RESTARTED_AT_ANNOTATION]) {

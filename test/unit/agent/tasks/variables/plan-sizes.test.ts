@@ -128,6 +128,7 @@ type Row = Partial<ServerSizingFacts> & {
   readonly name: string;
   readonly has?: Record<string, number>;
   readonly bySql?: string;
+  readonly persisted?: number;
   /** The changes of the buffer pool and the redo log in MiB, and of max_connections. */
   readonly expected: readonly (number | undefined)[];
   readonly reason?: string;
@@ -233,6 +234,21 @@ const rows: Row[] = [
     reason: "MemoryOvercommitted",
   },
   {
+    name: "only the persisted buffer pool fits",
+    bySql: POOL,
+    persisted: 256 * MIB,
+    has: { [POOL]: 2 * GIB },
+    expected: [none, 2048, none],
+    reason: "MemoryOvercommitted",
+    needsRestart: true,
+  },
+  {
+    name: "a lower persisted buffer pool waits while the running one fits",
+    bySql: POOL,
+    persisted: 256 * MIB,
+    expected: [none, none, none],
+  },
+  {
     name: "several instances cannot shrink below 1 GiB",
     has: { [POOL]: 8 * GIB, innodb_buffer_pool_instances: 2 },
     expected: [1024, 1024, none],
@@ -246,11 +262,19 @@ const rows: Row[] = [
   },
 ];
 
-for (const { bySql, expected, has, name, needsRestart = false, reason, ...facts } of rows) {
+for (
+  const { bySql, expected, has, name, needsRestart = false, persisted, reason, ...facts } of rows
+) {
   t.test(`planSizes: ${name}`, (t) => {
     const variables = new Map(
       Object.entries({ ...AT_2_GIB, ...has })
-        .map(([name, value]) => [name, { value: String(value), isSetBySql: name === bySql }]),
+        .map((
+          [name, value],
+        ) => [name, {
+          value: String(value),
+          isSetBySql: name === bySql,
+          persisted: name === bySql ? persisted?.toString() : undefined,
+        }]),
     );
     const plan = planSizes({
       memory: { limit: 2 * GIB },

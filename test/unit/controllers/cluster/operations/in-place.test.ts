@@ -103,7 +103,7 @@ t.test("changed variables are applied one member at a time, with a restart only 
   t.match(next(after, [refusing, first, last]), restart, "one member needs a restart");
   const clamped = { ...pending, liveSettings: "impossible" as const, needRestart: pending.pending };
   t.strictSame(next(after, all(DATA_VOLUME, clamped)), [
-    "main-2 is restarted: max_connections cannot be set while mysqld runs",
+    "main-2 is restarted: this change of max_connections needs a restart",
   ]);
   t.match(next(after, all(DATA_VOLUME, { liveSettings: undefined })), restart, "older agents");
   t.match(next({ ...after, priorityClassName: "high" }, [primary, first, last]), restart);
