@@ -29,6 +29,7 @@ type ClaimTemplate = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>[nu
 /** Readable only by the owner and by the group that all containers run as (fsGroup). */
 const GROUP_READABLE_MODE = 0o440;
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
+export const TOKEN_LIFETIME_SECONDS = 3600;
 /** Every Pod has this volume, so that turning the slow query log on needs no restart. */
 export const SLOW_LOG_MOUNT: Mount = { name: "mysql-slow-log", mountPath: POD_PATHS.slowLog };
 
@@ -81,7 +82,7 @@ function apiTokenVolume(): Volume {
       sources: [
         // Do not use Kubernetes' default of 3607 seconds. The API server treats that value
         // specially and extends the token's lifetime to one year.
-        { serviceAccountToken: { path: "token", expirationSeconds: 3600 } },
+        { serviceAccountToken: { path: "token", expirationSeconds: TOKEN_LIFETIME_SECONDS } },
         { configMap: { name: "kube-root-ca.crt", items: [{ key: "ca.crt", path: "ca.crt" }] } },
         { downwardAPI: { items: [namespace] } },
       ],

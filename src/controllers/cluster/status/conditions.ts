@@ -16,6 +16,7 @@
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import {
+  awaitsRecoveryApproval,
   type ClusterConditionInput,
   describeUnhealthyMembers,
   hasFullOrStalledDisk,
@@ -68,14 +69,6 @@ export function deriveConditions(
     ),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // After an outage, the agents may propose a recovery plan that the user must approve. Report that
-  // approval is needed only if the agents can reach every member in the plan. An unreachable
-  // ("Absent") member may still return and make the plan unnecessary.
-  const awaitsApproval = facts.stopping === undefined &&
-    summary.instances.some(({ report }) =>
-      report?.plan?.action !== "Promote" &&
-      report?.plan?.members.every(({ fate }) => fate !== "Absent")
-    );
   const awaitsPromotion = main.ready.reason === "CutoverPending" &&
     !!summary.replica?.needsDecision;
   const verdicts = {
@@ -87,7 +80,11 @@ export function deriveConditions(
     Applied: main.applied,
     Archiving: summary.archiving,
     ...(summary.replica !== undefined && { Replicating: summary.replica.replicating }),
-    ...deriveProgressConditions(main, awaitsApproval || awaitsPromotion, facts.problems),
+    ...deriveProgressConditions(
+      main,
+      awaitsRecoveryApproval(facts) || awaitsPromotion,
+      facts.problems,
+    ),
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,
@@ -129,7 +126,12 @@ function ready(facts: ClusterConditionInput): ConditionState {
     return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
   }
   if (primaries.length === 0) {
-    const sentences = [count, NO_PRIMARY_MESSAGE, describeUnhealthyMembers(facts)];
+    const sentences = [
+      count,
+      NO_PRIMARY_MESSAGE,
+      describeUnhealthyMembers(facts),
+      describeProblems(damage),
+    ];
     return no("NoPrimary", sentences.filter((sentence) => sentence !== "").join(". "));
   }
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
@@ -218,7 +220,10 @@ function progressing(facts: ClusterConditionInput): ConditionState {
     return (needsDecision ? no : yes)(pending.reason, pending.message);
   }
   const severe = mostSevereAgentWaitReason(facts);
-  if (severe !== undefined) return no(severe, describeUnhealthyMembers(facts));
+  // Every start after a stop passes through a complete outage.
+  const isRebooting = severe === "CompleteOutage" && isStartingAfterStop(facts) &&
+    absent.every(({ problem }) => problem === undefined) && !awaitsRecoveryApproval(facts);
+  if (severe !== undefined && !isRebooting) return no(severe, describeUnhealthyMembers(facts));
   if (outdated.length > 0) {
     const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
     return (isInProgress ? yes : no)("PodOutdated", describeUnhealthyMembers(facts));

@@ -102,11 +102,11 @@ export function hasLostMembers(
   );
 }
 
-/** False if the Cluster is Degraded only because of a problem that an agent reports. */
+/** False if the Cluster is Degraded only because of a problem of members that are ONLINE. */
 export function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
   const degraded = findCondition(status?.conditions, "Degraded");
   return degraded?.status === "True" && !isFindingReason(degraded.reason) &&
-    !isReplicaFailure(degraded.reason);
+    !isReplicaFailure(degraded.reason) && degraded.reason !== "NoReport";
 }
 
 const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];
@@ -158,4 +158,16 @@ export function describeUnhealthyMembers(
     .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
     .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);
   return [clauses.join("; "), ...outdated.map(({ message }) => message)].join(". ");
+}
+
+/**
+ * True if the agents propose a recovery plan and can reach every member in it. An unreachable
+ * ("Absent") member may still return and make the plan unnecessary.
+ */
+export function awaitsRecoveryApproval({ instances, stopping }: ClusterConditionInput): boolean {
+  return stopping === undefined &&
+    instances.some(({ report }) =>
+      report?.plan?.action !== "Promote" &&
+      report?.plan?.members.every(({ fate }) => fate !== "Absent")
+    );
 }

@@ -30,6 +30,7 @@ type ProblemInput = {
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
   readonly members: number;
+  readonly revokedTokens: readonly string[];
   readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
@@ -54,6 +55,11 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
   const findings = findingsOf(instances);
   const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
   const problems = [
+    ...observed.revokedTokens.map((message): Problem => ({
+      reason: "NoReport",
+      message,
+      effect: "unready",
+    })),
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),

@@ -19,6 +19,7 @@ import { deriveReplicaSummary } from "./replica.ts";
 import { findClusterProblems } from "./problems.ts";
 import { deriveGrownVolumeSize } from "../operations/in-place/expand-volumes.ts";
 import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
+import { describeRevokedTokens } from "./revoked-tokens.ts";
 
 /** The part of the status that the operator owns. */
 export type OperatorOwnedStatus =
@@ -74,6 +75,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     plan,
     instances,
     members,
+    revokedTokens: describeRevokedTokens(snapshot),
     zones: snapshot.zones,
     archiving,
     replica: replica?.status,

@@ -41,7 +41,10 @@ const online = [0, 1, 2].map((ordinal) => anOnlinePod(ordinal));
 const established = bootstrapped({
   instances: [0, 1, 2].map((ordinal) => ({ name: `main-${ordinal}`, ordinal, state: "Online" })),
 });
-const waiting = (reason: "Diverged" | "WaitingForLease" | "DiskFull", message = "text") => ({
+const waiting = (
+  reason: "Diverged" | "WaitingForLease" | "DiskFull" | "CompleteOutage",
+  message = "text",
+) => ({
   state: "Offline" as const,
   waiting: { reason, message, since: "" },
 });
@@ -162,6 +165,12 @@ const rows: Row[] = [
     pods: [...online.slice(0, 2), aPod(2)],
     conditions: { Ready: "False MembersNotOnline", Degraded: "True MemberDown" },
     message: /main-2 is Starting \(its agent has not reported yet\)/,
+  },
+  {
+    name: "the reboot after a stop is progress",
+    cluster: aCluster({}, { ...established, stopped: "2026-01-01T00:00:00Z" }),
+    pods: [aPod(0, { report: waiting("CompleteOutage", "main-1 is missing") }), aPod(1), aPod(2)],
+    conditions: { Ready: "False CompleteOutage", Reconciling: "True Rejoining" },
   },
   {
     name: "a member that cannot return after a stop",
