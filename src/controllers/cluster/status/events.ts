@@ -192,6 +192,7 @@ const WARNINGS_WITH_EVENT = new Set([
   ...Object.keys(FINDING_REASONS),
   "RestartObstacle",
   "AgentVersionDiffers",
+  "NoReport",
   "MembersNotSpread",
   "BackupsDisabled",
   "ReclonePending",
