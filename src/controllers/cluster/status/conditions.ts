@@ -21,6 +21,7 @@ import {
   describeUnhealthyMembers,
   hasFullOrStalledDisk,
   hasLostMembers,
+  isExpectedOutage,
   isStartingAfterStop,
   type MemberSummary,
   mostSevereAgentWaitReason,
@@ -220,10 +221,9 @@ function progressing(facts: ClusterConditionInput): ConditionState {
     return (needsDecision ? no : yes)(pending.reason, pending.message);
   }
   const severe = mostSevereAgentWaitReason(facts);
-  // Every start after a stop passes through a complete outage.
-  const isRebooting = severe === "CompleteOutage" && isStartingAfterStop(facts) &&
-    absent.every(({ problem }) => problem === undefined) && !awaitsRecoveryApproval(facts);
-  if (severe !== undefined && !isRebooting) return no(severe, describeUnhealthyMembers(facts));
+  if (severe !== undefined && !isExpectedOutage(facts)) {
+    return no(severe, describeUnhealthyMembers(facts));
+  }
   if (outdated.length > 0) {
     const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
     return (isInProgress ? yes : no)("PodOutdated", describeUnhealthyMembers(facts));

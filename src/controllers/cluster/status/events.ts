@@ -292,18 +292,32 @@ function instanceEvents({ before, after }: ClusterStatusChange): EventContent[] 
   return (after.instances ?? []).flatMap((is) => {
     const was = before?.instances?.find(({ name }) => name === is.name);
     const restarts = is.restarts ?? 0;
+    const isTransient = isTransientWait(is, after);
+    const isNewWait = is.waiting !== was?.waiting || !isTransient && isTransientWait(is, before);
     return [
       ...(restarts > (was?.restarts ?? 0)
         ? [event("InstanceRestarted", `mysqld of ${is.name} was restarted (restart ${restarts})`)]
         : []),
-      ...(is.waiting !== was?.waiting && !isStopping(after) ? waitEvents(is) : []),
+      ...(isNewWait && !isStopping(after) ? waitEvents(is, isTransient) : []),
     ];
   });
 }
 
-function waitEvents({ name, state, message, waiting }: InstanceStatus): EventContent[] {
+/** A complete outage is transient only while it counts as progress, in a start after a stop. */
+function isTransientWait(
+  { waiting }: InstanceStatus,
+  status: Pick<ClusterStatus, "conditions"> | undefined,
+): boolean {
+  return TRANSIENT_WAIT_REASONS.has(waiting ?? "") ||
+    waiting === "CompleteOutage" && condition(status, "Progressing")?.reason === "Rejoining";
+}
+
+function waitEvents(
+  { name, state, message, waiting }: InstanceStatus,
+  isTransient: boolean,
+): EventContent[] {
   if (waiting === undefined) return [];
-  const reason = TRANSIENT_WAIT_REASONS.has(waiting) ? "InstanceWaiting" : "InstanceStuck";
+  const reason = isTransient ? "InstanceWaiting" : "InstanceStuck";
   return [{ ...event(reason, `${name} is ${state}: ${message}`), cause: waiting }];
 }
 

@@ -2,9 +2,9 @@
 // several conditions share.
 
 import { isFindingReason } from "../../../api/agent/findings.ts";
-import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import { type ConditionReason, findCondition, type WaitReason } from "../../../api/conditions.ts";
+import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
@@ -84,6 +84,17 @@ export function isStartingAfterStop(
   return status?.stopped !== undefined && absent.length > 0;
 }
 
+const EXPECTED_OUTAGE_MS = 300_000;
+
+/** True for the complete outage that every start after a stop passes through, unless it is stuck. */
+export function isExpectedOutage(facts: ClusterConditionInput): boolean {
+  const isStuck = ({ problem, report }: Instance): boolean =>
+    problem !== undefined || report?.waiting?.reason === "CompleteOutage" &&
+      facts.now - (parseTime(report.waiting.since) ?? 0) >= EXPECTED_OUTAGE_MS;
+  return mostSevereAgentWaitReason(facts) === "CompleteOutage" && isStartingAfterStop(facts) &&
+    !facts.absent.some(isStuck) && !awaitsRecoveryApproval(facts);
+}
+
 /**
  * True if a member that once joined the group is no longer ONLINE. The result stays true until all
  * members are back. Without that rule, a lost member whose Pod was just recreated would look like a
@@ -102,11 +113,16 @@ export function hasLostMembers(
   );
 }
 
+/** A reason that is also a finding can occur while every member is ONLINE. */
+const LOST_MEMBER_REASONS: readonly string[] = [
+  "MemberDown",
+  ...SEVERE_WAIT_REASONS.filter((reason) => !isFindingReason(reason)),
+];
+
 /** False if the Cluster is Degraded only because of a problem of members that are ONLINE. */
 export function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
   const degraded = findCondition(status?.conditions, "Degraded");
-  return degraded?.status === "True" && !isFindingReason(degraded.reason) &&
-    !isReplicaFailure(degraded.reason) && degraded.reason !== "NoReport";
+  return degraded?.status === "True" && LOST_MEMBER_REASONS.includes(degraded.reason);
 }
 
 const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];

@@ -43,6 +43,8 @@ const instance = (more: Partial<InstanceStatus> = {}): InstanceStatus => ({
   state: "Offline",
   ...more,
 });
+const inOutage = (Progressing: Condition) =>
+  aStatus({ Progressing }, { instances: [instance({ waiting: "CompleteOutage" })] });
 const blocked: ClusterClassification = {
   state: "blocked",
   reason: "ResourceExists",
@@ -143,6 +145,29 @@ const rows: Row[] = [
     after: aStatus({}, { instances: [instance({ waiting: "Diverged" })] }),
     events: ["Warning InstanceStuck"],
   },
+  {
+    name: "no warning for the outage in a start after a stop",
+    after: inOutage(["True", "Rejoining"]),
+    events: ["Normal InstanceWaiting"],
+  },
+  {
+    name: "a warning when that outage no longer counts as progress",
+    before: inOutage(["True", "Rejoining"]),
+    after: inOutage(["False", "CompleteOutage"]),
+    events: ["Warning InstanceStuck"],
+  },
+  {
+    name: "none while that outage lasts",
+    before: inOutage(["False", "CompleteOutage"]),
+    after: inOutage(["False", "CompleteOutage"]),
+    events: [],
+  },
+  ...(["DataDiffers", "NoReport", "ReplicaLagging", "MetadataDamaged"] as const).map((reason) => ({
+    name: `a member that is lost during ${reason}`,
+    before: aStatus({ Degraded: ["True", reason] }),
+    after: aStatus({ Degraded: ["True", "MemberDown"] }),
+    events: ["Warning Degraded"],
+  })),
   {
     name: "none for a new message of the same wait",
     before: aStatus({}, { instances: [instance({ waiting: "Recovering", message: "10 %" })] }),

@@ -44,9 +44,10 @@ const established = bootstrapped({
 const waiting = (
   reason: "Diverged" | "WaitingForLease" | "DiskFull" | "CompleteOutage",
   message = "text",
+  ageMs = 0,
 ) => ({
   state: "Offline" as const,
-  waiting: { reason, message, since: "" },
+  waiting: { reason, message, since: new Date(NOW - ageMs).toISOString() },
 });
 
 const adding = { type: "add-instance", since: "", attempt: 1 };
@@ -171,6 +172,12 @@ const rows: Row[] = [
     cluster: aCluster({}, { ...established, stopped: "2026-01-01T00:00:00Z" }),
     pods: [aPod(0, { report: waiting("CompleteOutage", "main-1 is missing") }), aPod(1), aPod(2)],
     conditions: { Ready: "False CompleteOutage", Reconciling: "True Rejoining" },
+  },
+  {
+    name: "a reboot after a stop that has waited for five minutes is no progress",
+    cluster: aCluster({}, { ...established, stopped: "2026-01-01T00:00:00Z" }),
+    pods: [aPod(0, { report: waiting("CompleteOutage", "text", 300_000) }), aPod(1), aPod(2)],
+    conditions: { Ready: "False CompleteOutage", Reconciling: "False CompleteOutage" },
   },
   {
     name: "a member that cannot return after a stop",
