@@ -9,6 +9,7 @@ import {
   backupCatalogFolder,
   backupFolderOfCatalogKey,
   contiguousBytes,
+  manifestObjectKey,
   parseBackupCatalogEntry,
 } from "../api/backup/log-archive.ts";
 import { GtidSet } from "../mysql/replication/gtid.ts";
@@ -86,7 +87,7 @@ export async function hasManifest(
   folder: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const key = `${folder}/manifest.json`;
+  const key = manifestObjectKey(folder);
   return (await listObjectKeys(store, key, signal)).includes(key);
 }
 

@@ -9,6 +9,7 @@ import {
   backupCatalogFolder,
   backupCatalogKey,
   binlogArchiveFolder,
+  manifestObjectKey,
   parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../api/backup/log-archive.ts";
@@ -16,12 +17,7 @@ import { hasManifest } from "../archive/check.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
-import {
-  decodeManifest,
-  findManifestEncryptionKey,
-  type Manifest,
-  manifestObjectKey,
-} from "./manifest.ts";
+import { decodeManifest, findManifestEncryptionKey, type Manifest } from "./manifest.ts";
 
 export type BackupCatalogLocation = {
   readonly store: ObjectStore;

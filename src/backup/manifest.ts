@@ -98,8 +98,6 @@ const encryptedManifestSchema = z.object({
   sealed: z.string(),
 });
 
-export const manifestObjectKey = (folder: string): string => `${folder}/manifest.json`;
-
 /**
  * A chunk's object key, relative to the backup's folder. This name is also an input when the chunk
  * is encrypted, so the format must not change.

@@ -16,7 +16,7 @@ import {
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
 } from "../api/agent/pod-paths.ts";
-import { isClusterFolder } from "../api/backup/log-archive.ts";
+import { isClusterFolder, manifestObjectKey } from "../api/backup/log-archive.ts";
 import type { PreviousDataPolicy } from "../api/backup/restore.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
@@ -31,7 +31,6 @@ import {
   deriveBackupTimeWarning,
   findManifestEncryptionKey,
   type Manifest,
-  manifestObjectKey,
 } from "./manifest.ts";
 import { type BackupLocation, downloadDataDirectory, readFreeBytes } from "./pack.ts";
 import { chooseBackup } from "./point-in-time/choose-backup.ts";

@@ -75,6 +75,8 @@ export const binlogArchiveFolder = (root: string, epoch: string): string => `${r
 
 export const archiveClosedKey = (root: string): string => `${root}/archive-closed`;
 
+export const manifestObjectKey = (folder: string): string => `${folder}/manifest.json`;
+
 export const backupCatalogFolder = (root: string): string => `${root}/catalog`;
 
 /**

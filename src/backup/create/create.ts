@@ -6,6 +6,7 @@
 // nothing that looks like a backup. An attempt that dies after writing it leaves a complete backup,
 // which the next attempt finds and reports.
 
+import { manifestObjectKey } from "../../api/backup/log-archive.ts";
 import { type BackupResult } from "../../api/backup/backup.ts";
 import { formatTime } from "../../base/clock.ts";
 import {
@@ -17,7 +18,7 @@ import {
 } from "../../objectstore/object-store.ts";
 import { addBackupToCatalog } from "../catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
-import { decodeManifest, encodeManifest, type Manifest, manifestObjectKey } from "../manifest.ts";
+import { decodeManifest, encodeManifest, type Manifest } from "../manifest.ts";
 import { uploadDataDirectory } from "../pack.ts";
 import {
   describeChunkUploadProblem,

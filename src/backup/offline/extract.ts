@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDumpPath } from "../../api/backup/backup.ts";
-import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
+import { manifestObjectKey, storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { type Clock, formatExactTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
@@ -20,12 +20,7 @@ import { readItems } from "../../mysql/dump/source/decode.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { downloadParts, unpackDump } from "../dump-object.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
-import {
-  backupRecoveryPointTime,
-  deriveBackupTimeWarning,
-  type Manifest,
-  manifestObjectKey,
-} from "../manifest.ts";
+import { backupRecoveryPointTime, deriveBackupTimeWarning, type Manifest } from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
 import { parseRecoveryTargetText } from "../point-in-time/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";

@@ -4,6 +4,7 @@
 import { ENCRYPTED_DUMP_SUFFIX, isDumpPath } from "../../api/backup/backup.ts";
 import {
   backupCatalogKey,
+  manifestObjectKey,
   parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../../api/backup/log-archive.ts";
@@ -21,7 +22,7 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { deriveRecoveryWindow } from "../../archive/recovery-window.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
-import { chunkName, computeChunkLayout, type Manifest, manifestObjectKey } from "../manifest.ts";
+import { chunkName, computeChunkLayout, type Manifest } from "../manifest.ts";
 import {
   clusterFolderWithoutUid,
   markArchiveIfClusterRecreated,

@@ -3,6 +3,7 @@
 import {
   type BackupCatalogEntry,
   backupCatalogKey,
+  manifestObjectKey,
   parseBackupCatalogEntry,
 } from "../../api/backup/log-archive.ts";
 import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-index.ts";
@@ -12,12 +13,7 @@ import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts
 import { getObjectText } from "../../objectstore/records.ts";
 import type { EncryptionKey } from "../../objectstore/seal.ts";
 import { describeChunkUploadProblem } from "../create/read-back.ts";
-import {
-  decodeManifest,
-  findManifestEncryptionKey,
-  type Manifest,
-  manifestObjectKey,
-} from "../manifest.ts";
+import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
 import { describeWhyServerCannotOpenBackup, type RestoreTargetServer } from "../preflight.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
 import { checkRecoveryTarget, type RecoveryTargetOptions } from "./open-recovery.ts";

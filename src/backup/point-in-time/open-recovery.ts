@@ -1,6 +1,6 @@
 // Opens a backup and its archive for a point-in-time recovery. It needs no server.
 
-import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
+import { manifestObjectKey, storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import {
@@ -14,7 +14,6 @@ import {
   deriveBackupTimeWarning,
   findManifestEncryptionKey,
   type Manifest,
-  manifestObjectKey,
 } from "../manifest.ts";
 import { openBackupStore, readEncryptionKeysFromSecret, type StorageOptions } from "../storage.ts";
 import { parseRecoveryTargetText } from "./target.ts";

@@ -4,8 +4,8 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
-import { backupCatalogKey } from "../../../src/api/backup/log-archive.ts";
-import { encodeManifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
+import { backupCatalogKey, manifestObjectKey } from "../../../src/api/backup/log-archive.ts";
+import { encodeManifest } from "../../../src/backup/manifest.ts";
 import { parseCredentials } from "../../../src/backup/offline/access.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";

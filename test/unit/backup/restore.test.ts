@@ -3,7 +3,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import fs from "node:fs/promises";
 import t, { type Test } from "tap";
-import { encodeManifest, type Manifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
+import { manifestObjectKey } from "../../../src/api/backup/log-archive.ts";
+import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { describeWhyServerCannotOpenBackup } from "../../../src/backup/preflight.ts";
 import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.ts";
