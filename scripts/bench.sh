@@ -38,7 +38,7 @@
 #   outage [--runs 10]     recovery time after SIGKILL of every mysqld, compared with manual recovery
 #   cluster [--runs 3]     time from kubectl apply to Ready, compared with manual setup
 #   rolling [--runs 10]    write outage during each kind of rolling restart
-#   pools [--runs 20] [--restarts 3] [--before VERSION|COMMIT] [--only REGEXP]
+#   pools [--runs 20] [--restarts 3] [--rate 200] [--before VERSION|COMMIT] [--only REGEXP]
 #                          errors that connection pools see in switchovers and rolling restarts,
 #                          compared with that operator; 15 minutes for each operator. The target
 #                          is a tenth of the errors of e22bd807

@@ -21,12 +21,13 @@ import { median, table } from "./report.ts";
 import { MEMBERS, readFlags, readRuns, remove, runWithExitCode } from "./stage.ts";
 import { dayAndMachine } from "./usage.ts";
 
-const RATE = 200;
 const STEP_TIMEOUT_MS = 600_000;
 /** The target: at most this share of the errors before. */
 const MAX_ERROR_RATIO = 0.1;
 
-const flags = readFlags("restarts", "before", "only", "go", "hikari");
+const flags = readFlags("restarts", "before", "only", "rate", "go", "hikari");
+/** The machine must have capacity to spare: otherwise requests queue, and no member can catch up. */
+const RATE = Number(flags["rate"] ?? 200);
 const java = ["java", "-cp", `${flags["hikari"]}:${flags["hikari"]}/*`, "Application"];
 type NamedPool = PoolOptions & { readonly name: string };
 /** Each inner list runs at once. Two cores cannot carry more than one writer. */

@@ -22,6 +22,8 @@ const flags = readFlags("seconds");
 const SECONDS = Number(flags["seconds"] ?? 30);
 /** The load must outlast the rolling restart up to its switchover. */
 const RESTART_LOAD_SECONDS = 600;
+/** An agent notices spec.paused within 30 s, and then polls ten times as often for a minute. */
+const WARM_UP_SECONDS = 90;
 const AFTER_SWITCHOVER_SECONDS = 10;
 const MIN_SHARE_AFTER_SWITCHOVER = 0.8;
 const MAX_OVERHEAD = 0.03;
@@ -68,6 +70,7 @@ await runWithExitCode(async () => {
     const before = await measureSteady();
     const afterSwitchover = await measureRestart(hasArchive ? null : archive);
     await patchSpec(database, { paused: hasArchive });
+    await load(WARM_UP_SECONDS);
     const after = await measureSteady();
     active.push(hasArchive ? before : after);
     paused.push(hasArchive ? after : before);
