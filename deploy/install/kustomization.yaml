@@ -12,11 +12,11 @@ images:
   # The operator.
   - name: mysql-operator-minimal
     newName: mysql-operator-minimal
-    newTag: 0.4.0
+    newTag: 0.5.0
   # The agents and Jobs.
   - name: mysql-operator
     newName: mysql-operator
-    newTag: 0.4.0
+    newTag: 0.5.0
 patches:
   - target: { name: mysqlbackups.mysql.oracle.com|mysql-operator-guard }
     patch: |
