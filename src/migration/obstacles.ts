@@ -4,7 +4,12 @@
 import type { CopyMethod } from "../api/backup/initial-copy.ts";
 import { MAX_SOURCE_PASSWORD_BYTES, type ReplicaSpec } from "../api/cluster/replica-fields.ts";
 import { isApplicationAccount, SYSTEM_SCHEMAS } from "../api/cluster/source-scope.ts";
-import { parseVersion, seriesOf, SUPPORTED_MYSQL_SERIES } from "../api/cluster/version.ts";
+import {
+  compareVersions,
+  parseVersion,
+  seriesOf,
+  SUPPORTED_MYSQL_SERIES,
+} from "../api/cluster/version.ts";
 import { MAX_MEMBERS } from "../api/names.ts";
 import { quoteAccount } from "../mysql/accounts/accounts.ts";
 import { classifyDonor } from "./donor-obstacles.ts";
@@ -127,19 +132,27 @@ function classifyVersion({ donor, source, target }: SourceFacts): MessagesByKind
     if (/mariadb/i.test(server.variables.version ?? "")) {
       return ["MySQL cannot follow MariaDB. Load a dump with kubectl mysql import instead."];
     }
-    if (!supported.includes(series)) {
-      return [
-        `The source runs MySQL ${text}. Upgrade it to one of ${
-          supported.join(", ")
-        }, after its replicas.`,
-      ];
-    }
+    if (!supported.includes(series)) return [describeUnsupportedSource(text)];
     const ahead = supported.indexOf(ours) - supported.indexOf(series);
     return when(
       ahead < 0 || ahead > 1,
       `MySQL ${ours} cannot follow MySQL ${text}. Set spec.version to "${series}".`,
     );
   });
+}
+
+/** MySQL cannot be downgraded to an older series, and an upgrade cannot skip an LTS series. */
+function describeUnsupportedSource(text: string): string {
+  const version = parseVersion(text);
+  const next = SUPPORTED_MYSQL_SERIES.find((series) => {
+    const candidate = parseVersion(series);
+    return !version || !candidate || compareVersions(candidate, version) > 0;
+  });
+  return next === undefined
+    ? `The source runs MySQL ${text}, which is too new for a Cluster to follow. Load a dump with ` +
+      "kubectl mysql import instead."
+    : `The source runs MySQL ${text}. Upgrade it to ${next}, after its replicas, or load a dump ` +
+      "with kubectl mysql import.";
 }
 
 function missingPrivileges({ grants }: ServerFacts, needed: readonly string[]): string[] {

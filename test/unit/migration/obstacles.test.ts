@@ -55,7 +55,14 @@ const cluster = (more: Partial<ServerFacts>) => ({
 /** The text that the only obstacle contains, and the source that has it. */
 const OBSTACLES: Record<string, SourceFacts> = {
   "cannot follow MariaDB": facts(set({ version: "11.4.2-MariaDB" })),
-  "MySQL 5.7.44. Upgrade": facts(set({ version: "5.7.44" })),
+  "MySQL 5.7.44. Upgrade it to 8.0,": facts(set({ version: "5.7.44" })),
+  "MySQL 8.3.0. Upgrade it to 8.4,": facts(set({ version: "8.3.0" })),
+  "MySQL 9.5.0. Upgrade it to 9.7, after its replicas, or load a dump with kubectl mysql import":
+    facts(set({ version: "9.5.0" })),
+  "MySQL 9.10.0, which is too new": facts(set({ version: "9.10.0" })),
+  "26.7.0, which is too new for a Cluster to follow. Load a dump with kubectl mysql import": facts(
+    set({ version: "26.7.0" }),
+  ),
   'spec.version to "8.0"': facts(set({ version: "8.0.40" }), runs("9.7.4")),
   'spec.version to "9.7"': facts(set({ version: "9.7.4" })),
   "9.7.4 cannot clone MySQL 8.4.2": facts({}, { ...CLONE, ...runs("9.7.4") }),
