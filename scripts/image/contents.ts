@@ -44,6 +44,9 @@ export const MINIMAL_PURPOSES: Purposes = [
   ...IN_BOTH_IMAGES,
 ];
 
+/** What Docker adds to every container: empty files, and the link etc/mtab. */
+const ADDED_BY_DOCKER = /^(\.dockerenv|dev\/console|etc\/(hostname|hosts|mtab|resolv\.conf))$/;
+
 export type Contents = {
   readonly parts: readonly {
     readonly what: string;
@@ -70,10 +73,16 @@ export function filesOf(listing: string): ImageFile[] {
   });
 }
 
+/** Only a container has `.dockerenv`. A file that has content always comes from the image. */
+function withoutDockerFiles(files: readonly ImageFile[]): readonly ImageFile[] {
+  if (!files.some(({ name }) => name === ".dockerenv")) return files;
+  return files.filter(({ name, size }) => size > 0 || !ADDED_BY_DOCKER.test(name));
+}
+
 export function contentsOf(listing: string, purposes: Purposes = PURPOSES): Contents {
   const useless: string[] = [];
   const sums = new Map<string, { files: number; bytes: number }>();
-  for (const { name, size } of filesOf(listing)) {
+  for (const { name, size } of withoutDockerFiles(filesOf(listing))) {
     const purpose = purposes.find(({ files }) => files.test(name));
     if (purpose === undefined) {
       useless.push(name);

@@ -34,6 +34,18 @@ t.test("contentsOf() finds what serves nothing", async (t) => {
   t.match(contentsText(found), /no known purpose: bin\/sh/);
 });
 
+t.test("contentsOf() ignores what Docker adds to a container, but not in an image", async (t) => {
+  const file = (name: string, size = 0) => `-rwxr-xr-x 0/0 ${size} 2026-12-23 19:06 ${name}\n`;
+  const mountPoints = ["dev/console", "etc/hostname", "etc/hosts", "etc/resolv.conf"];
+  const image = LISTING + mountPoints.map((name) => file(name)).join("") +
+    "lrwxrwxrwx 0/0 0 2026-12-23 19:06 etc/mtab -> /proc/mounts\n";
+  const container = file(".dockerenv") + image;
+  t.strictSame(contentsOf(container), contentsOf(LISTING));
+  t.strictSame(contentsOf(image).useless, [...mountPoints, "etc/mtab"]);
+  const others = container.replace(file("etc/hosts"), file("etc/hosts", 9)) + file("etc/shadow");
+  t.strictSame(contentsOf(others).useless, ["etc/hosts", "etc/shadow"]);
+});
+
 t.test("billOf() is SPDX, and the same for the same parts", async (t) => {
   const image = { name: "mysql-operator", version: "1.2.3", license: "Apache-2.0" };
   const parts = [
