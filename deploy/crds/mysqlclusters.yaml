@@ -837,6 +837,9 @@ spec:
                         description: "The Pods to count. Default: the members of this Cluster."
                         x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
+                preferSameArchitecture:
+                  type: boolean
+                  description: "Whether members prefer, and physical backups require, nodes with the members' processor architecture. MySQL cannot clone between architectures. Default: true."
                 priorityClassName:
                   type: string
                   description: "PriorityClass of the Pods. Default: none."

@@ -92,11 +92,13 @@ export function affinityForVolumeProvisioning({ metadata, spec }: PodTemplateSpe
 
 /**
  * Returns the affinity for a Pod that clones a running member. MySQL refuses to clone between
- * processor architectures, so the Pod requires the one that the members prefer.
+ * processor architectures, so the Pod requires the one that the members prefer, if they do.
  */
-export function affinityForCloning({ spec }: PodTemplateSpec): Affinity {
+export function affinityForCloning({ metadata, spec }: PodTemplateSpec): Affinity {
   const { nodeAffinity, podAffinity } = spec.affinity ?? {};
-  const term = termsOf(podAffinity).findLast((one) => one.topologyKey === "kubernetes.io/arch");
+  const term = termsOf(podAffinity).findLast(({ labelSelector, topologyKey }) =>
+    topologyKey === "kubernetes.io/arch" && maySelect(labelSelector, metadata?.labels ?? {})
+  );
   return {
     ...(nodeAffinity && { nodeAffinity }),
     ...(term && { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } }),

@@ -149,6 +149,10 @@ const fields = {
   mysqld: mysqldVariablesSchema.optional(),
   podMetadata: pod.podMetadataSchema.optional(),
   topologySpreadConstraints: pod.topologySpreadSchema.optional(),
+  preferSameArchitecture: z.boolean().describe(
+    "Whether members prefer, and physical backups require, nodes with the members' processor " +
+      "architecture. MySQL cannot clone between architectures. Default: true.",
+  ).optional(),
   priorityClassName: z.string().min(1).max(253).describe(
     "PriorityClass of the Pods. Default: none.",
   ).optional(),

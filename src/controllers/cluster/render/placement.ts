@@ -36,7 +36,7 @@ export function renderPlacement({ cluster, spec }: RenderContext): Partial<PodSp
     ],
   };
   const placement: Partial<PodSpec> = {
-    affinity: { ...affinity, podAffinity },
+    affinity: spec.preferSameArchitecture === false ? affinity : { ...affinity, podAffinity },
     nodeSelector: { "kubernetes.io/os": "linux", ...spec.nodeSelector },
   };
   if (spec.tolerations !== undefined) {

@@ -21,6 +21,7 @@ export const SPEC_FIELDS_AFFECTING_PODS = [
   "mysqld",
   "nodeSelector",
   "podMetadata",
+  "preferSameArchitecture",
   "priorityClassName",
   "repository",
   "resources",
@@ -56,6 +57,8 @@ export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec
   hashed["metrics"] = spec.metrics?.exporterImage;
   hashed["exporterResources"] = spec.metrics?.resources;
   hashed["terminationGracePeriodSeconds"] ??= SHORT_GRACE_PERIOD_SECONDS;
+  // `true` is the default, and gives the same Pod as an absent field.
+  if (spec.preferSameArchitecture === true) delete hashed["preferSameArchitecture"];
   // Treat an empty object, such as `mysqld: {}`, like an absent field, so that both give the same
   // hash.
   for (const field of MAY_BE_EMPTY) {

@@ -77,6 +77,7 @@ export const fullSpec = {
     labelSelector: { matchLabels: { app: "x" } },
     minDomains: 2,
   }],
+  preferSameArchitecture: false,
   priorityClassName: "database",
   generateCertificates: false,
   sidecars: [{

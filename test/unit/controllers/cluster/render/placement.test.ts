@@ -39,3 +39,21 @@ t.test("members prefer one architecture beside the spec's affinity, and a clone 
     podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameArchitecture] },
   });
 });
+
+t.test("preferSameArchitecture: false removes the rule from members and clones", async (t) => {
+  t.strictSame(templateFor({ preferSameArchitecture: true }), templateFor({}));
+  const template = templateFor({ preferSameArchitecture: false });
+  const { podAntiAffinity } = templateFor({}).spec.affinity ?? {};
+  t.strictSame(template.spec.affinity, { podAntiAffinity }, "members still prefer different nodes");
+  t.strictSame(affinityForCloning(template), {});
+
+  const likeShop = { ...sameArchitecture, labelSelector: { matchLabels: { app: "shop" } } };
+  const affinity = { podAffinity: { [PREFERRED]: [{ weight: 5, podAffinityTerm: likeShop }] } };
+  const own = templateFor({ preferSameArchitecture: false, affinity });
+  t.strictSame(own.spec.affinity, affinity);
+  t.strictSame(
+    affinityForCloning(own),
+    {},
+    "a preference for other Pods is not made a requirement",
+  );
+});

@@ -26,3 +26,8 @@ t.test("podSpecHash() returns the same hash in every release", async (t) => {
     podSpecHash(parsed({})),
   );
 });
+
+t.test("preferSameArchitecture changes the hash only if it is false", async (t) => {
+  t.equal(podSpecHash(parsed({ preferSameArchitecture: true })), podSpecHash(parsed({})));
+  t.not(podSpecHash(parsed({ preferSameArchitecture: false })), podSpecHash(parsed({})));
+});
