@@ -66,7 +66,7 @@ try {
   });
   cleanups.push(s3.destroy, proxy.close);
   // The buffer pools that each version's Job has for a member with 2 GiB.
-  const versions = [[await releasedPrograms(`${folder}/source`, "cfb2c0a"), "128M"], [
+  const versions = [[await releasedPrograms(`${folder}/source`, "0.3.0"), "128M"], [
     CURRENT,
     "896M",
   ]] as const;

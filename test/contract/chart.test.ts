@@ -2,16 +2,16 @@
 
 import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import t from "tap";
+import t, { type Test } from "tap";
 import { parse, parseAllDocuments } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
 import packageJson from "../../package.json" with { type: "json" };
 import {
   CHART,
+  earlierRelease,
   helm,
   kubectl,
   makeRelease,
-  previousRelease,
   REGISTRY,
   RELEASED_IMAGE,
   RELEASED_MINIMAL_IMAGE,
@@ -251,12 +251,30 @@ t.test("the release installs with Helm, again with other values, and with kubect
   );
 });
 
-t.test("Helm upgrades release 0.3.0, and rolls back", async (t) => {
+async function startHelmCluster(t: Test) {
   const { kubeconfig } = await startApiServer(t, { controllers: false });
   const run = (program: string, ...args: string[]) =>
     text(program, "--kubeconfig", kubeconfig, "-n", "mysql-operator", ...args);
   const images = () => imagesOf(objectsOf(run(kubectl, "get", "deploy/mysql-operator", "-oyaml")));
-  const previous = join(previousRelease(t), "deploy");
+  return { images, run };
+}
+
+t.test("Helm upgrades release 0.4.0 to both new images, and rolls back", async (t) => {
+  const { images, run } = await startHelmCluster(t);
+  const previous = join(earlierRelease(t, "0.4.0"), "deploy");
+  run(helm, "install", "ours", previous, "--create-namespace", "--set", `registry=${REGISTRY}`);
+  run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values");
+  t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
+  run(helm, "rollback", "ours", "1");
+  t.strictSame(images(), [
+    `${REGISTRY}/mysql-operator-minimal:0.4.0`,
+    `${REGISTRY}/mysql-operator:0.4.0`,
+  ]);
+});
+
+t.test("Helm upgrades release 0.3.0, and rolls back", async (t) => {
+  const { images, run } = await startHelmCluster(t);
+  const previous = join(earlierRelease(t, "0.3.0"), "deploy");
   run(helm, "install", "ours", previous, "--create-namespace", "--set", "image=own:1");
   run(helm, "upgrade", "ours", "deploy", "--reuse-values", "--set", "image=own:2");
   t.strictSame(images(), ["own:2", "own:2"]);

@@ -1,16 +1,14 @@
 // Logical Backups and exports on a real group: what they keep, and what a load does to live tables.
 
-import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
+import { unpackReleasedSource } from "../releases.ts";
 import { safety } from "../safety.ts";
 import { openDumpStage } from "./dump-stage.ts";
 
 t.setTimeout(900_000);
 const LIMIT = { timeout: 200_000 };
-const ROOT = resolve(import.meta.dirname, "../..");
 const { backUp, exportText, folder, importText, job, mysql, primary, restore, stage } =
   await openDumpStage(t, 13_970, 2);
 const create = (sql: string) =>
@@ -254,22 +252,19 @@ t.test(safety("the dumps of earlier releases restore"), LIMIT, async (t) => {
   const look = () => mysql(`${CHECKSUMS}; ${WHAT_IS_THERE}; USE old; ${SCHEMA}`);
   const before = await look();
   await importText("DO 1;"); // waits for the secondary, which version 0.2.0 does not do
-  for (const commit of ["696730c", "cfb2c0a"]) {
-    const code = `${folder}/${commit}`;
-    mkdirSync(code);
-    execFileSync("sh", ["-c", 'git archive "$0" src package.json | tar -xC "$1"', commit, code], {
-      cwd: ROOT,
-      timeout: 60_000,
-    });
-    symlinkSync(`${ROOT}/node_modules`, `${code}/node_modules`);
-    const { dumpDatabases } = await import(`${code}/src/backup/dump.ts`);
-    const { sha256 } = await dumpDatabases(
+  for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+    const code = `${folder}/${release}`;
+    unpackReleasedSource(release, code);
+    const { dumpDatabases, storeDump } = await import(`${code}/src/backup/dump.ts`);
+    const usesMysqldump = release !== "0.4.0";
+    const { sha256 } = await (usesMysqldump ? dumpDatabases : storeDump)(
       { ...job, databases: ["shop", "gröbe-Näme", "old"] },
       AbortSignal.timeout(60_000),
     );
     await mysql(`DROP DATABASE \`gröbe-Näme\`; DELETE FROM shop.people; USE old; ${MIGRATION}`);
-    t.match(String(await restore({ sha256 })), /Warning: an earlier release/);
-    t.equal(await look(), before, commit);
+    const message = String(await restore({ sha256 }));
+    t.equal(message.includes("Warning: an earlier release"), usesMysqldump, message);
+    t.equal(await look(), before, release);
     t.equal(await mysql("USE old; BEGIN; INSERT t VALUES (1); SELECT * FROM t"), "6");
   }
 });

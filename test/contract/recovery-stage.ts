@@ -1,9 +1,7 @@
 // Archives, backs up and restores on real servers, with this checkout's programs or those of a release.
 
-import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
-import { resolve } from "node:path";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { ArchiveChecker } from "../../src/agent/tasks/archive/archive-checker.ts";
 import { BinlogArchiver as LogArchive } from "../../src/agent/tasks/archive/archive.ts";
@@ -17,6 +15,7 @@ import { REPLAY_MYSQLD_OPTIONS } from "../../src/controllers/jobs/restore-job.ts
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import type { EncryptionKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
+import { unpackReleasedSource } from "../releases.ts";
 import { login, openTestSession } from "./mysql-session.ts";
 import { ARCHIVE_SETTINGS, pollTask } from "../unit/agent/poll-task.ts";
 
@@ -34,25 +33,22 @@ export const SCRATCH = {
 /** The keys must match the names that the released source exports. */
 export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs, removeBackup };
 const RELEASED_FILES = {
-  "696730c": ["agent/act/archive", "backup/create", "backup/replay"],
-  "cfb2c0a": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
+  "0.2.0": ["agent/act/archive", "backup/create", "backup/replay"],
+  "0.3.0": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
+  "0.4.0": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
 };
 
 /** The same programs, unpacked from this checkout's history. */
 export async function releasedPrograms(
   folder: string,
-  commit: keyof typeof RELEASED_FILES = "696730c",
+  release: keyof typeof RELEASED_FILES = "0.2.0",
 ): Promise<typeof CURRENT> {
-  const project = resolve(import.meta.dirname, "../..");
-  const git = ["-c", `safe.directory=${project}`, "archive", commit, "src", "package.json"];
-  const input = execFileSync("git", git, { cwd: project, maxBuffer: 2 ** 26 });
-  mkdirSync(folder, { recursive: true });
-  execFileSync("tar", ["-x", "-C", folder], { input });
-  symlinkSync(`${project}/node_modules`, `${folder}/node_modules`);
-  const files = [...RELEASED_FILES[commit], "backup/restore", "backup/remove"];
+  unpackReleasedSource(release, folder);
+  const files = [...RELEASED_FILES[release], "backup/restore", "backup/remove"];
   const modules = await Promise.all(files.map((file) => import(`${folder}/src/${file}.ts`)));
   const programs = Object.assign({}, ...modules);
-  if (commit === "696730c") return programs;
+  if (release === "0.2.0") return programs;
+  if (release === "0.4.0") return { ...programs, LogArchive: programs.BinlogArchiver };
   class LogArchive extends programs.BinlogArchiver {
     #running: Promise<unknown> | undefined;
     look(archiveRole: string, cluster: object) {
@@ -64,7 +60,7 @@ export async function releasedPrograms(
   return { ...programs, LogArchive };
 }
 
-/** Polls an archiver as the primary's agent does. The released one has `look` for that. */
+/** Polls an archiver as the primary's agent does. Up to release 0.3.0, it has `look` for that. */
 export function pollArchiver(archiver: LogArchive, history: object): void {
   const released = archiver as unknown as { look?: (role: string, history: object) => void };
   if (released.look !== undefined) released.look("primary", history);

@@ -7,6 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { kubernetesBinaries } from "../../fixtures/apiserver/binaries.ts";
 import packageJson from "../../package.json" with { type: "json" };
+import { type Release, unpackRelease } from "../releases.ts";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 export const REGISTRY = "registry.example:5000/team";
@@ -32,11 +33,10 @@ export function temporaryFolder(t: Scope): string {
   return folder;
 }
 
-/** Returns a folder that holds `deploy` as release 0.3.0 shipped it. */
-export function previousRelease(t: Scope): string {
+/** Returns a folder that holds `deploy` as an earlier release shipped it. */
+export function earlierRelease(t: Scope, release: Release): string {
   const folder = temporaryFolder(t);
-  text("git", "archive", "-o", join(folder, "deploy.tar"), "cfb2c0a", "deploy");
-  text("tar", "-xf", join(folder, "deploy.tar"), "-C", folder);
+  unpackRelease(release, folder, ["deploy"]);
   return folder;
 }
 

@@ -40,18 +40,13 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   const first = stage.server(4101);
   const folder = t.testdir({});
   const current = new Recovery(`${folder}/current`, 13_770);
-  const released = new Recovery(
-    `${folder}/old`,
-    13_770,
-    await releasedPrograms(`${folder}/source`),
-  );
-  const previous = new Recovery(
-    `${folder}/previous`,
-    13_770,
-    await releasedPrograms(`${folder}/0.3.0`, "cfb2c0a"),
-  );
+  const released = new Map<string, Recovery>();
+  for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+    const programs = await releasedPrograms(`${folder}/source-${release}`, release);
+    released.set(release, new Recovery(`${folder}/${release}`, 13_770, programs));
+  }
   const archive = (server: Mysqld) =>
-    Promise.all([current, released, previous].map((r) => r.archive(server)));
+    Promise.all([current, ...released.values()].map((r) => r.archive(server)));
   await first.query("CREATE DATABASE shop");
   await first.query("CREATE TABLE shop.t (id INT PRIMARY KEY)");
   await first.query("CREATE TABLE shop.many (id INT AUTO_INCREMENT PRIMARY KEY)");
@@ -68,8 +63,9 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   const alone = await prepareRecovery({ ...current.place, path: backup, until: "" }, signal);
   t.ok(alone.time >= Date.parse(early.after), "the backup's own time is after the last write");
   t.ok(alone.time < Date.parse(alone.backup.copiedAt), "and before the end of its copy");
-  const oldBackup = await released.backUp(first);
-  t.equal(await previous.backUp(first), oldBackup);
+  for (const [release, recovery] of released) {
+    t.equal(await recovery.backUp(first), backup, release);
+  }
 
   await first.query("CALL shop.fill()");
   const two = await write(first, "INSERT INTO shop.t VALUES (2)");
@@ -124,7 +120,9 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   };
   const last = { ...later, ids: "", many: MANY + 300 };
   const tagGtid = `${mistake.gtid.split(":")[0]}:batch:101`;
-  const oldArchive = new Recovery(`${folder}/old`, 13_770);
+  // Today's programs, on the storage that a release wrote.
+  const storageOf = (release: string) => new Recovery(`${folder}/${release}`, 13_770);
+  const [of020, of030] = [storageOf("0.2.0"), storageOf("0.3.0")];
   const moments: [string, Recovery, string, object][] = [
     ["to just before an accidental DELETE, by its GTID", current, mistake.gtid, {
       ...later,
@@ -134,24 +132,18 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
     ["to just before the first row after the backup", current, two.gtid, { ...before, ids: "1" }],
     ["to just before a tagged GTID", current, tagGtid, { ...last, many: MANY + 100 }],
     ["to the end of an archive that ends with tagged GTIDs", current, end.after, last],
-    ["to a time, in an archive written by 0.2.0", oldArchive, two.after, { ...before, ids: "1,2" }],
-    ["to the end of an archive written by 0.2.0", oldArchive, "latest", last],
-    [
-      "to the end of an archive written by 0.3.0",
-      new Recovery(`${folder}/previous`, 13_770),
-      "latest",
-      last,
-    ],
+    ["to a time, in an archive written by 0.2.0", of020, two.after, { ...before, ids: "1,2" }],
+    ["to the end of an archive written by 0.2.0", of020, "latest", last],
+    ["to the end of an archive written by 0.3.0", of030, "latest", last],
+    ["to the end of an archive written by 0.4.0", storageOf("0.4.0"), "latest", last],
   ];
   for (const [name, recovery, until, expected] of moments) {
     await t.test(safety(name), async (t) => {
-      const { replay, server } = await recovery.unpack(
-        t,
-        recovery === current ? backup : oldBackup,
-      );
+      const { replay, server } = await recovery.unpack(t, backup);
       const { point, record } = await replay(until);
       t.strictSame(await contentOf(server), expected);
-      t.equal(point.warning === undefined, recovery === current, "only an old backup is doubted");
+      const isUnchecked = recovery === of020 || recovery === of030;
+      t.equal(point.warning !== undefined, isUnchecked, "only a backup before 0.4.0 is doubted");
       const set = await executed(server);
       t.equal(record.gtidExecuted, set, "the agent gets the server's set");
       t.equal(point.gtidExecuted, set, "and so does the status");

@@ -1,7 +1,7 @@
 // Another version of the operator in the local cluster, applied as people apply it, and what would show that a
 // change of versions restarted something.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
@@ -29,9 +29,14 @@ export async function releasedVersion(release: string): Promise<Version> {
   const { status, stdout, stderr } = await run([script, release], { limitMs: 600_000 });
   if (status !== 0) throw new Error(`there is no released version to upgrade from: ${stderr}`);
   const folder = stdout.trim();
-  await cluster(["load", join(folder, "operator.tar")], { limitMs: 180_000 });
+  const load = async (archive: string, nameFile: string): Promise<string> => {
+    await cluster(["load", join(folder, archive)], { limitMs: 180_000 });
+    return readFileSync(join(folder, nameFile), "utf8").trim();
+  };
   const overlay = join(folder, "source/fixtures/kubernetes/overlay");
-  return { overlay, image: readFileSync(join(folder, "image"), "utf8").trim() };
+  const image = await load("operator.tar", "image");
+  if (!existsSync(join(folder, "minimal.tar"))) return { overlay, image };
+  return { overlay, image, operatorImage: await load("minimal.tar", "minimal-image") };
 }
 
 /** Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it runs. */

@@ -1,4 +1,4 @@
-// The kustomize entry points on a real API server: those of release 0.3.0 upgrade in place, and
+// The kustomize entry points on a real API server: those of earlier releases upgrade in place, and
 // applying the wrong one never yields a second active operator.
 
 import { spawnSync } from "node:child_process";
@@ -6,7 +6,8 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { parseAllDocuments } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
-import { installVariant, kubectl, previousRelease, ROOT, text } from "../contract/release.ts";
+import packageJson from "../../package.json" with { type: "json" };
+import { earlierRelease, installVariant, kubectl, ROOT, text } from "../contract/release.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { spawnOperator } from "./operator-process.ts";
 
@@ -14,7 +15,7 @@ t.setTimeout(600_000);
 const LIMIT_MS = 90_000;
 const NAMESPACE = "mysql-cluster-operator";
 
-const released = previousRelease(t);
+const released = earlierRelease(t, "0.3.0");
 
 async function startCluster(t: Test) {
   const server = await startApiServer(t, { controllers: false });
@@ -49,6 +50,24 @@ t.test("pruning after an upgrade removes only the renamed ClusterRole and bindin
     const before = namesIn(join(released, folder));
     t.strictSame(before.filter((name) => !kept.includes(name)), pruned, folder);
   }
+});
+
+t.test("deploy/install upgrades an installation of release 0.4.0 in place", async (t) => {
+  const previous = join(earlierRelease(t, "0.4.0"), "deploy/install");
+  const kept = namesIn("deploy/install");
+  t.strictSame(
+    namesIn(previous).filter((name) => !kept.includes(name)),
+    [],
+    "nothing is left over",
+  );
+  const { run, may } = await startCluster(t);
+  const deployments = (path: string) => run("get", "deployments", "-A", "-o", `jsonpath={${path}}`);
+  run("apply", "-k", previous);
+  const before = deployments("..metadata.uid");
+  run("apply", "-k", "deploy/install");
+  t.equal(deployments("..metadata.uid"), before);
+  t.equal(deployments("..containers[0].image"), `mysql-operator-minimal:${packageJson.version}`);
+  t.ok(may(NAMESPACE, "patch", "mysqlclusters", "-A"));
 });
 
 t.test("an installation of release 0.3.0", async (t) => {

@@ -3,14 +3,28 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import t from "tap";
 import { parse } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
-import { kubectl, makeRelease, RELEASE_URL, ROOT as PROJECT, text } from "../contract/release.ts";
+import {
+  kubectl,
+  makeRelease,
+  RELEASE_URL,
+  ROOT as PROJECT,
+  temporaryFolder,
+  text,
+} from "../contract/release.ts";
 import { spawnOperator } from "./operator-process.ts";
 import { World } from "./operator-world.ts";
 
@@ -22,8 +36,12 @@ const RELEASES = ["node22", "node24"].map((name) =>
 
 t.test("the package", async (t) => {
   const world = await World.start(t);
+  // Another user may own the checkout. A local clone reads this exception only from a file.
+  const gitConfig = join(temporaryFolder(t), "gitconfig");
+  writeFileSync(gitConfig, "[safe]\n\tdirectory = *\n");
+  const env = { ...process.env, GIT_CONFIG_GLOBAL: gitConfig };
   const npm = (folder: string, ...args: string[]) =>
-    execFileSync("npm", args, { cwd: folder, encoding: "utf8", stdio: "pipe" });
+    execFileSync("npm", args, { cwd: folder, encoding: "utf8", env, stdio: "pipe" });
   const archive = join(release, `mysql-operator-${packageJson.version}.tgz`);
   const sources = { archive, git: `git+file://${PROJECT}` };
   for (const [name, source] of Object.entries(sources)) {
