@@ -10,7 +10,7 @@ export type Selection = { readonly batches: readonly Batch[] } | { readonly erro
 
 /**
  * Pure. An argument names a suite or a level, and no argument means the default suite.
- * `--shard N/M` keeps the Nth of M parts of `full`.
+ * `--shard N/M` keeps the Nth of M parts of `full` or `long`.
  */
 export function selectBatches(all: readonly Batch[], args: readonly string[]): Selection {
   const words = args.flatMap((arg) => arg.split("="));
@@ -25,7 +25,9 @@ export function selectBatches(all: readonly Batch[], args: readonly string[]): S
   if (wanted.has("default")) wanted.add("portable");
   const batches = all.filter(({ level, suite }) => wanted.has(level) || wanted.has(suite));
   if (at < 0) return { batches };
-  if (names.join() !== "full") return { error: "--shard works only with the suite full" };
+  if (!["full", "long"].includes(names.join())) {
+    return { error: "--shard works only with the suite full or the suite long" };
+  }
   const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(words[at + 1] ?? "")?.map(Number) ?? [];
   if (index < 1 || index > count || count > batches.length) {
     return { error: `--shard needs N/M with 1 <= N <= M <= ${batches.length}, for example 2/4` };

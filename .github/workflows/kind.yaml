@@ -29,4 +29,5 @@ jobs:
       - uses: helm/kind-action@v1
         with:
           install_only: true
+      - run: .github/unconfine-mysqld.sh
       - run: ./scripts/kind.sh test

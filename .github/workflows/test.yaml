@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  # Debian's packages change without a commit here.
+  schedule:
+    - cron: "17 3 * * *"
   workflow_call:
 
 permissions:
@@ -39,21 +42,13 @@ jobs:
           - full --shard 5/5
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # The local Kubernetes needs root on Debian, the host's cgroups, and a cache that is not on an
-    # overlay file system.
-    container:
-      image: node:22-bookworm
-      options: --privileged --cgroupns=host --init
-      volumes:
-        - /mnt/cache:/cache
-    env:
-      MYSQL_OPERATOR_CACHE: /cache
     steps:
       - uses: actions/checkout@v5
         with:
           # The upgrade tests build the earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - if: matrix.suite != 'default'
-        uses: mamba-org/setup-micromamba@v2
-      - run: ./scripts/test.sh ${{ matrix.suite }}
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .github/run-suite.sh ${{ matrix.suite }}

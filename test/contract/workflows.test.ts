@@ -1,10 +1,12 @@
-// The GitHub workflows pass actionlint, and publish.sh calls Docker and gh as a release needs.
+// The GitHub workflows pass actionlint and prepare the runner, and publish.sh calls Docker and gh as
+// a release needs.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
+import { parse } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
 import { helm, kubectl, ROOT, temporaryFolder, text } from "./release.ts";
 
@@ -21,6 +23,69 @@ t.test("actionlint accepts the workflows", async (t) => {
   t.not(files.length, 0);
   const { status, stdout, stderr } = spawnSync(actionlint, files, OPTIONS);
   t.strictSame({ status, output: stdout + stderr }, { status: 0, output: "" });
+});
+
+type Job = { container?: unknown; needs?: string[]; steps?: { run?: string; uses?: string }[] };
+type Workflow = { on: { schedule?: { cron: string }[] }; jobs: Record<string, Job> };
+
+const workflow = (name: string): Workflow =>
+  parse(readFileSync(join(ROOT, `.github/workflows/${name}.yaml`), "utf8"));
+const stepsOf = (job: Job | undefined): string[] =>
+  job?.steps?.map(({ run, uses }) => run ?? uses ?? "") ?? [];
+
+t.test("jobs that start mysqld prepare the runner first", async (t) => {
+  for (const name of ["test", "long"]) {
+    const { suite } = workflow(name).jobs;
+    t.equal(suite?.container, undefined, `the steps of ${name} run on the host`);
+    t.match(stepsOf(suite).slice(-2), [/setup-micromamba/, /^\.github\/run-suite\.sh /]);
+    t.notMatch(suite?.steps?.at(-2), { if: String }, "every suite gets micromamba");
+  }
+  t.strictSame(stepsOf(workflow("kind").jobs["life"]).slice(-2), [
+    ".github/unconfine-mysqld.sh",
+    "./scripts/kind.sh test",
+  ]);
+});
+
+t.test("full runs daily and before a release, and long runs weekly", async (t) => {
+  t.match(workflow("test").on.schedule, [{ cron: /^\d+ \d+ \* \* \*$/ }]);
+  t.match(workflow("long").on.schedule, [{ cron: /^\d+ \d+ \* \* \d$/ }]);
+  const { publish, test } = workflow("release").jobs;
+  t.strictSame(publish?.needs, ["test", "kind"]);
+  t.strictSame(test, { uses: "./.github/workflows/test.yaml" });
+});
+
+t.test("run-suite.sh unloads a loaded profile, and runs the suite in a container", async (t) => {
+  const unload = "sudo apparmor_parser --remove /etc/apparmor.d/usr.sbin.mysqld";
+  const hosts: [string, string, string[]][] = [
+    ["loaded", "echo 'docker-default (enforce)'; echo '/usr/sbin/mysqld (enforce)'", [unload]],
+    ["not loaded", "echo 'docker-default (enforce)'", []],
+    ["no AppArmor", "false", []],
+  ];
+  for (const [name, listProfiles, expected] of hosts) {
+    const folder = temporaryFolder(t);
+    const standIns = {
+      "sudo": `if [ "$1" = cat ]; then ${listProfiles}; else echo "sudo $*"; fi`,
+      // Runs the container's command in this folder.
+      "docker": `echo "$*"; while [ "$1" != sh ]; do shift; done; cd ${folder}; exec "$@"`,
+      "git": 'echo "git $*"',
+      "micromamba": "",
+      "scripts/test.sh": 'echo "test.sh $# $*"; exit 3',
+    };
+    mkdirSync(join(folder, "scripts"));
+    for (const [file, script] of Object.entries(standIns)) {
+      writeFileSync(join(folder, file), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    }
+    const options = { ...OPTIONS, env: { PATH: `${folder}:${process.env["PATH"]}` } };
+    const { status, stdout } = spawnSync(
+      ".github/run-suite.sh",
+      ["full", "--shard", "2/5"],
+      options,
+    );
+    const calls = stdout.trim().split("\n");
+    t.match(calls.splice(-3, 1)[0], `--volume ${folder}/micromamba:/usr/local/bin/micromamba:ro`);
+    const inside = ["git config --system --add safe.directory *", "test.sh 3 full --shard 2/5"];
+    t.strictSame({ calls, status }, { calls: [...expected, ...inside], status: 3 }, name);
+  }
 });
 
 /** Runs publish.sh with a docker and a gh that only record their arguments. */

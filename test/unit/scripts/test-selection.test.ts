@@ -69,6 +69,15 @@ t.test("the workflow has a job for each shard of .ci/run", async (t) => {
   t.strictSame(shards, Array.from({ length: count }, (_, index) => `${index + 1}/${count}`));
 });
 
+t.test("the weekly workflow has a job for each batch of long", async (t) => {
+  const workflow = readFileSync(join(ROOT, ".github/workflows/long.yaml"), "utf8");
+  const jobs = workflow.match(/long --shard \d+\/\d+/g)?.map((line) => select(...line.split(" ")));
+  t.strictSame(
+    jobs?.map((batches) => batches.map(({ part }) => part).join()).sort(),
+    select("long").map(({ part }) => part).sort(),
+  );
+});
+
 t.test("a level name selects its batches in every suite", async (t) => {
   const names = "check unit deno oldest model simulation crds contract runtimes integration";
   for (const name of [...names.split(" "), "operator", "e2e", "long"]) {
@@ -84,6 +93,7 @@ t.test("invalid arguments are refused with their cause", async (t) => {
     ["units", /no such suite or level: units; choose .*unit/],
     ["--shard 1/2", /only with the suite full/],
     ["e2e full --shard 1/2", /only with the suite full/],
+    ["full long --shard 1/2", /only with the suite full or the suite long/],
     ...["", " 0/2", " 3/2", " 1", " a/b", " 1/99"].map((
       value,
     ): [string, RegExp] => [`full --shard${value}`, /needs N\/M/]),
