@@ -61,6 +61,8 @@
 # The compared programs are built or installed into the cache once. All benchmarks need root on
 # Debian and an otherwise idle machine: a shared CPU distorts CPU times too.
 set -euo pipefail
+# The figures must not depend on whether micromamba is installed.
+export KUBERNETES_FROM=${KUBERNETES_FROM:-source}
 export PREFIX=${PREFIX:-bench}
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"

@@ -5,6 +5,7 @@
 # ACCEL=kvm: use hardware virtualization instead of software emulation.
 # TIMEOUT_FACTOR=N: multiplies the timeouts (default 10).
 set -euo pipefail
+export KUBERNETES_FROM=source
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 cd "$PROJECT"
@@ -14,17 +15,13 @@ nodes=${1:-1} factor=${TIMEOUT_FACTOR:-10}
 [ "$CPU" = x86_64 ] || die "the virtual machine runs this machine's builds, so it needs amd64"
 need_root
 need_programs qemu-system-x86_64:qemu-system-x86 mkfs.ext4:e2fsprogs
-source "$HERE/runtime.sh"
 
 system=$("$HERE/vm-root.sh")
 scripts/get-kubernetes.sh >/dev/null
 list=$(fixtures/images/build.sh pause mysql-server operator operator-minimal)
 mapfile -t archives <<<"$list"
 # Unpack the images here, because that is slow under emulation.
-template=$("$NODE_JS" --input-type=module -e '
-  import { readPaths } from "./fixtures/kubernetes/paths.ts";
-  import { imageTemplate } from "./fixtures/kubernetes/templates.ts";
-  console.log(await imageTemplate(readPaths(), process.argv.slice(1)));' "${archives[@]}")
+template=$(scripts/cluster.sh preload "${archives[@]}")
 
 locked vm
 work=$CACHE/making-vm logs=$CACHE/vm-logs

@@ -7,7 +7,7 @@
 # KEEP_CLUSTER=1. PREFIX names it (default: chaos).
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export PREFIX=${PREFIX:-chaos}
+export PREFIX=${PREFIX:-chaos} KUBERNETES_FROM=${KUBERNETES_FROM:-source}
 source fixtures/kubernetes/paths.sh
 source "$HERE/say.sh"
 need_root

@@ -30,12 +30,10 @@ case ${1:-} in
 esac
 
 need_root
-need_programs ip:iproute2 socat:socat openssl:openssl nsenter:util-linux losetup:mount
+need_programs "${CLUSTER_PROGRAMS[@]}"
 source "$HERE/runtime.sh"
-if [ "${1:-}" = up ]; then
-  "$HERE/root.sh" >/dev/null
-  "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
-fi
+if [[ ${1:-} = up || ${1:-} = preload ]]; then "$HERE/root.sh" >/dev/null; fi
+if [ "${1:-}" = up ]; then "$PROJECT/scripts/get-kubernetes.sh" >/dev/null; fi
 mkdir -p "$CACHE/run"
 case ${1:-} in
   # Only one `up` or `down` runs at a time. The processes that keep running do not inherit the lock.

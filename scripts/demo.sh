@@ -1,16 +1,19 @@
 #!/usr/bin/env bash
 # demo.sh [kind|down]: starts a MySQL InnoDB Cluster on a real Kubernetes on this machine, and keeps
 # it running until Ctrl-C. It needs Node.js 20 or newer and npm.
-#   no argument   the local Kubernetes. It needs root on Debian, and builds everything else once.
+#   no argument   the local Kubernetes. It needs root on Debian, and gets everything else once. With
+#                 micromamba on the PATH it downloads Kubernetes, and otherwise it compiles it.
 #   kind          the same demo on kind, with the official MySQL image. It needs Docker, kind and kubectl.
 #   down          removes the local Kubernetes that an earlier run left
 # MYSQL_VERSION=VERSION: run this MySQL release, for example 8.4.2. The local Kubernetes gets it with micromamba.
+# KUBERNETES_FROM=source|FOLDER: compile the newest Kubernetes, or take the programs from that folder.
 # REAL_MYSQLSH=PATH: on the local Kubernetes, use this MySQL Shell (its directory or program) instead of the stand-in.
 # KUBECONFIG=FILE: without an argument, deploy deploy/ and the example to that cluster, and build nothing.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 cd "$PROJECT"
+export DEMO_LOG=$LOGS/demo.log
 
 on_kind() {
   local kubeconfig
@@ -46,7 +49,7 @@ on_existing_cluster() {
 case ${1:-} in
   down) exec scripts/cluster.sh down ;;
   "" | kind) ;;
-  *) sed -n '2,9s/^# //p' "$0" >&2 && exit 2 ;;
+  *) sed -n '2,11s/^# //p' "$0" >&2 && exit 2 ;;
 esac
 command -v npm >/dev/null || die "npm is missing: install Node.js 20 or newer with npm"
 if [ "${1:-}" = kind ]; then on_kind; fi
@@ -69,7 +72,7 @@ step() {
 # Removes the cluster, however this script exits.
 leave() {
   trap '' INT TERM
-  kill -TERM -- "-$STEP" 2>/dev/null || true
+  kill -TERM -- "-$STEP" 2>/dev/null && wait "$STEP" || true
   say "stopping the cluster"
   scripts/cluster.sh down && say "nothing is left running"
   exit "$1"
@@ -77,7 +80,7 @@ leave() {
 trap 'leave 130' INT
 trap 'leave 143' TERM
 
-step fixtures/kubernetes/prepare.sh 3 || leave 1
+LATER_SECONDS=60 step fixtures/kubernetes/prepare.sh 3 || leave 1
 source "$HERE/runtime.sh"
 export MYSQL_VERSION=${MYSQL_VERSION:-$(cat "$CACHE/images/mysql-server.version")}
 step "$NODE_JS" scripts/demo.ts scripts/cluster.sh kubectl || leave 1

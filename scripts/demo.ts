@@ -1,9 +1,10 @@
 // The second half of demo.sh, once the operator runs: applies the example, shows its members
 // starting, runs a client through a switchover, and prints commands to try. The arguments are the
-// kubectl command to use.
+// kubectl command to use. After a failure, it saves the Cluster's state in the file DEMO_LOG.
 
 import { spawn, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { createInterface } from "node:readline";
@@ -69,21 +70,21 @@ async function untilReady(applied: number): Promise<number> {
   const limit = AbortSignal.timeout(READY_TIMEOUT_MS);
   const done = new AbortController();
   let shown = "";
+  let cause = "it has no status";
   for await (const cluster of states(AbortSignal.any([limit, done.signal]))) {
     const since = performance.now() - applied;
     const text = describe(cluster);
     if (text !== shown) say(`${(since / 1000).toFixed(1).padStart(6)} s  ${text}`);
     shown = text;
     const ready = cluster.status?.conditions?.find((condition) => condition.type === "Ready");
+    if (ready !== undefined) cause = `${ready.reason}: ${ready.message}`;
     if (ready?.status === "True") {
       done.abort();
       return since;
     }
   }
-  throw new Error(
-    `the Cluster was not Ready within ${READY_TIMEOUT_MS / 1000} s; last seen: ${shown}.
-Look at: ${PRINTED_KUBECTL} -n ${NAMESPACE} describe mysqlcluster ${NAME}`,
-  );
+  const end = limit.aborted ? `within ${READY_TIMEOUT_MS / 1000} s` : "when kubectl's watch ended";
+  throw new Error(`the Cluster was not Ready ${end}: ${cause}`);
 }
 
 const namespace = {
@@ -190,9 +191,36 @@ async function showApplication(): Promise<string> {
   return `\n$ ${PRINTED_KUBECTL} -n ${NAMESPACE} logs visits\n${log.slice(from, to).join("\n")}\n`;
 }
 
-kubectl(["apply", "-f", "-"], JSON.stringify(namespace));
-say(`kubectl -n ${NAMESPACE} apply -f ${EXAMPLE}`);
-kubectl(["-n", NAMESPACE, "apply", "-f", "-"], example());
-const readyMs = await untilReady(performance.now());
-process.stdout.write(await showApplication());
-process.stdout.write(renderSummary(readyMs));
+/** Saves what explains a failure, because demo.sh then removes the cluster. */
+function saveState(file: string): void {
+  const members = `v1alpha1.mysql.oracle.com/cluster=${NAME}`;
+  const sections = [
+    ["describe", "mysqlclusters,pods,persistentvolumeclaims"],
+    ["logs", "-l", members, "--all-containers", "--prefix", "--tail=200", "--ignore-errors"],
+  ].map((args) => {
+    try {
+      return inNamespace(...args);
+    } catch (error) {
+      return (error as Error).message;
+    }
+  });
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, sections.join("\n"));
+}
+
+try {
+  kubectl(["apply", "-f", "-"], JSON.stringify(namespace));
+  say(`kubectl -n ${NAMESPACE} apply -f ${EXAMPLE}`);
+  kubectl(["-n", NAMESPACE, "apply", "-f", "-"], example());
+  const readyMs = await untilReady(performance.now());
+  process.stdout.write(await showApplication());
+  process.stdout.write(renderSummary(readyMs));
+} catch (error) {
+  process.stderr.write(`error: ${(error as Error).message.trim()}\n`);
+  process.exitCode = 1;
+  const log = process.env["DEMO_LOG"];
+  if (log) {
+    saveState(log);
+    process.stderr.write(`The Cluster's state and its members' logs are in ${log}\n`);
+  }
+}

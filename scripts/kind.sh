@@ -7,7 +7,7 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
-cd "$PROJECT"
+source "$PROJECT/scripts/images.sh"
 
 NAME=mysql-operator
 # The cluster has a kubeconfig of its own, so that the user's current context stays as it is.
@@ -19,26 +19,23 @@ check_prerequisites() {
   for program in docker kind kubectl node; do
     command -v $program >/dev/null || die "$program is not on the PATH; see deploy/docs/kind.md"
   done
-  docker info >/dev/null 2>&1 || die "Docker does not answer \"docker info\": start it, or give this user access to it"
+  need_docker
 }
 
 down() { kind delete cluster --name $NAME >&2; }
 
 # Leaves a trap that deletes the cluster when the script exits.
 up() {
-  local version
   if kind get clusters 2>/dev/null | grep -qx $NAME; then
     die "the kind cluster $NAME exists already: delete it with ./scripts/kind.sh down"
   fi
-  version=$(node -p 'require("./package.json").version')
   say "1/3  images"
-  docker build -f deploy/Dockerfile -t "mysql-operator:$version" .
-  docker build -f deploy/Dockerfile --target operator -t "mysql-operator-minimal:$version" .
+  build_images "mysql-operator:$VERSION" "mysql-operator-minimal:$VERSION"
   say "2/3  the kind cluster $NAME"
   trap down EXIT
   trap 'exit 130' INT TERM
   kind create cluster --name $NAME --wait 5m
-  kind load docker-image --name $NAME "mysql-operator:$version" "mysql-operator-minimal:$version"
+  kind load docker-image --name $NAME "mysql-operator:$VERSION" "mysql-operator-minimal:$VERSION"
   say "3/3  the operator: kubectl apply -k deploy/install"
   kubectl apply -f deploy/crds/mysqlbackups.yaml >/dev/null
   kubectl apply -k deploy/install >/dev/null

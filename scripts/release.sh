@@ -4,24 +4,17 @@
 # (default: a new temporary one). It neither builds nor pushes the images. It needs kubectl, helm and npm.
 # RELEASE_URL: where the files will be published, for the krew manifest.
 set -euo pipefail
-die() { echo "error: $*" >&2; exit 1; }
-
 [ $# -ge 1 ] && [ $# -le 2 ] || { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
-registry=${1%/}
-[[ $registry =~ ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]+)?(/[a-z0-9]([a-z0-9._-]*[a-z0-9])?)*$ ]] ||
-  die "REGISTRY is \"$1\": it must be HOST[:PORT][/PATH] in lower case, without a scheme or tag, such as registry.example/team"
+caller=$PWD
+source "$(dirname "${BASH_SOURCE[0]}")/images.sh"
+
+use_registry "$1"
 url=${RELEASE_URL:-}
 [[ -z $url || $url =~ ^https?://[^[:space:]\"\\]+$ ]] || die "RELEASE_URL is \"$url\": it must be an http or https URL"
-for program in kubectl helm npm; do
-  command -v $program >/dev/null || die "$program is not on the PATH"
-done
+need_on_path kubectl helm npm
 
 out=${2:-$(mktemp -d)}
-mkdir -p "$out"
-out=$(cd "$out" && pwd)
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
-version=$(node -p 'require("./package.json").version')
-image=$registry/mysql-operator
+out=$(cd "$caller" && mkdir -p "$out" && cd "$out" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 files=$work/files
@@ -33,13 +26,8 @@ checksums() { if command -v sha256sum >/dev/null; then sha256sum "$@"; else shas
 use_base() { sed -i.bak "s|^resources: .*|resources: [$1]|" "$2/kustomization.yaml"; }
 
 manifests() {
-  cp -RL deploy "$work/deploy"
-  local folder install=$work/deploy/install
-  for folder in operator install; do
-    sed "s|newName: .*mysql-operator|newName: $image|; s|newTag: .*|newTag: $version|" \
-      deploy/$folder/kustomization.yaml >"$work/deploy/$folder/kustomization.yaml"
-  done
-  sed "s|^registry: .*|registry: $registry|" deploy/values.yaml >"$work/deploy/values.yaml"
+  local install=$work/deploy/install
+  copy_deploy "$work"
   cp deploy/crds/mysqlbackups.yaml "$files/backup-crd.yaml"
   use_base "../operator, ../everywhere" "$install"
   kubectl kustomize "$install" >"$files/operator.yaml"
@@ -48,15 +36,15 @@ manifests() {
   # These two upgrade the installations that were made with files of the same names.
   kubectl kustomize "$work/deploy" >"$files/install.yaml"
   kubectl kustomize "$work/deploy/without-backups" >"$files/install-without-backups.yaml"
-  helm package "$work/deploy" --version "$version" --app-version "$version" --destination "$work" >/dev/null
+  helm package "$work/deploy" --version "$VERSION" --app-version "$VERSION" --destination "$work" >/dev/null
   # npm gives its archive the same name.
-  mv "$work/mysql-operator-$version.tgz" "$files/mysql-operator-chart-$version.tgz"
+  mv "$work/mysql-operator-$VERSION.tgz" "$files/mysql-operator-chart-$VERSION.tgz"
 }
 
 # krew installs no dependencies and unpacks no links, so the archive holds the production packages
 # as plain files.
 plugin() {
-  local archive=kubectl-mysql-$version.tar.gz
+  local archive=kubectl-mysql-$VERSION.tar.gz
   mkdir -p "$work/plugin/scripts/node-runtime"
   cp -R LICENSE package.json package-lock.json src "$work/plugin"
   cp scripts/node-runtime/package.json "$work/plugin/scripts/node-runtime"
@@ -72,7 +60,7 @@ kind: Plugin
 metadata:
   name: mysql
 spec:
-  version: v$version
+  version: v$VERSION
   shortDescription: Inspect and operate MySQL InnoDB Clusters
   description: Shows a Cluster's status, opens a mysql prompt, requests a switchover and starts a backup.
   caveats: Needs Node.js 22.19 or newer on the PATH.
@@ -91,5 +79,5 @@ npm pack --silent --pack-destination "$files" >/dev/null
 plugin
 (cd "$files" && checksums -- * >"$work/SHA256SUMS")
 mv "$files"/* "$work/SHA256SUMS" "$out"
-echo "The files name the images $image:$version and $image-minimal:$version: build and push both before you publish the files." >&2
+echo "The files name the images $FULL_IMAGE and $MINIMAL_IMAGE: build and push both before you publish the files." >&2
 echo "$out"

@@ -14,7 +14,13 @@ import {
   runFiles,
   runTogether,
 } from "./test-files.ts";
-import { type Batch, type FileStep, LOCAL_CLUSTER_ONLY, type Step } from "./test-plan.ts";
+import {
+  type Batch,
+  type FileStep,
+  kubernetesFor,
+  LOCAL_CLUSTER_ONLY,
+  type Step,
+} from "./test-plan.ts";
 import { filesOf, pathOf } from "./test-selection.ts";
 
 const { E2E, E2E_KUBECONFIG, HISTORY_SEEDS = "1", KEEP_CLUSTER, PREFIX = "e2e" } = process.env;
@@ -39,21 +45,22 @@ export function withOverrides(batches: readonly Batch[]): readonly Batch[] {
   return [...batches.filter((batch) => !replaced.includes(batch)), named];
 }
 
-export async function runBatch({ images = [], needs, steps }: Batch): Promise<Count> {
+export async function runBatch({ images = [], needs, steps, suite }: Batch): Promise<Count> {
   if (needs === undefined) return await runSteps(steps, {});
+  const kubernetes = { KUBERNETES_FROM: process.env["KUBERNETES_FROM"] || kubernetesFor(suite) };
   if (needs === "servers") {
     for (const script of ["fixtures/kubernetes/root.sh", "scripts/get-kubernetes.sh"]) {
-      const { code } = await run(["sh", "-c", `${script} >/dev/null`]);
+      const { code } = await run(["sh", "-c", `${script} >/dev/null`], { env: kubernetes });
       if (code !== 0) return failed([], `${script}: exit code ${code}`);
     }
-    return await runSteps(steps, {});
+    return await runSteps(steps, kubernetes);
   }
   if (E2E_KUBECONFIG) return await runSteps(steps.flatMap(forExternalCluster), CLUSTER_ENV);
   // With few cores, Go programs waste CPU on waking their other threads.
-  const options = { env: { PREFIX, GOMAXPROCS: "1" } };
+  const options = { env: { ...kubernetes, PREFIX, GOMAXPROCS: "1" } };
   try {
     const up = await run(["fixtures/kubernetes/prepare.sh", "3", ...images], options);
-    if (up.code === 0) return await runSteps(steps, CLUSTER_ENV);
+    if (up.code === 0) return await runSteps(steps, { ...kubernetes, ...CLUSTER_ENV });
     return failed([], "the local cluster for the end-to-end tests did not start");
   } finally {
     if (KEEP_CLUSTER !== "1") await run(["scripts/cluster.sh", "down"], options);

@@ -145,9 +145,13 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   { level: "simulation", minutes: 3, steps: [seeded("simulation", 1000)] },
   {
     level: "crds",
+    needs: "servers",
     minutes: 4,
-    // contract/crd covers the newest Kubernetes.
-    steps: [{ command: ["sh", "-c", "fixtures/crd-versions/check.sh deploy/crds/mysql*.yaml"] }],
+    steps: [
+      { command: ["sh", "-c", "fixtures/crd-versions/check.sh deploy/crds/mysql*.yaml"] },
+      // This covers the newest Kubernetes. The default suite may run it on an older one.
+      { files: ["contract/crd"] },
+    ],
   },
   {
     level: "contract",
@@ -256,7 +260,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "installation",
     needs: "cluster",
     images: ALL_IMAGES,
-    minutes: 14,
+    minutes: 18,
     steps: [
       { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "upgrade*") },
     ],
@@ -301,6 +305,11 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
   },
   { part: "manual", needs: "servers", steps: [{ ...LONG_E2E, files: [OWN_KUBERNETES] }] },
 ];
+
+/** The default suite may download an older Kubernetes. The others need the newest one's features. */
+export function kubernetesFor(suite: Suite): "conda-forge" | "source" {
+  return suite === "full" || suite === "long" ? "source" : "conda-forge";
+}
 
 export const BATCHES: readonly Batch[] = [
   ...DEFAULT_SUITE,

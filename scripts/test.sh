@@ -2,9 +2,11 @@
 # test.sh [SUITE|LEVEL...] [--shard N/M]: installs what the tests need, and runs them.
 #   no argument          the default suite: `npm test`, real servers and one Cluster's life
 #   full [--shard N/M]   the other tests that gate a change, or the Nth of M parts of them
-#   long                 more seeds, longer faults and the manual's commands
+#   long [--shard N/M]   more seeds, longer faults and the manual's commands
 # test/README.md lists the levels. The output ends with the slowest files and "N passed, N failed,
 # N flaky". The script fails if a test failed.
+# The default suite takes Kubernetes from conda-forge if it can. The others build the newest release.
+# KUBERNETES_FROM overrides that: see get-kubernetes.sh.
 #
 # Real servers need root on Debian. Elsewhere the default suite runs only its portable part.
 set -euo pipefail

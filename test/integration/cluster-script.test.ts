@@ -1,9 +1,9 @@
 // The local cluster itself: what scripts/cluster.sh promises, on a cluster of two nodes beside whatever
 // else runs on this machine (a prefix of its own). Needs root; the images are built when they are missing.
 
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { spawn } from "node:child_process";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { runOnNode } from "../../fixtures/kubernetes/node-exec.ts";
@@ -200,3 +200,30 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     t.same(left.filter((inode) => volumes.includes(inode)), []);
   });
 });
+
+for (const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"]]) {
+  t.test(`\`up\` fails at once if ${program} exits, and names a log that outlasts \`down\``, async (t) => {
+    t.teardown(() => cluster(["down"]));
+    const programs = t.testdir({ broken: "#!/bin/sh\necho 'a made-up cause' >&2\nexit 1\n" });
+    await must(["chmod", "755", join(programs, "broken")]);
+    const { bin, coredns, logs } = readPaths();
+    for (const file of new Set([coredns, ...readdirSync(bin).map((name) => join(bin, name))])) {
+      const name = basename(file);
+      symlinkSync(name === program ? "broken" : file, join(programs, name));
+    }
+    const up = ["env", `KUBERNETES_FROM=${programs}`, join(PROJECT, "scripts/cluster.sh"), "up"];
+    const { status, stderr } = await run(up, { timeoutMs: 300_000 });
+    const ended = Date.now();
+    const path = join(logs, "cluster", log);
+    t.equal(status, 1);
+    t.match(
+      stderr,
+      `error: ${log} exited at its start. Its log is ${path}, which ends with:\n  a made-up cause\n`,
+    );
+    const seconds = (ended - statSync(join(folder, "log", log)).mtimeMs) / 1000;
+    t.ok(seconds < 10, `it fails ${seconds} s after the exit; its shortest timeout is 30 s`);
+    await cluster(["down"]);
+    t.equal(readFileSync(path, "utf8"), "a made-up cause\n");
+    t.same(await traces(), []);
+  });
+}

@@ -10,19 +10,12 @@ import {
 import { clusters } from "../../src/api/group.ts";
 import { requiredOwnedObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { isControlledBy } from "../../src/api/owner.ts";
-import {
-  configMaps,
-  pods,
-  secrets,
-  serviceMonitors,
-  services,
-  statefulSets,
-} from "../../src/api/kinds.ts";
+import { configMaps, pods, secrets, serviceMonitors, statefulSets } from "../../src/api/kinds.ts";
 import { events } from "../../src/api/kinds.ts";
 import { SERVICE_MONITORS } from "../e2e/service-monitors.ts";
 import { EVERYTHING } from "../unit/controllers/cluster/builders.ts";
-import { resourceType } from "../../src/kube/resource.ts";
-import { apply, LIMIT, type RunningOperator, waitFor, World } from "./operator-world.ts";
+import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
+import { twoPasses } from "./reconciles.ts";
 
 const SECONDS = 60_000;
 
@@ -66,23 +59,6 @@ t.test("a Cluster's objects", async (t) => {
       t.strictSame(told.map(({ count }) => count), [1], "one Synced Event");
     });
   }
-
-  await t.test("an object that admission mutates is written and reported only once", async (t) => {
-    const namespace = await world.namespace("overruled");
-    await decree(world, namespace);
-    const operator = world.operator(t, [`--namespace=${namespace}`]);
-    await world.create(namespace, { members: 1 });
-    await world.untilCondition(namespace, "Ready", "False Creating");
-    for (let touches = 0; touches < 3; touches++) await twoPasses(world, namespace, operator);
-    const about = (text: string) =>
-      operator.lines.filter(({ msg, name }) => msg === text && name === "main-replicas");
-    t.equal(about("applied").length, 1);
-    t.match(about("the applied object was modified by admission or another writer"), [{
-      difference: 'spec.type "NodePort" → "ClusterIP"',
-    }]);
-    const told = (await world.list(events, namespace)).filter(({ reason }) => reason === "Synced");
-    t.equal(told.length, 1, told.map(({ message }) => message).join("\n"));
-  });
 
   await t.test("a missing ServiceMonitor CRD is reported, and the object follows the spec once it exists", async (t) => {
     const namespace = await world.namespace("monitored");
@@ -147,72 +123,6 @@ async function createReferences(world: World, namespace: string): Promise<void> 
   await secret("given-tls", { "ca.crt": "x", "tls.crt": "x", "tls.key": "x" });
   const config = { apiVersion: "v1", kind: "ConfigMap", metadata: metadata("given-config") };
   await world.client.of(configMaps).create({ ...config, data: { "my.cnf": "" } }, LIMIT);
-}
-
-/** Makes every Service of the namespace a NodePort, whatever is asked for. */
-async function decree(world: World, namespace: string): Promise<void> {
-  const group = "admissionregistration.k8s.io/v1";
-  const create = async (kind: string, plural: string, spec: object) => {
-    const object = { apiVersion: group, kind, metadata: { name: namespace }, spec };
-    await world.client.of(resourceType(group, kind, plural, false)).create(object, LIMIT);
-  };
-  await create("MutatingAdmissionPolicy", "mutatingadmissionpolicies", {
-    matchConstraints: {
-      namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespace } },
-      resourceRules: [{
-        apiGroups: [""],
-        apiVersions: ["v1"],
-        operations: ["CREATE", "UPDATE"],
-        resources: ["services"],
-      }],
-    },
-    matchConditions: [{ name: "replicas", expression: "object.metadata.name != 'main'" }],
-    failurePolicy: "Fail",
-    reinvocationPolicy: "Never",
-    mutations: [{
-      patchType: "ApplyConfiguration",
-      applyConfiguration: { expression: 'Object{spec: Object.spec{type: "NodePort"}}' },
-    }],
-  });
-  await create("MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", {
-    policyName: namespace,
-  });
-  await waitFor("the policy is in force", SECONDS, async () => {
-    const spec = { ports: [{ port: 80 }] };
-    const probe = {
-      apiVersion: "v1",
-      kind: "Service",
-      metadata: { namespace, name: "probe" },
-      spec,
-    };
-    const options = { fieldManager: "test", dryRun: true };
-    const { type } = (await world.client.of(services).apply(probe, options, LIMIT)).spec;
-    return type === "NodePort" || `${type}`;
-  });
-}
-
-/** Passes over one key never overlap: when the second touch is looked at, the first pass has ended. */
-async function twoPasses(
-  world: World,
-  namespace: string,
-  operator: RunningOperator,
-): Promise<void> {
-  await waitFor("a first pass", SECONDS, async () => {
-    return operator.lines.some(({ msg }) => msg === "reconcile started") || "none";
-  });
-  for (const touch of ["1", "2"]) {
-    const passes = passesOf(operator);
-    const body = { metadata: { annotations: { touch } } };
-    await world.client.of(clusters).patch({ namespace, name: "main" }, { body }, LIMIT);
-    await waitFor("a pass after the touch", SECONDS, async () => {
-      return passesOf(operator) > passes || `${passes} passes`;
-    });
-  }
-}
-
-/** For whatever reason: of several that come together only the first is told. */
-function passesOf({ lines }: RunningOperator): number {
-  return lines.filter(({ msg }) => msg === "reconcile started").length;
 }
 
 async function resourceVersions(

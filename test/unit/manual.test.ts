@@ -33,8 +33,11 @@ t.test("no command escapes by its block's language or a wrong mark", async (t) =
   // e2e/long/manual-clients runs the programs.
   const isProgram = ({ language, section }: Block) =>
     section.includes("/connect.md#") && ["go", "java", "js", "python"].includes(language);
+  // e2e/long/manual compares it with the demo's output.
+  const isOutput = ({ language, section }: Block) =>
+    section === "README.md#mysql-operator" && language === "text";
   const unchecked = blocks.filter((block) =>
-    !["sh", "yaml", "mermaid"].includes(block.language) && !isProgram(block)
+    !["sh", "yaml", "mermaid"].includes(block.language) && !isProgram(block) && !isOutput(block)
   );
   t.strictSame(unchecked, []);
   const marked = blocks.flatMap(({ text }) => text.split("\n"))

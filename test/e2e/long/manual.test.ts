@@ -1,5 +1,5 @@
 // README.md and deploy/docs/install.md, followed as a new user would: in a fresh clone, on a cluster
-// without an operator. Its nodes have the local images under the manual's names. The test leaves no
+// without an operator. fixtures/kind/docker stands in for Docker and the registry. The test leaves no
 // operator behind. manual-tasks.test.ts follows the other pages.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -11,7 +11,7 @@ import packageJson from "../../../package.json" with { type: "json" };
 import { manifest } from "../database.ts";
 import { tagImage } from "../day-two.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
-import { scriptOf, shell, type ShellOptions } from "../manual.ts";
+import { manualBlocks, scriptOf, shell, type ShellOptions } from "../manual.ts";
 import { haveAgentsOf, lives, releasedVersion } from "../versions.ts";
 
 const REGISTRY = "localhost/team";
@@ -29,10 +29,11 @@ const oldClone = join(home, "old-clone");
 const bin = join(home, "bin");
 const empty = join(home, "empty");
 const [program = "", , KUBECONFIG = ""] = kubectlArgv();
-const PATH = [bin, dirname(process.execPath), process.env["PATH"]].join(":");
+const PATH = [bin, join(ROOT, "fixtures/kind"), dirname(process.execPath), process.env["PATH"]]
+  .join(":");
 
 function type(script: string, options: ShellOptions = {}): Promise<string> {
-  return shell(script, { cwd: clone, env: { KUBECONFIG, PATH }, ...options });
+  return shell(script, { cwd: clone, env: { KUBECONFIG, PATH, KIND_STAND_IN: home }, ...options });
 }
 
 /** Runs a section with its placeholders filled in, and returns the output. */
@@ -66,8 +67,6 @@ t.before(async () => {
   symlinkSync(join(helm.stdout.trim(), "bin/helm"), join(bin, "helm"));
   symlinkSync(program, join(bin, "kubectl"));
   await type(`git clone -q . ${clone}`, { cwd: ROOT });
-  await tagImage("localhost/mysql-operator:dev", IMAGE);
-  await tagImage("localhost/mysql-operator-minimal:dev", MINIMAL_IMAGE);
   const server = /^ARG MYSQL_IMAGE=(.*)/m.exec(await type("cat deploy/Dockerfile"))?.[1] ?? "";
   await tagImage(`localhost/mysql-server:${server.split(":")[1]}`, server);
   await uninstallFromDeploy();
@@ -75,6 +74,10 @@ t.before(async () => {
 
 t.test("installation by the README", async (t) => {
   await follow("README.md#install");
+  t.equal(await type("git status --porcelain"), "", "no file of the checkout has changed");
+  await type("kubectl wait mysqlcluster/main --for=condition=Ready --timeout=10m");
+  const images = await type("kubectl get pods -A -o jsonpath={..spec..image}");
+  for (const image of [IMAGE, MINIMAL_IMAGE]) t.ok(images.split(" ").includes(image), image);
   t.match(await type("kubectl get mysqlclusters"), /3\/3 +AllMembersOnline/);
   t.match(await follow("deploy/docs/install.md#install-the-kubectl-plugin"), /main-2/);
   t.match(await type("kubectl mysql status main", { cwd: empty }), /main-2/);
@@ -111,6 +114,19 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   await uninstallFromDeploy();
 });
 
+t.test("installation with the scripts, which also upgrade it", async (t) => {
+  t.match(await follow("deploy/docs/install.md#build-the-image"), `Pushed ${IMAGE}`);
+  t.match(
+    await follow("deploy/docs/install.md#install-with-the-script"),
+    /operator created.*is running/s,
+  );
+  t.match(
+    await follow("deploy/docs/install.md#install-with-the-script"),
+    /operator unchanged.*is running/s,
+  );
+  await uninstall();
+});
+
 t.test("installation with kustomize", async (t) => {
   t.match(await follow("deploy/docs/install.md#install-with-kustomize"), /successfully/);
   t.match(await follow("deploy/docs/install.md#create-a-cluster"), /3\/3 +AllMembersOnline/);
@@ -135,6 +151,11 @@ t.test("the demo on that cluster", async (t) => {
   const output = await follow("README.md#mysql-operator");
   t.equal(output.match(/\| ONLINE /g)?.length, 3);
   t.match(output, /^wrote\t\d+\tmain-0$[^]*^wrote\t\d+\tmain-2$/m);
+  const sample = manualBlocks().find(({ language }) => language === "text")?.text ?? "";
+  const withoutFigures = (text: string) => text.replace(/[\d.]+/g, "0").replace(/\s+/g, " ");
+  for (const line of sample.split("\n").filter((line) => /^(wrote|main|NAME|apply)/.test(line))) {
+    t.match(withoutFigures(output), withoutFigures(line), "the README quotes the demo");
+  }
   await type(/^Remove the Cluster and its data: (.*)/m.exec(output)?.[1] ?? "false");
   await type(/to remove it afterwards: (.*)\)/.exec(output)?.[1] ?? "false");
 });

@@ -29,11 +29,13 @@ t.test("each test file belongs to a level", async (t) => {
   );
 });
 
-t.test("full repeats no file of the default suite that starts servers", async (t) => {
+t.test("of the default suite's files with servers, full repeats only the CRD's", async (t) => {
   const withServers = (suite: string) =>
     filesIn(select(suite).filter(({ needs, level }) => needs && level !== "runtimes"));
   const inDefault = withServers("default");
-  t.strictSame(withServers("full").filter((file) => inDefault.includes(file)), []);
+  t.strictSame(withServers("full").filter((file) => inDefault.includes(file)), [
+    "test/contract/crd.test.ts",
+  ]);
 });
 
 t.test("each glob of the plan matches a file", async (t) => {

@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# install.sh REGISTRY: installs the operator into kubectl's current cluster, with the images that
+# push-images.sh pushed to REGISTRY, and waits until it runs. It applies the Backup CRD and a
+# temporary copy of deploy/install. It also upgrades an installation that it made, but no other.
+# TIMEOUT=DURATION: how long it waits for the operator (default 5m).
+set -euo pipefail
+[[ $# -eq 1 && $1 != -* ]] || { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
+source "$(dirname "${BASH_SOURCE[0]}")/images.sh"
+
+NAMESPACE=mysql-cluster-operator
+MANUAL=deploy/docs/install.md
+# `kubectl apply` of any other entry point removes this annotation from the Deployment.
+INSTALLED_BY=scripts/install.sh
+TIMEOUT=${TIMEOUT:-5m}
+
+get() { kubectl get --request-timeout=30s "$@" || die "kubectl could not read $1, see above. Nothing was changed"; }
+
+refuse_other_installations() {
+  local kind found namespace installer
+  kind=$(get crd mysqlbackups.mysql.oracle.com --ignore-not-found -o 'jsonpath={.spec.names.kind}')
+  [ "$kind" != MySQLBackup ] ||
+    die "Oracle's operator is installed here, and has a CRD of the same name as ours. Nothing was changed: see $MANUAL#beside-oracles-operator"
+  # Oracle's Deployment has another selector.
+  found=$(get deployments --all-namespaces -o "jsonpath={range .items[?(@.spec.selector.matchLabels.app\.kubernetes\.io/name=='mysql-operator')]}{.metadata.namespace} {.metadata.annotations.installed-by}{'\n'}{end}")
+  while read -r namespace installer; do
+    [ -z "$namespace" ] || [ "$namespace $installer" = "$NAMESPACE $INSTALLED_BY" ] ||
+      die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator"
+  done <<<"$found"
+}
+
+render() {
+  copy_deploy "$work"
+  cat >"$work/kustomization.yaml" <<END
+resources: [deploy/install]
+patches:
+  - target: { kind: Deployment, name: mysql-operator }
+    patch: |
+      { apiVersion: apps/v1, kind: Deployment, metadata: { name: any, annotations: { installed-by: $INSTALLED_BY } } }
+END
+  kubectl kustomize "$work"
+}
+
+wait_for_operator() {
+  kubectl -n $NAMESPACE rollout status deployment/mysql-operator --timeout="$TIMEOUT" && return
+  kubectl -n $NAMESPACE get pods >&2
+  kubectl -n $NAMESPACE events --types=Warning | tail -n 10 >&2
+  die "the operator did not become ready within $TIMEOUT. The nodes must be able to pull $MINIMAL_IMAGE, built for
+their architecture. Its log: kubectl -n $NAMESPACE logs deployment/mysql-operator. Correct the cause, and run this script again"
+}
+
+warn_without_default_class() {
+  local marks
+  marks=$(kubectl get storageclasses --request-timeout=30s -o 'jsonpath={.items[*].metadata.annotations.storageclass\.kubernetes\.io/is-default-class}') || return 0
+  [[ $marks = *true* ]] || echo "warning: this cluster has no default StorageClass. Before you create a Cluster, set
+spec.volumeClaimTemplate.spec.storageClassName in a copy of its manifest: that field cannot change later." >&2
+}
+
+use_registry "$1"
+[[ $TIMEOUT =~ ^[1-9][0-9]*[smh]$ ]] || die "TIMEOUT is \"$TIMEOUT\": it must be a duration such as 90s or 10m"
+need_on_path kubectl
+grep -qxF 'resources: [../operator, ../everywhere]' deploy/install/kustomization.yaml ||
+  die "deploy/install/kustomization.yaml selects a variant, which this script does not install: see $MANUAL#install-with-kustomize"
+echo "Installing $VERSION into the cluster of the context \"$(kubectl config current-context 2>/dev/null)\""
+refuse_other_installations
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+render >"$work/operator.yaml"
+kubectl apply -f deploy/crds/mysqlbackups.yaml -f "$work/operator.yaml" ||
+  die "kubectl could not apply everything, see above. It needs a cluster administrator and Kubernetes 1.31 or newer"
+wait_for_operator
+warn_without_default_class
+echo "The operator is running. To create a Cluster: kubectl apply -f deploy/examples/cluster.yaml"

@@ -1,0 +1,115 @@
+// scripts/install.sh on a real API server without nodes: what it installs, and what it refuses.
+// e2e/long/manual runs it with nodes.
+
+import { spawnSync } from "node:child_process";
+import { cpSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import t, { type Test } from "tap";
+import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
+import {
+  helm,
+  installVariant,
+  kubectl,
+  REGISTRY,
+  RELEASED_IMAGE,
+  RELEASED_MINIMAL_IMAGE,
+  ROOT,
+  temporaryFolder,
+  text,
+} from "../contract/release.ts";
+
+t.setTimeout(600_000);
+const DEPLOYMENT = ["-n", "mysql-cluster-operator", "deployment/mysql-operator"];
+
+async function startCluster(t: Test) {
+  const server = await startApiServer(t, { controllers: false });
+  const home = temporaryFolder(t);
+  symlinkSync(kubectl, join(home, "kubectl"));
+  const PATH = `${home}:${process.env["PATH"]}`;
+  const env = { PATH, HOME: home, KUBECONFIG: server.kubeconfig, TIMEOUT: "1s" };
+  const install = (registry = REGISTRY, root = ROOT) =>
+    spawnSync(join(root, "scripts/install.sh"), [registry], {
+      env,
+      encoding: "utf8",
+      timeout: 120_000,
+    });
+  const flags = ["--kubeconfig", server.kubeconfig, "--cache-dir", join(home, "cache")];
+  const run = (...args: string[]) => text(kubectl, ...flags, ...args);
+  const refuses = (cause: RegExp, root = ROOT) => {
+    const versions = () =>
+      run(
+        "get",
+        "deployments,clusterroles,namespaces",
+        "-A",
+        "-o",
+        "jsonpath={.items[*].metadata.resourceVersion}",
+      );
+    const before = versions();
+    t.match(install(REGISTRY, root), { status: 1, stderr: cause });
+    t.equal(versions(), before, "nothing is changed");
+  };
+  return { install, refuses, run, server };
+}
+
+t.test("it installs both images, and succeeds only once the operator is ready", async (t) => {
+  const { install, refuses, run } = await startCluster(t);
+  t.match(install("https://registry.example"), { status: 1, stderr: /without a scheme/ });
+  t.match(install("wrong.example"), {
+    status: 1,
+    stderr: /not become ready.*pull wrong\.example/s,
+  });
+  t.match(install(`${REGISTRY}/`), {
+    status: 1,
+    stdout: "deployment.apps/mysql-operator configured",
+  });
+  const { metadata, spec: { template } } = JSON.parse(run("get", ...DEPLOYMENT, "-o", "json"));
+  t.equal(template.spec.containers[0].image, RELEASED_MINIMAL_IMAGE);
+  t.equal(template.metadata.annotations["mysql.oracle.com/agent-image"], RELEASED_IMAGE);
+  t.match(run("get", "crds"), "mysqlbackups.mysql.oracle.com");
+
+  const counts = { replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2 };
+  const ready = JSON.stringify({ status: { ...counts, observedGeneration: metadata.generation } });
+  run("patch", ...DEPLOYMENT, "--subresource=status", "--type=merge", "-p", ready);
+  t.match(install(), { status: 0, stdout: /is running/, stderr: /no default StorageClass/ });
+  const folder = t.testdir({
+    "class.json": JSON.stringify({
+      apiVersion: "storage.k8s.io/v1",
+      kind: "StorageClass",
+      metadata: {
+        name: "a",
+        annotations: { "storageclass.kubernetes.io/is-default-class": "true" },
+      },
+      provisioner: "example.com/none",
+    }),
+  });
+  run("apply", "-f", folder);
+  const { status, stderr } = install();
+  t.strictSame({ status, stderr }, { status: 0, stderr: "" });
+
+  run("create", "namespace", "databases");
+  run("apply", "-k", installVariant(t, "namespaced"));
+  refuses(/namespace mysql-cluster-operator has an operator that this script did not install/);
+});
+
+t.test("it refuses to replace or to duplicate another installation", async (t) => {
+  const { refuses, run, server } = await startCluster(t);
+  const release = ["--kubeconfig", server.kubeconfig, "-n", "elsewhere"];
+  text(helm, "install", "ours", "./deploy", ...release, "--create-namespace");
+  refuses(/namespace elsewhere has an operator.*#upgrade-the-operator/);
+  text(helm, "uninstall", "ours", ...release);
+  run("apply", "-k", "deploy");
+  refuses(/namespace mysql-operator has an operator/);
+});
+
+t.test("it refuses a selected variant, and to run beside Oracle's operator", async (t) => {
+  const { refuses, run } = await startCluster(t);
+  const checkout = temporaryFolder(t);
+  for (const name of ["scripts", "package.json"]) {
+    cpSync(join(ROOT, name), join(checkout, name), { recursive: true });
+  }
+  symlinkSync(dirname(installVariant(t, "namespaced")), join(checkout, "deploy"));
+  refuses(/selects a variant/, checkout);
+  run("apply", "-f", "fixtures/apiserver/oracle-operator.yaml");
+  refuses(/Oracle's operator is installed.*#beside-oracles-operator/);
+});
