@@ -201,7 +201,9 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
   });
 });
 
-for (const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"]]) {
+for (
+  const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"]] as const
+) {
   t.test(`\`up\` fails at once if ${program} exits, and names a log that outlasts \`down\``, async (t) => {
     t.teardown(() => cluster(["down"]));
     const programs = t.testdir({ broken: "#!/bin/sh\necho 'a made-up cause' >&2\nexit 1\n" });
