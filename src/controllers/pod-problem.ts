@@ -6,11 +6,18 @@ import type { Container, ContainerStatus, Pod, PodSpec } from "../api/kinds.ts";
 /** Waiting reasons of a normal container start. Any other reason is a problem. */
 const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"]);
 
+/** The scheduler's message does not mention the usual cause. */
+const UNBOUND_CLAIM_REMEDY = "if the claim stays Pending, check that it names a StorageClass " +
+  "that exists, or that Kubernetes has a default StorageClass";
+
 /** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
 export function describePodProblem(pod: Pod): string | undefined {
   const scheduled = pod.status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status === "False") {
-    return describeProblem("its Pod cannot be scheduled", scheduled);
+    const problem = describeProblem("its Pod cannot be scheduled", scheduled);
+    return problem.includes("unbound immediate PersistentVolumeClaims")
+      ? `${problem} (${UNBOUND_CLAIM_REMEDY})`
+      : problem;
   }
   for (const status of containersOf(pod)) {
     const ended = describeExit(status);

@@ -119,3 +119,21 @@ t.test("an old failure to create a Pod is not quoted for a member that was stopp
     t.equal((await fetchPodWarningEvents(client, seen, new AbortController().signal)).size, quoted);
   }
 });
+
+t.test("describePodProblem() points to the StorageClass only for an unbound claim", async (t) => {
+  const unschedulable = (message: string): Pod => {
+    const conditions = [{
+      type: "PodScheduled",
+      status: "False",
+      reason: "Unschedulable",
+      message,
+    }];
+    return { ...aPod(0), status: { phase: "Pending", conditions } };
+  };
+  const unbound = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims.";
+  t.match(describePodProblem(unschedulable(unbound)), /Claims\. \(if .* a default StorageClass\)$/);
+  t.equal(
+    describePodProblem(unschedulable("3 Insufficient cpu.")),
+    "its Pod cannot be scheduled: Unschedulable: 3 Insufficient cpu.",
+  );
+});

@@ -83,7 +83,7 @@ export function describePendingChanges(
   if (members.length === 0) return undefined;
   const kinds = new Set(changes.map(classifySettingChange));
   const sentences = [
-    `Not yet applied to ${members.join(", ")}`,
+    `Not yet applied to ${withUnresizedMembers(members, snapshot).join(", ")}`,
     ...ADVICE_BY_CHANGE_KIND.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
   ];
   const needRestart = findSettingsThatNeedRestart(snapshot);
@@ -100,6 +100,15 @@ export function describePendingChanges(
     );
   }
   return describeChangedSettings(pending) + sentences.join(". ");
+}
+
+/** A member that waits for an in-place resize needs no restart, but also lacks the change. */
+function withUnresizedMembers(members: readonly string[], snapshot: ClusterSnapshot): string[] {
+  const template = ownedStatefulSet(snapshot)?.spec.template;
+  const unresized = snapshot.pods.filter((pod) =>
+    pod.metadata.deletionTimestamp === undefined && classifyPodChange(pod, template) === "resize"
+  );
+  return [...new Set([...members, ...unresized.map(({ metadata }) => metadata.name)])].sort();
 }
 
 /** The changed settings that an agent could not set at run time. */

@@ -9,6 +9,7 @@ import {
 } from "../../../../../../src/api/labels.ts";
 import { formatTime } from "../../../../../../src/base/clock.ts";
 import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
+import { describePendingChanges } from "../../../../../../src/controllers/cluster/status/pending-changes.ts";
 import {
   aCluster,
   anOnlinePod,
@@ -221,4 +222,23 @@ t.test("the finished init container is resized only where it would hold resource
   };
   t.equal(memoryAfter(AFTER, BEFORE), "700Mi");
   t.equal(memoryAfter(BEFORE, AFTER), "700Mi", "Kubernetes before 1.36 would refuse more");
+});
+
+t.test("while one member restarts instead, the status also names those not resized yet", async (t) => {
+  const cluster = aCluster(AFTER, bootstrapped());
+  const live = liveObjects(cluster).map((object) =>
+    object.kind === "StatefulSet"
+      ? { ...object, status: { updateRevision: "new" } } as unknown as StatefulSet
+      : object
+  );
+  const refused = without(made(2, BEFORE), HASH_WITHOUT_RESOURCES_ANNOTATION);
+  const labels = { ...refused.metadata.labels, "controller-revision-hash": "old" };
+  const pods = [made(0, BEFORE), made(1, AFTER), {
+    ...refused,
+    metadata: { ...refused.metadata, labels },
+  }];
+  t.match(
+    describePendingChanges(aSnapshot({ cluster, live, pods }), undefined),
+    "Not yet applied to main-0, main-2. ",
+  );
 });
