@@ -73,8 +73,9 @@ step() {
 leave() {
   trap '' INT TERM
   kill -TERM -- "-$STEP" 2>/dev/null && wait "$STEP" || true
-  say "stopping the cluster"
-  scripts/cluster.sh down && say "nothing is left running"
+  say "stopping the cluster, which takes a few seconds"
+  # In its own session, a second Ctrl-C cannot interrupt it.
+  setsid --wait scripts/cluster.sh down && say "nothing is left running"
   exit "$1"
 }
 trap 'leave 130' INT

@@ -42,7 +42,7 @@ should_download() {
 download() {
   local work=$CACHE/making-kubernetes-download
   say "downloading $CONDA_PACKAGES from conda-forge"
-  if timeout --foreground 600 micromamba create -y -q --no-deps --root-prefix "$work/mamba" -p "$work/env" \
+  if timeout --foreground 600 micromamba create -y --no-deps --root-prefix "$work/mamba" -p "$work/env" \
     --override-channels -c conda-forge $CONDA_PACKAGES >"$DOWNLOAD_LOG" 2>&1 9>&- &&
     [ -z "$(missing_in "$work/env/bin" "${PROGRAMS[@]}" coredns)" ]; then
     mv "$work/env/bin" "$DOWNLOADED"
@@ -104,8 +104,9 @@ if should_download || ! is_complete; then
   if should_download; then download && locate_kubernetes; fi
   if [ "$BIN" = "$BUILT" ] && ! is_complete; then
     if [ "$FROM" = conda-forge ] && ! command -v micromamba >/dev/null; then
-      warn "micromamba is not on the PATH, so Kubernetes is compiled, which makes this first run several times as long"
+      warn "micromamba is not on the PATH, so Kubernetes comes from source"
     fi
+    warn "compiling Kubernetes usually takes 15 minutes on two cores, and is needed only once"
     build "$BUILT" "${PROGRAMS[@]/#/k8s.io/kubernetes/cmd/}" ./coredns
   elif ! is_complete; then
     build "$BUILT-coredns" ./coredns

@@ -24,7 +24,7 @@ refuse_other_installations() {
   found=$(get deployments --all-namespaces -o "jsonpath={range .items[?(@.spec.selector.matchLabels.app\.kubernetes\.io/name=='mysql-operator')]}{.metadata.namespace} {.metadata.annotations.installed-by}{'\n'}{end}")
   while read -r namespace installer; do
     [ -z "$namespace" ] || [ "$namespace $installer" = "$NAMESPACE $INSTALLED_BY" ] ||
-      die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator"
+      die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator or $MANUAL#uninstall"
   done <<<"$found"
 }
 
@@ -60,7 +60,9 @@ use_registry "$1"
 need_on_path kubectl
 grep -qxF 'resources: [../operator, ../everywhere]' deploy/install/kustomization.yaml ||
   die "deploy/install/kustomization.yaml selects a variant, which this script does not install: see $MANUAL#install-with-kustomize"
-echo "Installing $VERSION into the cluster of the context \"$(kubectl config current-context 2>/dev/null)\""
+context=$(kubectl config current-context 2>/dev/null) ||
+  die "kubectl has no current context: set KUBECONFIG, or run \"kubectl config use-context NAME\""
+echo "Installing $VERSION into the cluster of the context $context"
 refuse_other_installations
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -68,5 +70,5 @@ render >"$work/operator.yaml"
 kubectl apply -f deploy/crds/mysqlbackups.yaml -f "$work/operator.yaml" ||
   die "kubectl could not apply everything, see above. It needs a cluster administrator and Kubernetes 1.31 or newer"
 wait_for_operator
-warn_without_default_class
 echo "The operator is running. To create a Cluster: kubectl apply -f deploy/examples/cluster.yaml"
+warn_without_default_class

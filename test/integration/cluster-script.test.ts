@@ -202,7 +202,10 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
 });
 
 for (
-  const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"]] as const
+  const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"], [
+    "kubelet",
+    "node1-kubelet",
+  ]] as const
 ) {
   t.test(`\`up\` fails at once if ${program} exits, and names a log that outlasts \`down\``, async (t) => {
     t.teardown(() => cluster(["down"]));
@@ -225,7 +228,7 @@ for (
     const seconds = (ended - statSync(join(folder, "log", log)).mtimeMs) / 1000;
     t.ok(seconds < 10, `it fails ${seconds} s after the exit; its shortest timeout is 30 s`);
     await cluster(["down"]);
-    t.equal(readFileSync(path, "utf8"), "a made-up cause\n");
+    t.match(readFileSync(path, "utf8"), /^(a made-up cause\n)+$/);
     t.same(await traces(), []);
   });
 }
