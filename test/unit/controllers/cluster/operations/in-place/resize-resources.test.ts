@@ -232,11 +232,15 @@ t.test("while one member restarts instead, the status also names those not resiz
       : object
   );
   const refused = without(made(2, BEFORE), HASH_WITHOUT_RESOURCES_ANNOTATION);
-  const labels = { ...refused.metadata.labels, "controller-revision-hash": "old" };
-  const pods = [made(0, BEFORE), made(1, AFTER), {
-    ...refused,
-    metadata: { ...refused.metadata, labels },
-  }];
+  const ofRevision = (revision: string, pod: Pod): Pod => {
+    const labels = { ...pod.metadata.labels, "controller-revision-hash": revision };
+    return { ...pod, metadata: { ...pod.metadata, labels } };
+  };
+  const pods = [
+    ofRevision("old", made(0, BEFORE)),
+    ofRevision("new", made(1, AFTER)),
+    ofRevision("old", refused),
+  ];
   t.match(
     describePendingChanges(aSnapshot({ cluster, live, pods }), undefined),
     "Not yet applied to main-0, main-2. ",
