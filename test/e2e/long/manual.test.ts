@@ -13,6 +13,7 @@ import { tagImage } from "../day-two.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
 import { manualBlocks, scriptOf, shell, type ShellOptions } from "../manual.ts";
 import { haveAgentsOf, lives, releasedVersion } from "../versions.ts";
+import { waitFor } from "../wait.ts";
 
 const REGISTRY = "localhost/team";
 const IMAGE = `${REGISTRY}/mysql-operator:${packageJson.version}`;
@@ -20,6 +21,7 @@ const MINIMAL_IMAGE = `${REGISTRY}/mysql-operator-minimal:${packageJson.version}
 const RELEASE_0_3_0 = "cfb2c0a";
 /** The tag under which the manual of release 0.3.0 pushes its image. */
 const OLD_TAG = "0.1.0";
+const SERVER_IMAGE = "jsonpath={.spec.template.spec.containers[?(@.name=='mysql')].image}";
 const MAIN = { namespace: "default", name: "main" };
 
 const home = mkdtempSync(join(tmpdir(), "manual-"));
@@ -105,12 +107,19 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   t.match(await follow("deploy/docs/install.md#move-to-the-minimal-image"), MINIMAL_IMAGE);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the upgrade");
 
-  t.match(await follow("deploy/docs/install.md#prepare-the-clusters-for-a-downgrade"), /patched/);
   t.match(await follow("deploy/docs/install.md#apply-the-older-release"), /condition met/);
   await haveAgentsOf({ ...released, image: oldImage }, MAIN);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the downgrade");
 
+  // Only a downgrade to release 0.2.0 or earlier needs this step, which restarts the members.
   await follow("deploy/docs/install.md#upgrade-from-030-or-earlier");
+  const image = () => type(`kubectl get statefulset main -o "${SERVER_IMAGE}"`);
+  const imageBefore = await image();
+  t.match(await follow("deploy/docs/install.md#prepare-the-clusters-for-a-downgrade"), /patched/);
+  await waitFor("the rolling restart to begin", 300_000, async () => {
+    return (await lives(MAIN, "mysql")).join() !== servers.join() || "the same Pods";
+  });
+  t.equal(await image(), imageBefore, "the members keep their image");
   await uninstallFromDeploy();
 });
 
