@@ -76,7 +76,7 @@ FROM program AS program-node
 # The agent role also disables V8's other compilers (src/main.ts). Node.js 22 does not know
 # --memory-saver-mode, so NODE_IMAGE must be newer.
 ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
-RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/commands/operator/run.ts", "--import=/app/src/commands/agent/run.ts", "--import=/app/src/commands/agent/init.ts", "--import=/app/src/commands/backup/run.ts", "--import=/app/src/commands/copy.ts", "--import=/app/src/commands/backup/offline.ts", "--import=/app/src/commands/verify.ts", "/app/src/main.ts", "--version"]
+RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/commands/operator/run.ts", "--import=/app/src/commands/agent/run.ts", "--import=/app/src/commands/agent/init.ts", "--import=/app/src/commands/backup/run.ts", "--import=/app/src/commands/migration/copy.ts", "--import=/app/src/commands/backup/offline.ts", "--import=/app/src/commands/verify.ts", "/app/src/main.ts", "--version"]
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "/app/src/main.ts"]
 
 FROM program AS program-deno

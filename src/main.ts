@@ -128,7 +128,7 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
     );
   }
   if (command.type === "copy") {
-    const { runCopy } = await import("./commands/copy.ts");
+    const { runCopy } = await import("./commands/migration/copy.ts");
     preferSpeed();
     return await runCopy({ ...command.config, env, log, clock }, signal);
   }

@@ -1,5 +1,5 @@
 // Pure: computes a backup's recovery window, the range of times that it can be restored to. It
-// follows the rules of backup/point-in-time/recovery-chain.ts, but uses only the archive's metadata and
+// follows the rules of backup/archive/recovery-chain.ts, but uses only the archive's metadata and
 // chunk names, not the content of the logs. So the window may be shorter than what a restore can
 // reach, but is never longer.
 

@@ -16,7 +16,7 @@ import {
 import { hasManifest } from "../archive/check.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
-import type { EncryptionKey } from "../objectstore/seal.ts";
+import type { EncryptionKey } from "../base/seal.ts";
 import { decodeManifest, findManifestEncryptionKey, type Manifest } from "./manifest.ts";
 
 export type BackupCatalogLocation = {

@@ -9,11 +9,7 @@
 
 import { z } from "zod";
 import { parseJson } from "../base/json.ts";
-import {
-  compressAndEncrypt,
-  decryptAndDecompress,
-  type EncryptionKey,
-} from "../objectstore/seal.ts";
+import { compressAndEncrypt, decryptAndDecompress, type EncryptionKey } from "../base/seal.ts";
 
 /** The version of the stored format. A backup with a newer version is rejected. */
 const FORMAT_VERSION = 1;
@@ -41,7 +37,7 @@ const manifestSchema = z.object({
    */
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
-  /** The rules of the primary's system time zone (see mysql/time-zones.ts). Older manifests lack it. */
+  /** The rules of the primary's system time zone (see mysql/backup/time-zones.ts). Older manifests lack it. */
   systemZone: z.array(z.object({ since: z.int(), offset: z.int() })).optional(),
   gtidExecuted: z.string(),
   /** The subfolder of the binary log archive that holds the logs written after this backup. */

@@ -12,11 +12,7 @@ import { createProgressLogger } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import {
-  compressAndEncrypt,
-  decryptAndDecompress,
-  type EncryptionKey,
-} from "../objectstore/seal.ts";
+import { compressAndEncrypt, decryptAndDecompress, type EncryptionKey } from "../base/seal.ts";
 
 export type BackupLocation = {
   readonly store: ObjectStore;

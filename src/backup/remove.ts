@@ -7,7 +7,7 @@ import { backupCatalogKey, storageRootOfBackup } from "../api/backup/log-archive
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
 import { assertNotHeld } from "./holds.ts";
-import { pruneArchivedLogs } from "./prune.ts";
+import { pruneArchivedLogs } from "./archive/prune.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
 export type RemoveBackupOptions = StorageOptions & {

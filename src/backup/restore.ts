@@ -26,7 +26,7 @@ import type { Logger } from "../base/log.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import type { EncryptionKey } from "../objectstore/seal.ts";
+import type { EncryptionKey } from "../base/seal.ts";
 import {
   backupRecoveryPointTime,
   computeChunkLayout,
@@ -36,14 +36,14 @@ import {
   type Manifest,
 } from "./manifest.ts";
 import { type BackupLocation, downloadDataDirectory, readFreeBytes } from "./pack.ts";
-import { chooseBackup } from "./point-in-time/choose-backup.ts";
+import { chooseBackup } from "./archive/choose-backup.ts";
 import {
   describeWhyServerCannotOpenBackup,
   diskUsage,
   type RestoreTargetServer,
   verifyBackupChunks,
 } from "./preflight.ts";
-import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
+import { checkRecoveryTarget } from "./archive/open-recovery.ts";
 import {
   openBackupStore,
   readBackupEncryptionKey,

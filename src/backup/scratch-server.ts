@@ -2,7 +2,7 @@
 // server belongs to no replication group.
 
 import { type Clock, pollUntil } from "../base/clock.ts";
-import { isRecoveryAccount } from "../mysql/binlog/logged-statements.ts";
+import { isRecoveryAccount } from "../mysql/archive/logged-statements.ts";
 import {
   ACCESS_DENIED,
   type Login,

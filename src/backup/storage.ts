@@ -19,7 +19,7 @@ import {
   deriveEncryptionKey,
   type EncryptionKey,
   MIN_ENCRYPTION_KEY_LENGTH,
-} from "../objectstore/seal.ts";
+} from "../base/seal.ts";
 
 export type StorageOptions = {
   readonly storage: StorageProvider;

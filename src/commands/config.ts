@@ -8,7 +8,7 @@
 import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
 import { agentFlagDefinitions } from "./agent/flags.ts";
-import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./job-flags.ts";
+import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./jobs/flags.ts";
 import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
 import {
   type BackupChangesConfig,

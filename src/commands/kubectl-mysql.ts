@@ -3,7 +3,7 @@
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { DumpError } from "../mysql/dump/error.ts";
-import type { SearchJobs } from "../plugin/changes.ts";
+import type { SearchJobs } from "../plugin/archive/changes.ts";
 import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
 

@@ -15,7 +15,7 @@ import {
   rootLogin,
   writeJobResult,
 } from "./backup/run.ts";
-import { readReplicaLogin } from "./copy.ts";
+import { readReplicaLogin } from "./migration/copy.ts";
 import { Findings } from "../verify/findings.ts";
 import { withPublishedReport } from "../verify/publish.ts";
 import { verifyData, type VerifyOptions } from "../verify/verify.ts";

@@ -26,7 +26,7 @@ import {
   selectScheduledEventsToEnable,
 } from "../backup/create/copied-events.ts";
 import { readFreeBytes } from "../backup/pack.ts";
-import { readRecordedPoint } from "../backup/point-in-time/replay.ts";
+import { readRecordedPoint } from "../backup/archive/replay.ts";
 import { readLastRestoreRequest, VOLUME_IN_USE_MESSAGE, writeJsonFile } from "../backup/restore.ts";
 import { stopTemporaryServer, waitForTemporaryServer } from "../backup/scratch-server.ts";
 import { CloneRefusedError, copyByClone } from "./by-clone.ts";

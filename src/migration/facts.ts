@@ -9,10 +9,10 @@ import {
 import type { AccountName } from "../mysql/accounts/accounts.ts";
 import { quoteIdentifier } from "../mysql/quote.ts";
 import { type Row, type Session, sqlErrno } from "../mysql/session.ts";
-import { DEFINER_TABLES } from "../mysql/source/definers.ts";
-import { readReadOnlyOverriders } from "../mysql/source/overriders.ts";
-import { readSettings, type Settings } from "../mysql/source/settings.ts";
-import { readSystemZoneRules, type ZoneRules } from "../mysql/time-zones.ts";
+import { DEFINER_TABLES } from "../mysql/standby/definers.ts";
+import { readReadOnlyOverriders } from "../mysql/standby/overriders.ts";
+import { readSettings, type Settings } from "../mysql/standby/settings.ts";
+import { readSystemZoneRules, type ZoneRules } from "../mysql/backup/time-zones.ts";
 import { USES_XA_SQL } from "./prepared-xa.ts";
 
 export type TableFacts = {

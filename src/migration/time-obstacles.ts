@@ -5,7 +5,7 @@
 
 import type { CopyMethod } from "../api/backup/initial-copy.ts";
 import { quoteAccount } from "../mysql/accounts/accounts.ts";
-import { describeZoneDifference } from "../mysql/time-zones.ts";
+import { describeZoneDifference } from "../mysql/backup/time-zones.ts";
 import type { ServerFacts, SourceFacts } from "./facts.ts";
 import { when } from "./messages.ts";
 

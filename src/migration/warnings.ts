@@ -14,7 +14,7 @@ import {
   NATIVE_FOREIGN_KEYS_PRICE,
 } from "../mysql/config/foreign-keys.ts";
 import { formatTruncatedNameList } from "../mysql/shell/reboot-check.ts";
-import { compareSettings, describeSettingDifference } from "../mysql/source/settings.ts";
+import { compareSettings, describeSettingDifference } from "../mysql/standby/settings.ts";
 import type { ServerFacts, SourceFacts } from "./facts.ts";
 import { interleave, when } from "./messages.ts";
 import { decideSourceCopy, REQUIRED_SETTINGS } from "./obstacles.ts";

@@ -19,13 +19,13 @@ import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
-import { HAS_SOURCE_CHANNEL_SQL } from "./source/channel.ts";
+import { HAS_SOURCE_CHANNEL_SQL } from "./standby/channel.ts";
 import {
   NO_METADATA_ERRORS,
   parseSiteRecord,
   SITE_RECORD_SQL,
   type SiteRecord,
-} from "./source/site-record.ts";
+} from "./standby/site-record.ts";
 
 /** One row of performance_schema.replication_group_members, as read on one server. */
 export type ViewMember = {

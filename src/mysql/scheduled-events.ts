@@ -7,7 +7,7 @@ import {
   applyScheduledEventChanges,
   type ScheduledEventChange,
   type ScheduledEventName,
-} from "./binlog/logged-statements.ts";
+} from "./archive/logged-statements.ts";
 import { quoteIdentifier } from "./quote.ts";
 import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";

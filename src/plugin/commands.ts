@@ -11,14 +11,14 @@ import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import { systemClock } from "../base/clock.ts";
 import type { KubeObject } from "../kube/object.ts";
 import { approvePlan, askInTerminal } from "./approve.ts";
-import { listChanges, type SearchFlags } from "./changes.ts";
+import { listChanges, type SearchFlags } from "./archive/changes.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus } from "./status-text.ts";
 import { renderTop, TOP_SQL } from "./top.ts";
 import { checkTrust } from "./trust.ts";
-import type { TransferFlags } from "./transfer/commands.ts";
-import { planUndo, type UndoFlags } from "./undo.ts";
+import type { TransferFlags } from "./dump/commands.ts";
+import { planUndo, type UndoFlags } from "./archive/undo.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 
 export type PluginCommandOptions = TransferFlags & SearchFlags & UndoFlags & {
@@ -221,7 +221,7 @@ function top(
 /** Only these commands load the MySQL driver. */
 function transfer(command: "runImport" | "runExport"): Run {
   return async (kubectl, [name = "", file = ""], flags) => {
-    const run = (await import("./transfer/commands.ts"))[command];
+    const run = (await import("./dump/commands.ts"))[command];
     return {
       text: await run(kubectl, { ...flags, file, getCluster: () => getCluster(kubectl, name) }),
     };

@@ -4,7 +4,7 @@ import { AGENT_USER } from "../api/names.ts";
 import { type AccountName, quoteAccount } from "../mysql/accounts/accounts.ts";
 import { type SchemaObjectChecksums, schemaObjectKey } from "../mysql/schemas.ts";
 import type { Session } from "../mysql/session.ts";
-import { readInventoryAccounts } from "../mysql/source/inventory.ts";
+import { readInventoryAccounts } from "../mysql/standby/inventory.ts";
 
 export const ACCOUNT_KIND = "account";
 

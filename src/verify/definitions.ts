@@ -17,7 +17,7 @@ import {
   type SchemaObjectChecksums,
 } from "../mysql/schemas.ts";
 import type { Session } from "../mysql/session.ts";
-import { isProgramKind, requestProgramChecksums } from "../mysql/source/program-checksums.ts";
+import { isProgramKind, requestProgramChecksums } from "../mysql/standby/program-checksums.ts";
 import { ACCOUNT_KIND, readAccountChecksums, readAccountStatementCount } from "./accounts.ts";
 import type { Comparison } from "./comparison.ts";
 import { agree, type Readings, splitByMajority } from "./majority.ts";

@@ -7,7 +7,7 @@ import {
   isNumberedType,
   isNumberOrTimeType,
   jsonTypesSql,
-} from "../mysql/exact-value.ts";
+} from "../mysql/dump/exact-value.ts";
 import { quoteIdentifier } from "../mysql/quote.ts";
 
 export type Column = { readonly name: string; readonly type: string };

@@ -3,7 +3,7 @@
 
 import { SOURCE_SERVER } from "../api/cluster/verification.ts";
 import { schemaObjectKey } from "../mysql/schemas.ts";
-import { SOURCE_CHANNEL } from "../mysql/source/channel.ts";
+import { SOURCE_CHANNEL } from "../mysql/standby/channel.ts";
 import { Comparison, type ComparisonOptions } from "./comparison.ts";
 import { DefinitionComparison } from "./definitions.ts";
 import { noProgress } from "./findings.ts";

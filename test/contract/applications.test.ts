@@ -15,7 +15,7 @@ import {
 import { acquireAgentTaskLock } from "../../src/mysql/binlog/binary-logs.ts";
 import { tryLockHold } from "../../src/mysql/clients/hold.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session } from "../../src/mysql/session.ts";
-import { tryLockChannel } from "../../src/mysql/source/channel.ts";
+import { tryLockChannel } from "../../src/mysql/standby/channel.ts";
 import { wantedDatabase, wantedUser } from "../unit/agent/tasks/applications/builders.ts";
 import { openApplicationsStage } from "./applications-stage.ts";
 import { withSession } from "./mysql-session.ts";

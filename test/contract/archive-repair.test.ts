@@ -5,7 +5,7 @@ import t from "tap";
 import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
 import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
 import { removeBackup } from "../../src/backup/remove.ts";
-import { deriveEncryptionKey, type EncryptionKey } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../src/base/seal.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { executed, Recovery, ROOT, write } from "./recovery-stage.ts";
 import { safety } from "../safety.ts";

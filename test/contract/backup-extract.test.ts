@@ -9,7 +9,7 @@ import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { deriveEncryptionKey } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../src/base/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
 import { executed, Recovery, write } from "./recovery-stage.ts";

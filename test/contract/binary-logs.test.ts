@@ -18,7 +18,7 @@ import {
 } from "../../src/archive/archive-index.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/archive/file.ts";
 import {
   readBinlogPosition,
   readExecutedGtids,
@@ -27,7 +27,7 @@ import {
 import { formatGtid } from "../../src/mysql/replication/gtid.ts";
 import { toUploadBody } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import { decryptAndDecompress, deriveEncryptionKey } from "../../src/objectstore/seal.ts";
+import { decryptAndDecompress, deriveEncryptionKey } from "../../src/base/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { OrphanedAccountObserver } from "../../src/agent/tasks/applications/orphaned-accounts.ts";
-import { CopiedEventObserver } from "../../src/agent/tasks/copied-events.ts";
+import { CopiedEventObserver } from "../../src/agent/tasks/restore/copied-events.ts";
 import type { SiteRole, Task, TaskView } from "../../src/agent/tasks/task.ts";
 import { formatTime, systemClock as clock } from "../../src/base/clock.ts";
 import { ACCOUNT_ATTRIBUTE } from "../../src/mysql/accounts/read-accounts.ts";

@@ -10,7 +10,7 @@ import { quoteSql } from "../../src/mysql/accounts/accounts.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
 import { waitForExecutedGtids } from "../../src/mysql/replication/applier.ts";
 import type { Session } from "../../src/mysql/session.ts";
-import { readSystemZoneRules } from "../../src/mysql/time-zones.ts";
+import { readSystemZoneRules } from "../../src/mysql/backup/time-zones.ts";
 import {
   generateAuthority,
   generateKey,

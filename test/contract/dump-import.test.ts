@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import t from "tap";
-import type { ImportFlags } from "../../src/plugin/transfer/import.ts";
+import type { ImportFlags } from "../../src/plugin/dump/import.ts";
 import * as forms from "../e2e/dump-forms.ts";
 import { safety } from "../safety.ts";
 import { openDumpStage } from "./dump-stage.ts";

@@ -6,19 +6,15 @@ import { tmpdir } from "node:os";
 import { promisify } from "node:util";
 import type { Test } from "tap";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { storeDump } from "../../src/backup/dump.ts";
+import { storeDump } from "../../src/backup/dump/dump.ts";
 import { dumpSessionsOn } from "../../src/backup/group.ts";
-import { loadDump } from "../../src/backup/load-dump.ts";
+import { loadDump } from "../../src/backup/dump/load-dump.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { openDumpFile } from "../../src/mysql/dump/source/file.ts";
-import { exportDump, type ExportOptions } from "../../src/plugin/transfer/export.ts";
-import {
-  importDump,
-  type ImportFlags,
-  parseImportFlags,
-} from "../../src/plugin/transfer/import.ts";
+import { exportDump, type ExportOptions } from "../../src/plugin/dump/export.ts";
+import { importDump, type ImportFlags, parseImportFlags } from "../../src/plugin/dump/import.ts";
 import { login } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 

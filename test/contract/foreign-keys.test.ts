@@ -7,7 +7,7 @@ import t from "tap";
 import { type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { ForeignKeyObserver } from "../../src/agent/tasks/settings/foreign-keys.ts";
-import { findChanges, formatChanges } from "../../src/backup/offline/changes.ts";
+import { findChanges, formatChanges } from "../../src/backup/archive/changes.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { openCatchUpChannel } from "../../src/mysql/replication/catch-up-channel.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";

@@ -13,9 +13,9 @@ import {
   readSchemaObjectChecksums,
   setSessionLimitsForChecksums,
 } from "../../src/mysql/schemas.ts";
-import { readReadOnlyOverriders } from "../../src/mysql/source/overriders.ts";
-import { compareSettings, readSettings } from "../../src/mysql/source/settings.ts";
-import { readSourceState } from "../../src/mysql/source/source-state.ts";
+import { readReadOnlyOverriders } from "../../src/mysql/standby/overriders.ts";
+import { compareSettings, readSettings } from "../../src/mysql/standby/settings.ts";
+import { readSourceState } from "../../src/mysql/standby/source-state.ts";
 import { openTestSession } from "./mysql-session.ts";
 
 t.setTimeout(600_000);

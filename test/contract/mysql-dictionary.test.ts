@@ -13,7 +13,7 @@ import {
 } from "../../src/mysql/dictionary/slices.ts";
 import { parseSchemaObjectKey, readSchemaObjectChecksums } from "../../src/mysql/schemas.ts";
 import { readGroupRebootBlockers } from "../../src/mysql/shell/reboot-check.ts";
-import { isProgramKind } from "../../src/mysql/source/program-checksums.ts";
+import { isProgramKind } from "../../src/mysql/standby/program-checksums.ts";
 import { openTestSession } from "./mysql-session.ts";
 
 t.setTimeout(600_000);

@@ -4,11 +4,11 @@
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import t from "tap";
-import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
+import { prepareRecovery } from "../../src/backup/archive/open-recovery.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { describeError } from "../../src/base/errors.ts";
 import { sha256 } from "../../src/base/hash.ts";
-import { deriveEncryptionKey } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../src/base/seal.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { HISTORY, Recovery, releasedPrograms, ROOT, write } from "./recovery-stage.ts";

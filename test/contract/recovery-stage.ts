@@ -11,14 +11,14 @@ import {
 import { ArchiveChecker } from "../../src/agent/tasks/archive/archive-checker.ts";
 import { BinlogArchiver as LogArchive } from "../../src/agent/tasks/archive/archive.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
-import { replayLogs } from "../../src/backup/point-in-time/replay.ts";
+import { replayLogs } from "../../src/backup/archive/replay.ts";
 import { removeBackup } from "../../src/backup/remove.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { REPLAY_MYSQLD_OPTIONS } from "../../src/controllers/jobs/restore-job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import type { EncryptionKey } from "../../src/objectstore/seal.ts";
+import type { EncryptionKey } from "../../src/base/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { unpackReleasedSource } from "../releases.ts";
 import { login, openTestSession } from "./mysql-session.ts";

@@ -6,11 +6,11 @@ import { ApplierGapRecorder } from "../../src/agent/tasks/archive/applier-gap.ts
 import { ChoiceRecorder } from "../../src/agent/tasks/archive/choice-recorder.ts";
 import { addChunksToIndex, readArchiveIndex } from "../../src/archive/archive-index.ts";
 import { deriveRecoveryWindow } from "../../src/archive/recovery-window.ts";
-import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
+import { prepareRecovery } from "../../src/backup/archive/open-recovery.ts";
 import { describeError } from "../../src/base/errors.ts";
 import { failureCauseFromLog } from "../../src/controllers/pod-problem.ts";
-import { BINLOG_EVENT_TYPES, EVENT_HEADER_BYTES } from "../../src/mysql/binlog/events.ts";
-import { BinlogScanner } from "../../src/mysql/binlog/file.ts";
+import { BINLOG_EVENT_TYPES, EVENT_HEADER_BYTES } from "../../src/mysql/archive/events.ts";
+import { BinlogScanner } from "../../src/mysql/archive/file.ts";
 import { readGtidsAndMetadata } from "../../src/mysql/queries.ts";
 import type { ApplierError } from "../../src/mysql/replication/applier.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";

@@ -7,14 +7,14 @@ import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { addChunksToIndex, readArchiveIndex } from "../../src/archive/archive-index.ts";
-import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
+import { prepareRecovery } from "../../src/backup/archive/open-recovery.ts";
 import { deriveRecoveryWindow } from "../../src/archive/recovery-window.ts";
-import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
-import { classifyStatementForReplay } from "../../src/mysql/binlog/logged-statements.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/archive/file.ts";
+import { classifyStatementForReplay } from "../../src/mysql/archive/logged-statements.ts";
 import {
   findReplayObstacle,
   readViewsOnMetadata,
-} from "../../src/mysql/binlog/replay-obstacles.ts";
+} from "../../src/mysql/archive/replay-obstacles.ts";
 import { formatGtid } from "../../src/mysql/replication/gtid.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";

@@ -4,8 +4,8 @@
 
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { pruneArchivedLogs } from "../../src/backup/prune.ts";
-import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
+import { pruneArchivedLogs } from "../../src/backup/archive/prune.ts";
+import { prepareRecovery } from "../../src/backup/archive/open-recovery.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";

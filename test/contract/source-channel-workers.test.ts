@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { createChannel, restartApplier } from "../../src/mysql/source/channel.ts";
+import { createChannel, restartApplier } from "../../src/mysql/standby/channel.ts";
 import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(120_000);

@@ -5,9 +5,9 @@ import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { decideFollowerRecord, deriveSourceSeen } from "../../src/agent/standby/decide/faults.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
-import type { SourceSeen } from "../../src/mysql/source/site-record.ts";
-import { readSourceHistory } from "../../src/mysql/source/source-history.ts";
-import { readSourceState } from "../../src/mysql/source/source-state.ts";
+import type { SourceSeen } from "../../src/mysql/standby/site-record.ts";
+import { readSourceHistory } from "../../src/mysql/standby/source-history.ts";
+import { readSourceState } from "../../src/mysql/standby/source-state.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
 import {

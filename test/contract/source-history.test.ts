@@ -4,9 +4,9 @@ import { cp, rename, rm } from "node:fs/promises";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
-import type { SourceSeen } from "../../src/mysql/source/site-record.ts";
-import { readSourceHistory } from "../../src/mysql/source/source-history.ts";
-import { readSourceState } from "../../src/mysql/source/source-state.ts";
+import type { SourceSeen } from "../../src/mysql/standby/site-record.ts";
+import { readSourceHistory } from "../../src/mysql/standby/source-history.ts";
+import { readSourceState } from "../../src/mysql/standby/source-state.ts";
 import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(300_000);

@@ -7,7 +7,7 @@ import { systemClock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import type { Login } from "../../src/mysql/session.ts";
 import type { Endpoint } from "../../src/mysql/shell/request.ts";
-import { createChannel, restartApplier, restartReceiver } from "../../src/mysql/source/channel.ts";
+import { createChannel, restartApplier, restartReceiver } from "../../src/mysql/standby/channel.ts";
 import { Findings } from "../../src/verify/findings.ts";
 import type { ServerAccess } from "../../src/verify/server.ts";
 import { verifyData, type VerifyOptions } from "../../src/verify/verify.ts";

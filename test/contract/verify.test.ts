@@ -5,7 +5,7 @@ import t from "tap";
 import { EVERY_KIND } from "../../fixtures/mysqld/every-kind.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { removeChannel } from "../../src/mysql/source/channel.ts";
+import { removeChannel } from "../../src/mysql/standby/channel.ts";
 import { ProgramPublisher } from "../../src/agent/standby/program-publisher.ts";
 import type { TaskInput } from "../../src/agent/tasks/task.ts";
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";

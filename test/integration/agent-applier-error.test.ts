@@ -9,7 +9,7 @@ import { events } from "../../src/api/kinds.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { openSession } from "../../src/mysql/session.ts";
-import { exportDump } from "../../src/plugin/transfer/export.ts";
+import { exportDump } from "../../src/plugin/dump/export.ts";
 import { safety } from "../safety.ts";
 import {
   actionsSince,

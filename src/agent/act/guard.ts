@@ -10,7 +10,7 @@ import { AGENT_USER } from "../../api/names.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
-import { isWriteLockMissing, readWriteLock } from "../../mysql/source/write-lock.ts";
+import { isWriteLockMissing, readWriteLock } from "../../mysql/standby/write-lock.ts";
 import {
   disableReadOnly,
   enableSuperReadOnly,
@@ -84,7 +84,7 @@ const FENCING_STATEMENTS: Readonly<Record<FencingStep, (session: Session) => Pro
   endClients: (session) => killClientConnections(session, AGENT_USER),
 };
 
-/** Whether the step would let applications write to a standby (see mysql/source/write-lock.ts). */
+/** Whether the step would let applications write to a standby (see mysql/standby/write-lock.ts). */
 async function wouldOpenStandby(
   session: Session,
   step: FencingStep,

@@ -3,9 +3,9 @@
 import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import { readGtidsAndMetadata, readMemberFacts } from "../../mysql/queries.ts";
 import { filterGtidsBySource, unionGtidSets } from "../../mysql/replication/gtid.ts";
-import { removeChannel } from "../../mysql/source/channel.ts";
-import { writeSiteRecord } from "../../mysql/source/site-record.ts";
-import { resetMemberAction } from "../../mysql/source/write-lock.ts";
+import { removeChannel } from "../../mysql/standby/channel.ts";
+import { writeSiteRecord } from "../../mysql/standby/site-record.ts";
+import { resetMemberAction } from "../../mysql/standby/write-lock.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import { type Facts, isOnline, isPrimary, stateOf } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";

@@ -7,7 +7,7 @@ import {
   findInternalTransactions,
   readScanStart,
   type ScanStart,
-} from "../../mysql/source/extra-transactions.ts";
+} from "../../mysql/standby/extra-transactions.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { ExtraTransactions } from "./decide/facts.ts";
 

@@ -4,12 +4,12 @@
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
-import { isSiteOpen, type SiteRecord, type SourceSeen } from "../../mysql/source/site-record.ts";
+import { isSiteOpen, type SiteRecord, type SourceSeen } from "../../mysql/standby/site-record.ts";
 import {
   readOwnedGtids,
   readSourceHistory,
   type SourceHistory,
-} from "../../mysql/source/source-history.ts";
+} from "../../mysql/standby/source-history.ts";
 import {
   isDamaged,
   type LocalSiteFacts,

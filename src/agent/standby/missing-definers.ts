@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
 import { isMysqlAccessError } from "../../mysql/session.ts";
 import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
-import { readMissingDefiners } from "../../mysql/source/definers.ts";
+import { readMissingDefiners } from "../../mysql/standby/definers.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
 import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../tasks/task.ts";
 

@@ -4,7 +4,7 @@
 import {
   areProgramChecksumsRequested,
   publishProgramChecksums,
-} from "../../mysql/source/program-checksums.ts";
+} from "../../mysql/standby/program-checksums.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
 import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";

@@ -2,8 +2,8 @@
 // member of a site, because a former primary keeps its saved logs.
 
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
-import { readChannel } from "../../mysql/source/channel.ts";
-import { deleteSavedRelayLogs, listSavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
+import { readChannel } from "../../mysql/standby/channel.ts";
+import { deleteSavedRelayLogs, listSavedRelayLogs } from "../../mysql/standby/saved-relay-logs.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { isReplayable } from "./decide/facts.ts";
 import type { ServerView, Task, TaskDeclaration } from "../tasks/task.ts";

@@ -14,20 +14,20 @@ import {
   writeDisabledEventsTag,
 } from "../../mysql/scheduled-events.ts";
 import type { Session } from "../../mysql/session.ts";
-import * as channel from "../../mysql/source/channel.ts";
-import { listSavedRelayLogs, type SavedRelayLogs } from "../../mysql/source/saved-relay-logs.ts";
+import * as channel from "../../mysql/standby/channel.ts";
+import { listSavedRelayLogs, type SavedRelayLogs } from "../../mysql/standby/saved-relay-logs.ts";
 import {
   nextRecordGtid,
   readSiteRecord,
   type SiteRecord,
   writeSiteRecord,
-} from "../../mysql/source/site-record.ts";
+} from "../../mysql/standby/site-record.ts";
 import {
   admitAdministrators,
   lockWrites,
   readWriteLock,
   unlockWrites,
-} from "../../mysql/source/write-lock.ts";
+} from "../../mysql/standby/write-lock.ts";
 import { waitUntilCaughtUpWithGroup } from "../../mysql/statements.ts";
 import type { ContextFields } from "../context.ts";
 import { type ClusterFacts, isPrimary } from "../decide/facts.ts";

@@ -16,8 +16,8 @@ import {
   type AppliedTransaction,
   findLastLogged,
   readLastApplied,
-} from "../../mysql/source/last-applied.ts";
-import { isSiteOpen } from "../../mysql/source/site-record.ts";
+} from "../../mysql/standby/last-applied.ts";
+import { isSiteOpen } from "../../mysql/standby/site-record.ts";
 import type { ContextFields } from "../context.ts";
 import type { AgentMetrics } from "../publish/metrics.ts";
 import { listHistoryDoubts } from "./decide/continuity.ts";

@@ -3,8 +3,8 @@
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
-import { removeChannel } from "../../mysql/source/channel.ts";
-import { isSiteOpen } from "../../mysql/source/site-record.ts";
+import { removeChannel } from "../../mysql/standby/channel.ts";
+import { isSiteOpen } from "../../mysql/standby/site-record.ts";
 import { type ClusterFacts, isPrimary, ownMemberRow } from "../decide/facts.ts";
 import type { ClusterResourceClient } from "../observe/cluster.ts";
 import type { LocalServerObserver } from "../observe/local.ts";

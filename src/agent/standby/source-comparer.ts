@@ -8,8 +8,8 @@ import { describeError } from "../../base/errors.ts";
 import { derivePauseMs } from "../../mysql/dictionary/pace.ts";
 import { findMissingSchemaPrivileges, setSessionLimitsForChecksums } from "../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
-import { readInventory } from "../../mysql/source/inventory.ts";
-import { readReadOnlyOverriders } from "../../mysql/source/overriders.ts";
+import { readInventory } from "../../mysql/standby/inventory.ts";
+import { readReadOnlyOverriders } from "../../mysql/standby/overriders.ts";
 import type { ContextFields } from "../context.ts";
 import {
   compareInventories,

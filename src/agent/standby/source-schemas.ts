@@ -16,8 +16,8 @@ import {
   type SchemaObjectChecksums,
 } from "../../mysql/schemas.ts";
 import type { Session } from "../../mysql/session.ts";
-import { isProgramKind, requestProgramChecksums } from "../../mysql/source/program-checksums.ts";
-import type { SourceState } from "../../mysql/source/source-state.ts";
+import { isProgramKind, requestProgramChecksums } from "../../mysql/standby/program-checksums.ts";
+import type { SourceState } from "../../mysql/standby/source-state.ts";
 import { describeObjectDifferences, type Difference } from "./decide/differences.ts";
 
 export type Sessions = { readonly source: Session; readonly local: Session };

@@ -8,8 +8,8 @@ import {
   findInternalTransactions,
   readScanStart,
   type ScanStart,
-} from "../../mysql/source/extra-transactions.ts";
-import type { SourceState } from "../../mysql/source/source-state.ts";
+} from "../../mysql/standby/extra-transactions.ts";
+import type { SourceState } from "../../mysql/standby/source-state.ts";
 import type { ReachableSource } from "./decide/facts.ts";
 
 export type SourceWrites = Pick<

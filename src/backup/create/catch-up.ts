@@ -4,7 +4,7 @@
 import { readExecutedGtids, readExecutedGtidsIfCaughtUp } from "../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
-import { waitForOtherPrimaries } from "../../mysql/replication/barrier.ts";
+import { waitForOtherPrimaries } from "../../mysql/backup/barrier.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import { compareGtidNumbering } from "./donor-numbering.ts";
 import { chooseDonor, type GroupMemberRow, podOf, UNCONFIRMED_NUMBERING } from "./donor.ts";

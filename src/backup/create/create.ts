@@ -26,7 +26,7 @@ import {
   putAndReadBack,
 } from "./read-back.ts";
 import { assertAllFilesInBackup } from "../server-files.ts";
-import type { EncryptionKey } from "../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../base/seal.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "../storage.ts";
 
 export type CreateBackupOptions = StorageOptions & CloneOptions & {

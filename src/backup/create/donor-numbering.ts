@@ -2,7 +2,7 @@
 // transaction twice gives later transactions higher GTIDs than its peers do (see
 // agent/tasks/drift/gtid-numbering.ts). A replay on its backup would skip a transaction.
 
-import { readProbeGtids } from "../../mysql/binlog/numbering.ts";
+import { readProbeGtids } from "../../mysql/backup/numbering.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import { type GroupConnectionOptions, openMemberSession } from "../group.ts";

@@ -14,7 +14,7 @@ import { FolderStore } from "../../objectstore/folder.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { S3Credentials } from "../../objectstore/s3-signature.ts";
 import { S3Store } from "../../objectstore/s3.ts";
-import { deriveEncryptionKey, type EncryptionKey } from "../../objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../base/seal.ts";
 import { openBackupStore, type StorageOptions } from "../storage.ts";
 
 export type CliBackupStorageOptions = {

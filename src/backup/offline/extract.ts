@@ -19,12 +19,12 @@ import { syncFolder } from "../../objectstore/folder.ts";
 import { CompletenessCheck } from "../../mysql/dump/check/completeness.ts";
 import { DumpError } from "../../mysql/dump/error.ts";
 import { readItems } from "../../mysql/dump/source/decode.ts";
-import { relayLogName } from "../point-in-time/apply-logs.ts";
-import { downloadParts, unpackDump } from "../dump-object.ts";
-import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
+import { relayLogName } from "../archive/apply-logs.ts";
+import { downloadParts, unpackDump } from "../dump/dump-object.ts";
+import { downloadArchivedLogs, type DownloadedLogs } from "../archive/download-logs.ts";
 import { backupRecoveryPointTime, deriveBackupTimeWarning, type Manifest } from "../manifest.ts";
 import { downloadDataDirectory } from "../pack.ts";
-import { parseRecoveryTargetText } from "../point-in-time/target.ts";
+import { parseRecoveryTargetText } from "../archive/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
 import {
   type BackupExtractionResult,
@@ -37,7 +37,7 @@ import {
   renderServerStartCommands,
 } from "./instructions.ts";
 import { decryptAndParseManifest } from "./open-manifest.ts";
-import { renderLogReplaySqlFiles } from "./replay-sql.ts";
+import { renderLogReplaySqlFiles } from "../archive/replay-sql.ts";
 
 export type ExtractBackupOptions = CliBackupStorage & {
   readonly location: string;

@@ -2,7 +2,7 @@
 // mysqld on the extracted data. Also renders the option files that those commands use.
 
 import type { Manifest } from "../manifest.ts";
-import { REPLAY_SQL_FILE, SCHEDULED_EVENTS_SQL_FILE } from "./replay-sql.ts";
+import { REPLAY_SQL_FILE, SCHEDULED_EVENTS_SQL_FILE } from "../archive/replay-sql.ts";
 
 export type BackupExtractionResult =
   & {

@@ -30,8 +30,8 @@ import {
   markArchiveIfClusterRecreated,
   readArchivesOfSameNameClusters,
   type SameNameClusterArchiveFolder,
-} from "../point-in-time/recreated-clusters.ts";
-import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
+} from "../archive/recreated-clusters.ts";
+import type { RecoveryBaseBackup } from "../archive/recovery-chain.ts";
 import type { CliBackupStorage } from "./access.ts";
 import { decryptAndParseManifest } from "./open-manifest.ts";
 

@@ -1,7 +1,7 @@
 // Reads a backup's manifest, and decrypts it with the matching one of several encryption keys.
 
 import { parseJson } from "../../base/json.ts";
-import type { EncryptionKey } from "../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../base/seal.ts";
 import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
 
 export type ManifestReadResult =

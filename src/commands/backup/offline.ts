@@ -3,7 +3,7 @@
 
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { openCliBackupStorage } from "../../backup/offline/access.ts";
-import { findChanges, formatChanges } from "../../backup/offline/changes.ts";
+import { findChanges, formatChanges } from "../../backup/archive/changes.ts";
 import { extractBackup } from "../../backup/offline/extract.ts";
 import { renderExtractionSummary } from "../../backup/offline/instructions.ts";
 import { readBackupInventory } from "../../backup/offline/inventory.ts";

@@ -2,7 +2,7 @@
 // which a load verifies them. Stored dumps depend on these expressions, so they must not change.
 
 import { z } from "zod";
-import { exactValueSql, jsonTypesSql } from "../exact-value.ts";
+import { exactValueSql, jsonTypesSql } from "./exact-value.ts";
 import { DumpError } from "./error.ts";
 import { quoteName } from "./sql-text.ts";
 

@@ -10,7 +10,7 @@ import {
   createChannel,
   ifChannelExists,
   restartReceiver,
-} from "../source/channel.ts";
+} from "../standby/channel.ts";
 import { startWithWorkers } from "./workers.ts";
 
 export const CATCH_UP_CHANNEL = "mysql_operator_catch_up";

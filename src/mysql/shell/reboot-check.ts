@@ -5,7 +5,7 @@
 import { findNamesInDictionary } from "../dictionary/slices.ts";
 import { quoteIdentifier } from "../quote.ts";
 import type { Session } from "../session.ts";
-import { SOURCE_CHANNEL } from "../source/channel.ts";
+import { SOURCE_CHANNEL } from "../standby/channel.ts";
 
 /** The maximum number of names in one message. */
 export const MAX_LISTED_NAMES = 10;

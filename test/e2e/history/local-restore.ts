@@ -20,7 +20,7 @@ import { storageRootOfBackup } from "../../../src/api/backup/log-archive.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
 import type { StorageProvider } from "../../../src/api/backup/storage-provider.ts";
 import { renderRecoveryTargetFlag } from "../../../src/api/backup/recovery-target.ts";
-import { replayLogs } from "../../../src/backup/point-in-time/replay.ts";
+import { replayLogs } from "../../../src/backup/archive/replay.ts";
 import { restoreBackup } from "../../../src/backup/restore.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { describeError } from "../../../src/base/errors.ts";

@@ -27,7 +27,7 @@ export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
   }],
   /** A replay applies statements about recovery accounts that the backup has dropped. */
   "recovery-accounts-replayed": [{
-    file: "src/backup/point-in-time/log-content.ts",
+    file: "src/backup/archive/log-content.ts",
     from: "this.skipped.push(gtid)",
     to: "void gtid",
   }],

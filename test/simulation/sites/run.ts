@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { buildFirstRecord } from "../../../src/agent/standby/decide/decide.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid.ts";
-import { CLOSED_RECORD } from "../../../src/mysql/source/site-record.ts";
+import { CLOSED_RECORD } from "../../../src/mysql/standby/site-record.ts";
 import { Chance } from "../../model/random.ts";
 import { Site } from "./site.ts";
 

@@ -20,12 +20,12 @@ import {
   GtidSet,
   subtractGtidSets,
 } from "../../../src/mysql/replication/gtid.ts";
-import type { ForcedRestart } from "../../../src/mysql/source/source-history.ts";
+import type { ForcedRestart } from "../../../src/mysql/standby/source-history.ts";
 import {
   isSiteOpen,
   nextRecordGtid,
   type SiteRecord,
-} from "../../../src/mysql/source/site-record.ts";
+} from "../../../src/mysql/standby/site-record.ts";
 
 const ADDRESS = { host: "peer", port: 3306, caFile: "", verifyIdentity: false };
 const MEMBER_UUID = "cccccccc-0000-0000-0000-000000000000";

@@ -7,7 +7,7 @@ import type {
   ArchivedLogWithChunks,
   BinaryLogArchiveIndex,
 } from "../../../src/archive/archive-index.ts";
-import { PointInTimeRecoveryPlanner } from "../../../src/backup/point-in-time/recovery-chain.ts";
+import { PointInTimeRecoveryPlanner } from "../../../src/backup/archive/recovery-chain.ts";
 import { deriveRecoveryWindow } from "../../../src/archive/recovery-window.ts";
 import { buildLog, UUID } from "../backup/binlog-builder.ts";
 

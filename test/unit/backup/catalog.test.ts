@@ -4,12 +4,12 @@ import t, { type Test } from "tap";
 import { OldestUsableBackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
 import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { addBackupToCatalog } from "../../../src/backup/catalog.ts";
-import { pruneArchivedLogs } from "../../../src/backup/prune.ts";
+import { pruneArchivedLogs } from "../../../src/backup/archive/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { putJsonObject } from "../../../src/objectstore/records.ts";
-import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../../src/base/seal.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { UUID } from "./binlog-builder.ts";
 

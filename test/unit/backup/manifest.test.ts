@@ -13,7 +13,7 @@ import {
   compressAndEncrypt,
   decryptAndDecompress,
   deriveEncryptionKey,
-} from "../../../src/objectstore/seal.ts";
+} from "../../../src/base/seal.ts";
 import { Chance } from "../../model/random.ts";
 
 const manifest: Manifest = {

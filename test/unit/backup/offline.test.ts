@@ -13,7 +13,7 @@ import { silentLogger as log } from "../../../src/base/log.ts";
 import { type OfflineBackupCommand, parseCommandLine } from "../../../src/commands/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
-import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../../src/base/seal.ts";
 import { runOfflineBackupCommand } from "../../../src/commands/backup/offline.ts";
 import { UUID } from "./binlog-builder.ts";
 

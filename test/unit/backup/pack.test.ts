@@ -7,7 +7,7 @@ import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
 import { downloadDataDirectory, uploadDataDirectory } from "../../../src/backup/pack.ts";
-import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../../src/base/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 

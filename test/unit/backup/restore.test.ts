@@ -12,7 +12,7 @@ import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
-import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../../src/base/seal.ts";
 
 const signal = new AbortController().signal;
 const PATH = "db.main.0a1b2c3d/backups/x";

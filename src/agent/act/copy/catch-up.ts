@@ -19,7 +19,7 @@ import {
 } from "../../../mysql/replication/catch-up-channel.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
-import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/source/channel.ts";
+import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/standby/channel.ts";
 import {
   assessCatchUp,
   decideReceiving,

@@ -3,7 +3,7 @@
 
 import type { ViewMember } from "../../../mysql/queries.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
-import { drainChannel, tryLockChannel } from "../../../mysql/source/channel.ts";
+import { drainChannel, tryLockChannel } from "../../../mysql/standby/channel.ts";
 import type { ContextFields } from "../../context.ts";
 import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../../decide/blockers.ts";
 import { addressOf, type LocalServerState } from "../../decide/facts.ts";

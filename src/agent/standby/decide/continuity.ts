@@ -4,8 +4,8 @@
 
 import { parseTime } from "../../../base/clock.ts";
 import { filterGtidsBySource, subtractGtidSets } from "../../../mysql/replication/gtid.ts";
-import type { SourceSeen } from "../../../mysql/source/site-record.ts";
-import { isSameBoot } from "../../../mysql/source/source-history.ts";
+import type { SourceSeen } from "../../../mysql/standby/site-record.ts";
+import { isSameBoot } from "../../../mysql/standby/source-history.ts";
 import type { Difference } from "./differences.ts";
 import { heldGtids, shouldFollow, type SiteFacts } from "./facts.ts";
 

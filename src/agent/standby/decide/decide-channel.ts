@@ -2,8 +2,8 @@
 
 import { sameJson } from "../../../base/json.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
-import type { Channel } from "../../../mysql/source/channel.ts";
-import { isSiteOpen } from "../../../mysql/source/site-record.ts";
+import type { Channel } from "../../../mysql/standby/channel.ts";
+import { isSiteOpen } from "../../../mysql/standby/site-record.ts";
 import {
   foreignGtids,
   internalGtids,

@@ -14,7 +14,7 @@ import {
   groupStartOf,
   isSiteOpen,
   type SiteRecord,
-} from "../../../mysql/source/site-record.ts";
+} from "../../../mysql/standby/site-record.ts";
 import { classifyCutover, hashPromotion } from "./cutover.ts";
 import { decideChannel } from "./decide-channel.ts";
 import { isDamaged, type LocalSiteFacts, peerOf, type SiteFacts, type SiteStep } from "./facts.ts";

@@ -3,7 +3,7 @@
 import { type RecoveryPlan, renderApprovalCommand } from "../../../api/agent/recovery-plan.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { describeGtidSet, subtractGtidSets } from "../../../mysql/replication/gtid.ts";
-import type { AppliedTransaction } from "../../../mysql/source/last-applied.ts";
+import type { AppliedTransaction } from "../../../mysql/standby/last-applied.ts";
 import type { Identity } from "../../settings.ts";
 import { type Cutover, type CutoverObstacle, hashPromotion, listReservations } from "./cutover.ts";
 import { describeDifferences } from "./differences.ts";

@@ -5,7 +5,7 @@ import {
   subtractGtidSets,
   unionGtidSets,
 } from "../../../mysql/replication/gtid.ts";
-import type { SiteFault } from "../../../mysql/source/site-record.ts";
+import type { SiteFault } from "../../../mysql/standby/site-record.ts";
 import type { SiteFacts } from "./facts.ts";
 
 export function describeFault({ cause, gtids }: SiteFault): string {

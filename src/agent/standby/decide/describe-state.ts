@@ -2,7 +2,7 @@
 
 import type { ReplicaReport, ReplicaState } from "../../../api/agent/replica.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
-import { isSiteOpen, type SiteFault } from "../../../mysql/source/site-record.ts";
+import { isSiteOpen, type SiteFault } from "../../../mysql/standby/site-record.ts";
 import { describeFault, describeUnreceived } from "./describe-fault.ts";
 import {
   foreignGtids,

@@ -3,8 +3,8 @@
 import { isApplicationAccount } from "../../../api/cluster/source-scope.ts";
 import type { AccountName } from "../../../mysql/accounts/accounts.ts";
 import { parseSchemaObjectKey, type SchemaObjectChecksums } from "../../../mysql/schemas.ts";
-import type { Inventory, InventoryAccount } from "../../../mysql/source/inventory.ts";
-import { compareSettings, describeSettingDifference } from "../../../mysql/source/settings.ts";
+import type { Inventory, InventoryAccount } from "../../../mysql/standby/inventory.ts";
+import { compareSettings, describeSettingDifference } from "../../../mysql/standby/settings.ts";
 
 const REMEDIES = {
   Data: "Repair that first",

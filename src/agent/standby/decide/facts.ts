@@ -6,16 +6,16 @@ import {
   subtractGtidSets,
   unionGtidSets,
 } from "../../../mysql/replication/gtid.ts";
-import type { Channel, ChannelAddress } from "../../../mysql/source/channel.ts";
-import type { SavedRelayLogs } from "../../../mysql/source/saved-relay-logs.ts";
+import type { Channel, ChannelAddress } from "../../../mysql/standby/channel.ts";
+import type { SavedRelayLogs } from "../../../mysql/standby/saved-relay-logs.ts";
 import {
   recordUuidOf,
   type SiteRecord,
   type SourceSeen,
-} from "../../../mysql/source/site-record.ts";
-import type { ForcedRestart, SourceHistory } from "../../../mysql/source/source-history.ts";
-import type { SourceState } from "../../../mysql/source/source-state.ts";
-import type { WriteLock } from "../../../mysql/source/write-lock.ts";
+} from "../../../mysql/standby/site-record.ts";
+import type { ForcedRestart, SourceHistory } from "../../../mysql/standby/source-history.ts";
+import type { SourceState } from "../../../mysql/standby/source-state.ts";
+import type { WriteLock } from "../../../mysql/standby/write-lock.ts";
 import type { Comparison } from "./differences.ts";
 
 /** The facts that need no answer from the source. */

@@ -16,12 +16,12 @@ import {
   type SiteFault,
   type SiteRecord,
   type SourceSeen,
-} from "../../../mysql/source/site-record.ts";
+} from "../../../mysql/standby/site-record.ts";
 import {
   type ForcedRestart,
   isSameBoot,
   type SourceHistory,
-} from "../../../mysql/source/source-history.ts";
+} from "../../../mysql/standby/source-history.ts";
 import type { ClusterFacts } from "../../decide/facts.ts";
 import { deriveUnprovenAt } from "./continuity.ts";
 import {

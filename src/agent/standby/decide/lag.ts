@@ -3,7 +3,7 @@
 
 import { parseTime } from "../../../base/clock.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { Channel } from "../../../mysql/source/channel.ts";
+import type { Channel } from "../../../mysql/standby/channel.ts";
 import { isChannelRunning, MAX_LAG_SECONDS } from "./facts.ts";
 
 /** The source's GTID set at a monotonic time. */

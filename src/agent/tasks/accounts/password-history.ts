@@ -15,7 +15,7 @@ import {
   compressAndEncrypt,
   decryptAndDecompress,
   type EncryptionKey,
-} from "../../../objectstore/seal.ts";
+} from "../../../base/seal.ts";
 import { replaceFile } from "../../init/files.ts";
 import type { PasswordHistory, SecretBackedAccount } from "./secret-login.ts";
 

@@ -3,7 +3,7 @@
 
 import type { ApplicationProblem, WantedUser } from "../../../api/agent/applications.ts";
 import { SYSTEM_SCHEMAS } from "../../../api/cluster/source-scope.ts";
-import type { NameRules } from "../../../mysql/databases.ts";
+import type { NameRules } from "../../../mysql/applications/databases.ts";
 import { METADATA_SCHEMA } from "../../../mysql/queries.ts";
 import { storedName } from "./plan-database.ts";
 

@@ -6,7 +6,7 @@ import type {
   WantedDatabase,
 } from "../../../api/agent/applications.ts";
 import type { PlannedStatement } from "../../../mysql/accounts/plan-account.ts";
-import type { FoundDatabase, NameRules } from "../../../mysql/databases.ts";
+import type { FoundDatabase, NameRules } from "../../../mysql/applications/databases.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 
 /** The name of a database or table as the server stores it. */

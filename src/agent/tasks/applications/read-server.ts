@@ -5,7 +5,11 @@ import {
   type FoundAccounts,
   readApplicationAccounts,
 } from "../../../mysql/accounts/read-accounts.ts";
-import { type FoundDatabase, readDatabases, readNameRules } from "../../../mysql/databases.ts";
+import {
+  type FoundDatabase,
+  readDatabases,
+  readNameRules,
+} from "../../../mysql/applications/databases.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { GrantRules } from "./database-patterns.ts";

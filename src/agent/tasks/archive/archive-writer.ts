@@ -30,7 +30,7 @@ import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
-import type { EncryptionKey } from "../../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../../base/seal.ts";
 import { findArchiveEnd, readStoredBytes } from "./archive-end.ts";
 import { BinlogInspector, type LogInspectorOptions } from "./log-inspector.ts";
 import type { BinlogPositionSample } from "./log-sample.ts";

@@ -6,13 +6,13 @@
 import { parseArchivePosition, parseReplayStops } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import { BinlogScanner, type BinlogTransaction } from "../../../mysql/binlog/file.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../../mysql/archive/file.ts";
 import {
   findReplayObstacle,
   mayOpenViews,
   readViewsOnMetadata,
   REPLAY_OBSTACLES,
-} from "../../../mysql/binlog/replay-obstacles.ts";
+} from "../../../mysql/archive/replay-obstacles.ts";
 import { isTimeout } from "../../../mysql/dictionary/pace.ts";
 import { formatGtid, GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";

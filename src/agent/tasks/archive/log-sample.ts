@@ -5,7 +5,7 @@ import {
   readExecutedGtidsIfCaughtUp,
 } from "../../../mysql/binlog/binary-logs.ts";
 import { isTimeout } from "../../../mysql/dictionary/pace.ts";
-import { waitForOtherPrimaries } from "../../../mysql/replication/barrier.ts";
+import { waitForOtherPrimaries } from "../../../mysql/backup/barrier.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, primariesOf } from "../../decide/facts.ts";

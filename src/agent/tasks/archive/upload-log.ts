@@ -1,9 +1,9 @@
 // Uploads a binary log in sealed chunks.
 
 import { binlogChunkName } from "../../../api/backup/log-archive.ts";
-import { BINLOG_MAGIC_NUMBER } from "../../../mysql/binlog/file.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../../mysql/archive/file.ts";
 import { type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";
-import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
+import { compressAndEncrypt, type EncryptionKey } from "../../../base/seal.ts";
 import type { BinlogInspector } from "./log-inspector.ts";
 import { readLogPieces } from "./read-log.ts";
 

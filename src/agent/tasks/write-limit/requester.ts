@@ -7,7 +7,7 @@ import { formatTime } from "../../../base/clock.ts";
 import { CATCH_UP_CHANNEL } from "../../../mysql/replication/catch-up-channel.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
-import { readChannel } from "../../../mysql/source/channel.ts";
+import { readChannel } from "../../../mysql/standby/channel.ts";
 import type { ContextFields } from "../../context.ts";
 import { isPrimary, primariesOf, stateOf } from "../../decide/facts.ts";
 import { decidePursuit, deriveCurrentLimit, NO_PURSUIT } from "../../decide/write-limit.ts";

@@ -2,7 +2,7 @@
 // value would double the time of a dump.
 
 import { isAscii } from "node:buffer";
-import { isFloatingPointType, isNumberedType, isNumberOrTimeType } from "../../exact-value.ts";
+import { isFloatingPointType, isNumberedType, isNumberOrTimeType } from "../exact-value.ts";
 
 const [QUOTE, BACKSLASH] = [0x27, 0x5c];
 /** For each byte, the letter that follows its backslash, or 0. */

@@ -2,7 +2,7 @@
 
 import { shortHash } from "../../../base/hash.ts";
 import { quoteSql } from "../../accounts/accounts.ts";
-import { exactValueSql } from "../../exact-value.ts";
+import { exactValueSql } from "../exact-value.ts";
 import { type Session, sqlErrno } from "../../session.ts";
 import { buildDialect } from "../lexer.ts";
 import { queryText } from "../session.ts";

@@ -5,7 +5,7 @@ import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
 import { decideWantedRole } from "../../../../src/agent/standby/decide/wanted-role.ts";
 import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../../../../src/api/labels.ts";
-import { CLOSED_RECORD } from "../../../../src/mysql/source/site-record.ts";
+import { CLOSED_RECORD } from "../../../../src/mysql/standby/site-record.ts";
 import { badSpecs } from "../../api/cluster/invalid-specs.ts";
 
 const INVALID = { mysqld: { max_join_size: 2 ** 63 } };

@@ -3,7 +3,7 @@
 import t from "tap";
 import { prepareForGroupAction } from "../../../../src/agent/act/site-preparation.ts";
 import { SiteTask } from "../../../../src/agent/standby/site-task.ts";
-import { CLOSED_RECORD, type SiteRecord } from "../../../../src/mysql/source/site-record.ts";
+import { CLOSED_RECORD, type SiteRecord } from "../../../../src/mysql/standby/site-record.ts";
 
 const member = {
   uuid: "a",

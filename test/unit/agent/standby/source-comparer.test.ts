@@ -4,7 +4,7 @@ import t from "tap";
 import { MissingDefinerObserver } from "../../../../src/agent/standby/missing-definers.ts";
 import { SourceComparer } from "../../../../src/agent/standby/source-comparer.ts";
 import { type Session, SqlError } from "../../../../src/mysql/session.ts";
-import { CLOSED_RECORD } from "../../../../src/mysql/source/site-record.ts";
+import { CLOSED_RECORD } from "../../../../src/mysql/standby/site-record.ts";
 import { FakeClock } from "../../base/fake-clock.ts";
 import { pollTask } from "../poll-task.ts";
 

@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Session } from "../../../../src/mysql/session.ts";
 import { readGroupRebootBlockers } from "../../../../src/mysql/shell/reboot-check.ts";
-import { SOURCE_CHANNEL } from "../../../../src/mysql/source/channel.ts";
+import { SOURCE_CHANNEL } from "../../../../src/mysql/standby/channel.ts";
 
 function blockersWith(...channels: string[]): Promise<string[]> {
   const query = async (sql: string) =>

@@ -6,7 +6,7 @@ import {
   decideWithSource,
   isRelease,
 } from "../../../../../src/agent/standby/decide/decide.ts";
-import { CLOSED_RECORD } from "../../../../../src/mysql/source/site-record.ts";
+import { CLOSED_RECORD } from "../../../../../src/mysql/standby/site-record.ts";
 import {
   active,
   ADDRESS,

@@ -13,7 +13,7 @@ import {
   deriveUnappliedSamples,
   type SourceSample,
 } from "../../../../../src/agent/standby/decide/lag.ts";
-import { changesApplicationData } from "../../../../../src/mysql/source/extra-transactions.ts";
+import { changesApplicationData } from "../../../../../src/mysql/standby/extra-transactions.ts";
 import {
   active,
   away,

@@ -5,7 +5,7 @@ import {
   describeObjectDifferences,
 } from "../../../../../src/agent/standby/decide/differences.ts";
 import { findDifferingKeys, schemaObjectKey } from "../../../../../src/mysql/schemas.ts";
-import type { Inventory, InventoryAccount } from "../../../../../src/mysql/source/inventory.ts";
+import type { Inventory, InventoryAccount } from "../../../../../src/mysql/standby/inventory.ts";
 
 const EMPTY: Inventory = { settings: {}, accounts: [], runsEvents: true, enabledEvents: [] };
 

@@ -5,8 +5,8 @@ import { planPromotion } from "../../../../../src/agent/standby/decide/describe-
 import { isReplayable } from "../../../../../src/agent/standby/decide/facts.ts";
 import { findForcedRestart } from "../../../../../src/agent/standby/decide/faults.ts";
 import { derivePeerFindings } from "../../../../../src/agent/standby/decide/peer-health.ts";
-import { parseSiteRecord, type SourceSeen } from "../../../../../src/mysql/source/site-record.ts";
-import type { SourceHistory } from "../../../../../src/mysql/source/source-history.ts";
+import { parseSiteRecord, type SourceSeen } from "../../../../../src/mysql/standby/site-record.ts";
+import type { SourceHistory } from "../../../../../src/mysql/standby/source-history.ts";
 import {
   active,
   away,

@@ -5,7 +5,7 @@ import { deriveAppliedUntil } from "../../../../../src/agent/standby/decide/lag.
 import { BinlogArchiver } from "../../../../../src/agent/tasks/archive/archive.ts";
 import { parseArchiveCheckpoint } from "../../../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
-import { BINLOG_MAGIC_NUMBER } from "../../../../../src/mysql/binlog/file.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../../../../src/mysql/archive/file.ts";
 import type { Session } from "../../../../../src/mysql/session.ts";
 import {
   type ObjectStore,

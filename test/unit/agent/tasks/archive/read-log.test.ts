@@ -5,7 +5,7 @@ import {
   compressAndEncrypt,
   decryptAndDecompress,
   deriveEncryptionKey,
-} from "../../../../../src/objectstore/seal.ts";
+} from "../../../../../src/base/seal.ts";
 
 t.test("a part of a log is sealed exactly, although its pieces share one buffer", async (t) => {
   const log = Buffer.concat([randomBytes(1_500_000), Buffer.alloc(1_500_000, "rows")]);

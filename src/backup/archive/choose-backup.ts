@@ -1,0 +1,173 @@
+// Chooses the newest backup in a Cluster's folder that is proven to reach a recovery target.
+// A rejected backup is never chosen, and a doubtful one only if no trusted one reaches the target.
+
+import { describeDistrust } from "../../api/backup/distrust.ts";
+import {
+  type BackupCatalogEntry,
+  backupCatalogKey,
+  manifestObjectKey,
+  parseBackupCatalogEntry,
+} from "../../api/backup/log-archive.ts";
+import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-index.ts";
+import { readDistrust } from "../../archive/distrust.ts";
+import { describeError, TerminalError } from "../../base/errors.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
+import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
+import { getObjectText } from "../../objectstore/records.ts";
+import type { EncryptionKey } from "../../base/seal.ts";
+import { describeChunkUploadProblem } from "../create/read-back.ts";
+import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
+import { describeWhyServerCannotOpenBackup, type RestoreTargetServer } from "../preflight.ts";
+import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
+import { checkRecoveryTarget, type RecoveryTargetOptions } from "./open-recovery.ts";
+import { type ParsedRecoveryTarget, parseRecoveryTargetText } from "./target.ts";
+
+type ChoiceOptions = RecoveryTargetOptions & { readonly target?: RestoreTargetServer | undefined };
+
+export type StoredBackupEntry = BackupCatalogEntry & { readonly folder: string };
+
+const STORAGE_RETRY_TIMEOUT_MS = 60_000;
+
+/**
+ * Pure: the backups that precede the target, newest first. They are all of one history, because
+ * another history has other data. `owners` are the histories whose logs have the target's GTID.
+ * @throws TerminalError if there is none, or if the target is ambiguous
+ */
+export function listCandidates(
+  backups: readonly StoredBackupEntry[],
+  until: ParsedRecoveryTarget,
+  owners: readonly string[],
+): StoredBackupEntry[] {
+  if ("gtid" in until && owners.length !== 1) {
+    throw new TerminalError(
+      owners.length === 0
+        ? `the archive has no transaction ${until.gtid}`
+        : `the histories ${
+          owners.join(" and ")
+        } each have a transaction ${until.gtid}: give a time, or name a backup`,
+    );
+  }
+  const byAge = backups.toSorted((a, b) => Date.parse(b.until) - Date.parse(a.until));
+  const earlier = byAge.filter((one) =>
+    "time" in until
+      ? Date.parse(one.until) <= until.time
+      : one.epoch === owners[0] && !new GtidSet(one.gtids).contains(new GtidSet(until.gtid))
+  );
+  if (earlier.length > 0) return earlier.filter(({ epoch }) => epoch === earlier[0]?.epoch);
+  const oldest = byAge.at(-1)?.until;
+  throw new TerminalError(
+    oldest
+      ? `no backup of the target's history precedes it; the oldest backup is from ${oldest}`
+      : "the Cluster's folder has no physical backup",
+  );
+}
+
+/** Returns the backup's folder. It reads the needed logs, but not the backup's data. @throws TerminalError, StoreError */
+export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal): Promise<string> {
+  const { log, path: root } = options;
+  if (options.until === "") {
+    throw new TerminalError(`${root} is a Cluster's folder: set until, or give a backup's path`);
+  }
+  const until = parseRecoveryTargetText(options.until);
+  const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const storage = { store, keys, signal };
+  try {
+    const owners = "gtid" in until ? await findHistoriesWith(until.gtid, root, storage) : [];
+    const problems: string[] = [];
+    let doubtful: string | undefined;
+    let trusted: string | undefined;
+    for (const { folder } of listCandidates(await listBackups(root, storage), until, owners)) {
+      const distrust = await readDistrust(store, folder, signal);
+      if (distrust !== undefined && doubtful !== undefined) continue;
+      const manifest = distrust?.level === "rejected"
+        ? describeDistrust(distrust)
+        : await readManifest(folder, storage);
+      const problem = typeof manifest === "string"
+        ? manifest
+        : (options.target && describeWhyServerCannotOpenBackup(manifest, options.target)) ??
+          await describeChunkUploadProblem(store, { folder, manifest }, signal);
+      if (problem !== undefined) {
+        log.warn("this backup is passed over", { folder, problem });
+        problems.push(`${folder}: ${problem}`);
+      } else if (distrust !== undefined) doubtful = folder;
+      else {
+        // An older backup needs the same logs and more, so it reaches no target that this one misses.
+        trusted = folder;
+        break;
+      }
+    }
+    const path = trusted ?? doubtful;
+    if (path === undefined) {
+      throw new TerminalError(
+        `no backup before the target is usable. The newest is ${problems[0]}`,
+      );
+    }
+    try {
+      await checkRecoveryTarget({ ...options, path }, signal);
+      return path;
+    } catch (err) {
+      if (!(err instanceof TerminalError) || !trusted || !doubtful) throw err;
+      log.warn("the newest trusted backup does not reach the target", { folder: trusted, err });
+      await checkRecoveryTarget({ ...options, path: doubtful }, signal);
+      return doubtful;
+    }
+  } finally {
+    await store.close();
+  }
+}
+
+type Storage = {
+  readonly store: ObjectStore;
+  readonly keys: readonly EncryptionKey[];
+  readonly signal: AbortSignal;
+};
+
+/** Returns the problem instead of an unusable manifest. */
+async function readManifest(
+  folder: string,
+  { keys, signal, store }: Storage,
+): Promise<Manifest | string> {
+  const data = await store.get(manifestObjectKey(folder), signal);
+  if (data === undefined) return "its manifest is missing";
+  return await decodeManifest(data, findManifestEncryptionKey(data, keys) ?? keys[0]).catch(
+    describeError,
+  );
+}
+
+async function listBackups(root: string, storage: Storage): Promise<StoredBackupEntry[]> {
+  const { signal, store } = storage;
+  const read = async (folder: string): Promise<StoredBackupEntry[]> => {
+    const entry = parseBackupCatalogEntry(
+      await getObjectText(store, backupCatalogKey(folder), signal),
+    );
+    if (entry !== undefined) return [{ ...entry, folder }];
+    // Release 0.2.0 wrote no catalog.
+    const manifest = await readManifest(folder, storage);
+    if (typeof manifest === "string" || manifest.epoch === undefined) return [];
+    return [{
+      folder,
+      epoch: manifest.epoch,
+      until: manifest.copiedAt,
+      gtids: manifest.gtidExecuted,
+    }];
+  };
+  return (await requestEach(await store.folders(`${root}/backups/`, signal), read)).flat();
+}
+
+async function findHistoriesWith(
+  gtid: string,
+  root: string,
+  { signal, store }: Storage,
+): Promise<string[]> {
+  const has = (gtids: string | undefined): boolean =>
+    new GtidSet(gtids).contains(new GtidSet(gtid));
+  const owners = [];
+  for (const { epoch } of await listArchiveFolders(store, root, signal)) {
+    const { head, logs } = await readArchiveIndex({ store, root, epoch }, signal);
+    // Without a checkpoint's GTID set, only the logs' content can tell.
+    const mayHave = head === undefined || !("gtids" in head) || has(head.gtids);
+    if (mayHave && !has(logs[0]?.begin?.previous)) owners.push(epoch);
+  }
+  return owners;
+}

@@ -1,0 +1,167 @@
+// `backup replay`: replays binary logs on a restored backup up to the recovery target, and verifies
+// the resulting GTID set. A temporary mysqld applies the logs.
+
+import { readFile, rename, writeFile } from "node:fs/promises";
+import {
+  dataDirectoryOn,
+  RESTORED_BACKUP_INFO_FILE,
+  restoredDataDirectory,
+} from "../../api/agent/pod-paths.ts";
+import { isClusterFolder } from "../../api/backup/log-archive.ts";
+import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { formatExactTime } from "../../base/clock.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { type Logger, silentLogger } from "../../base/log.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import {
+  readScheduledEventStates,
+  restoreScheduledEventStates,
+} from "../../mysql/scheduled-events.ts";
+import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
+import type { Session } from "../../mysql/session.ts";
+import {
+  describeZoneDifference,
+  readSystemZoneRules,
+  type ZoneRules,
+} from "../../mysql/backup/time-zones.ts";
+import { exists, syncFolder } from "../../objectstore/folder.ts";
+import { readFreeBytes } from "../pack.ts";
+import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
+import type { DownloadedLogs, LogBatch } from "./download-logs.ts";
+import { MAX_BATCH_BYTES, prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
+import {
+  removeGroupReplicationState,
+  stopTemporaryServer,
+  type TemporaryServer,
+  waitForTemporaryServer,
+} from "../scratch-server.ts";
+
+export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
+  /**
+   * For an in-place restore, the UID of the Restore object; otherwise "". An in-place restore
+   * downloads the backup into a separate directory, next to the Cluster's existing data.
+   */
+  readonly beside?: string;
+  readonly volumeDirectory: string;
+  /** The temporary mysqld's data directory, inside `volumeDirectory`. */
+  readonly dataDirectory: string;
+};
+
+/** Enabling the redo log first writes the whole buffer pool. */
+const FLUSH_TIMEOUT_MS = 3_600_000;
+
+/**
+ * Replays the archived logs up to the target `until`. If `until` is "", only verifies the backup.
+ * @throws on any failure; for an unreachable target the error names the last restorable time
+ */
+export async function replayLogs(
+  options: ReplayOptions,
+  signal: AbortSignal,
+): Promise<RecoveryPoint> {
+  const { beside = "", dataDirectory, log, volumeDirectory: volume } = options;
+  const isInUse = beside === "" && await exists(dataDirectoryOn(volume));
+  if (isInUse || await exists(restoredDataDirectory(volume))) {
+    log.info("the binary logs are already replayed");
+    return await readRecordedPoint(volume);
+  }
+  const session = await waitForTemporaryServer(options, signal);
+  try {
+    const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
+    const before = await readScheduledEventStates(session);
+    const plan = await downloadAndApply(session, { ...options, path }, signal);
+    await removeGroupReplicationState(session);
+    const unknown = await restoreScheduledEventStates(session, { ...plan, before });
+    if (unknown.length > 0) {
+      log.warn("these scheduled events stay disabled, because their original status is unknown", {
+        events: unknown,
+      });
+    }
+    const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
+    const { warning } = plan;
+    const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
+    log.info("replayed", { bytes: plan.bytes, ...point });
+    await stopTemporaryServer(session, options, signal);
+    const record = JSON.stringify({ folder: path, ...point, beside });
+    await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
+    await rename(dataDirectory, restoredDataDirectory(volume));
+    await syncFolder(volume);
+    return point;
+  } finally {
+    session.close();
+  }
+}
+
+async function downloadAndApply(
+  session: Session,
+  options: ReplayOptions,
+  signal: AbortSignal,
+): Promise<DownloadedLogs> {
+  const { dataDirectory } = options;
+  let zone: ZoneRules | undefined;
+  let hasApplied = false;
+  const apply = async (batch: LogBatch, log: Logger): Promise<void> => {
+    if (batch.count === 0) return;
+    if (batch.usesSystemZone) await verifySystemZone(session, zone);
+    // An interrupted restore starts over, so it needs no crash recovery.
+    if (!hasApplied) await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
+    hasApplied = true;
+    await applyBinaryLogs(session, batch, { ...options, log }, signal);
+  };
+  const plan = await prepareRecovery({
+    ...options,
+    fileOf: (number) => `${dataDirectory}/${relayLogName(number)}`,
+    async onManifest({ gtidExecuted, systemZone }) {
+      zone = systemZone;
+      await verifyGtids(session, new GtidSet(gtidExecuted), "the backup's manifest");
+    },
+    batches: {
+      bytes: Math.min(MAX_BATCH_BYTES, await readFreeBytes(dataDirectory) / 8),
+      // The download logs the progress of the whole replay.
+      apply: (batch) => apply(batch, silentLogger),
+    },
+  }, signal);
+  await apply(plan, options.log);
+  if (hasApplied) {
+    await session.query("ALTER INSTANCE ENABLE INNODB REDO_LOG", [], FLUSH_TIMEOUT_MS);
+  }
+  return plan;
+}
+
+async function readChosenFolder(volume: string): Promise<string> {
+  return JSON.parse(await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8")).folder;
+}
+
+/** @throws if the server's system time zone differs from the one that the backup records */
+async function verifySystemZone(session: Session, original: ZoneRules | undefined): Promise<void> {
+  const difference = original &&
+    describeZoneDifference(original, await readSystemZoneRules(session));
+  if (difference === undefined) return;
+  throw new TerminalError(
+    "the archived logs have schema changes that depend on the original server's system time zone, " +
+      `and this Cluster's differs, which would shift times. ${difference}`,
+  );
+}
+
+/** Returns the server's gtid_executed. @throws if it differs from `expected` */
+async function verifyGtids(session: Session, expected: GtidSet, source: string): Promise<string> {
+  const text = await readExecutedGtids(session);
+  const executed = new GtidSet(text);
+  const missing = expected.minus(executed);
+  const extra = executed.minus(expected);
+  if (missing.size === 0 && extra.size === 0) return text;
+  throw new TerminalError(
+    `the restored server differs from ${source}: ` +
+      `missing transactions ${describeGtidSet(String(missing))}, ` +
+      `extra transactions ${describeGtidSet(String(extra))}`,
+  );
+}
+
+export async function readRecordedPoint(volume: string): Promise<RecoveryPoint> {
+  const point = parseRecoveryPoint(
+    await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
+  );
+  if (point !== undefined) return point;
+  throw new TerminalError(
+    "an earlier operator release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",
+  );
+}
