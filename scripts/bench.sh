@@ -6,7 +6,7 @@
 #       @kubernetes/client-node. Five runs take about half an hour.
 #   operator [--clusters 100,1000] [--quiet 60] [--rate 20] [--seconds 30]
 #       Memory, startup, idle cost and latency with many Clusters on an API server without nodes,
-#       compared with MOCO's controller.
+#       compared with --features=core and with MOCO's controller at the first number of Clusters.
 #   switchover [--rows 1000000] [--only REGEXP]
 #       The write outage when a switchover or a drain meets a long statement, a large rollback or
 #       servers at max_connections. Three members without Pods; about 5 minutes.
