@@ -3,7 +3,7 @@
 //
 // Usage: operator-code.ts OUT, in the folder with src and node_modules.
 
-import { chmodSync, cpSync, readdirSync, statSync } from "node:fs";
+import { chmodSync, cpSync, globSync, readdirSync, statSync } from "node:fs";
 import { registerHooks } from "node:module";
 import { join, relative, resolve } from "node:path";
 import process from "node:process";
@@ -24,8 +24,9 @@ registerHooks({
     return resolved;
   },
 });
-// main.ts runs the command `version`. It imports the operator only for the command `operator`.
-for (const entry of ["src/commands/operator/run.ts", "src/main.ts"]) {
+// main.ts runs the command `version`. It imports the operator only for the command `operator`, and
+// the operator imports only the selected features, whose entry files are in its folder.
+for (const entry of [...globSync("src/commands/operator/**/*.ts"), "src/main.ts"]) {
   await import(pathToFileURL(resolve(entry)).href);
 }
 

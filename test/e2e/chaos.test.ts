@@ -6,11 +6,19 @@
 import t, { type Test } from "tap";
 import { compareMembers } from "../../scripts/chaos/inspect.ts";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
+import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { safety } from "../safety.ts";
 import { LOGIN } from "./careless/kinds.ts";
 import { startCarelessClients } from "./careless/on-kubernetes.ts";
 import { CHAOS_SEED, eachOnce, finishCarelessClients } from "./client-guarantees.ts";
-import { type Database, primaryOf, secondariesOf, sql, waitUntilRight } from "./database.ts";
+import {
+  type Database,
+  primaryOf,
+  rootPassword,
+  secondariesOf,
+  sql,
+  waitUntilRight,
+} from "./database.ts";
 import { powerCycle } from "./faults.ts";
 import { healedByItself, wholeAt } from "./healing.ts";
 import { kubectl } from "./kubectl.ts";
@@ -90,11 +98,14 @@ async function allNodesOff(t: Test, database: Database): Promise<void> {
 /** Reads through NAME-replicas reach secondaries only. */
 async function readsThroughReplicas(t: Test, database: Database): Promise<void> {
   const secondaries = await secondariesOf(database);
-  const exec = ["-n", database.namespace, "exec", "main-0", "-c", "agent", "--", "mysql"];
-  const login = ["--defaults-file=/run/mysql-agent/client.cnf", "-hmain-replicas"];
+  const exec = ["-n", database.namespace, "exec", "-i", "main-0", "-c", "mysql", "--", "mysql"];
+  const login = ["--defaults-file=/dev/stdin", "-hmain-replicas"];
+  const input = renderOptionFile({ user: "root", password: await rootPassword(database) });
   const read = [...exec, ...login, "-Ne", "SELECT @@report_host, COUNT(*) FROM app.written"];
   const rows: string[] = [];
-  for (let count = 0; count < 8; count++) rows.push(...(await kubectl(read)).trim().split("\n"));
+  for (let count = 0; count < 8; count++) {
+    rows.push(...(await kubectl(read, { input })).trim().split("\n"));
+  }
   t.equal(rows.length, 8);
   const seen = [...new Set(rows.map((row) => row.split(".")[0] ?? ""))];
   t.ok(seen.every((pod) => secondaries.includes(pod)), `reads were answered by ${seen.join(", ")}`);

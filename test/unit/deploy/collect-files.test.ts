@@ -194,6 +194,14 @@ t.test("a Shell that is numbered by year is newer than 9.7", { skip }, (t) => {
   t.end();
 });
 
+t.test("mysqldump is copied, and the mysql client is not", { skip }, (t) => {
+  const client = program("", LIBC);
+  const { has } = collect(t, { "/usr/bin/mysql": client, "/usr/bin/mysqldump": client });
+  t.ok(has("/usr/bin/mysqldump"));
+  t.notOk(has("/usr/bin/mysql"));
+  t.end();
+});
+
 t.test("the server's own plugins are not copied", { skip }, (t) => {
   const plugin = "/usr/lib64/mysql/plugin/group_replication.so";
   t.notOk(collect(t, { [plugin]: program("", LIBC) }).has(plugin));

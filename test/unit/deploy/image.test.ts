@@ -68,7 +68,7 @@ t.test("billOf() is SPDX, and the same for the same parts", async (t) => {
 });
 
 t.test("contentsOf() allows less in the minimal image", async (t) => {
-  const foreign = ["app/src/agent/loop.ts", "app/node_modules/mysql2/index.js", "usr/bin/mysql"];
+  const foreign = ["app/src/agent/loop.ts", "app/node_modules/mysql2/index.js", "usr/bin/mysqlsh"];
   const listing = ["app/src/main.ts", ...foreign]
     .map((name) => `-rw-r--r-- 0/0 9 2026-12-23 19:06 ${name}\n`).join("");
   t.strictSame(contentsOf(listing, MINIMAL_PURPOSES).useless, foreign);
