@@ -4,14 +4,14 @@ import { Secret } from "../base/secret.ts";
 import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/backup/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
-import { assertNever } from "../base/errors.ts";
+import { assertNever, ignoreNotFound } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { AzureStore } from "../objectstore/azure.ts";
 import {
   createAzureTokenProvider,
   createGoogleTokenProvider,
 } from "../objectstore/cloud-tokens.ts";
-import { exists, FolderStore, ignoreNotFound } from "../objectstore/folder.ts";
+import { exists, FolderStore } from "../objectstore/folder.ts";
 import { type ObjectStore, StoreError } from "../objectstore/object-store.ts";
 import { createS3CredentialsProvider } from "../objectstore/s3-keys.ts";
 import { type S3BucketConfig, S3Store } from "../objectstore/s3.ts";

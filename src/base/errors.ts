@@ -80,3 +80,11 @@ export function isAbortError(error: unknown): boolean {
 export function createAbortError(message: string): Error {
   return new DOMException(message, "AbortError");
 }
+
+/**
+ * A catch() handler that returns undefined for a missing path (ENOENT) and rethrows other errors.
+ */
+export function ignoreNotFound(error: unknown): undefined {
+  if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+  throw error;
+}

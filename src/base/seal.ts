@@ -1,4 +1,4 @@
-// Compresses data for backup storage and, if there is an encryption key, encrypts it. The result is
+// Compresses data for storage and, if there is an encryption key, encrypts it. The result is
 // called "sealed" data. The encryption also authenticates the object's name, so decryption fails if
 // one encrypted object has been swapped for another.
 

@@ -13,19 +13,15 @@ import {
   withoutStatementBody,
 } from "./replication/applier.ts";
 import { HAS_CATCH_UP_CHANNEL_SQL } from "./replication/catch-up-channel.ts";
+import { HAS_SOURCE_CHANNEL_SQL } from "./replication/channel.ts";
 import { HAS_CLONE_MARK_SQL, readCloneStatus } from "./replication/clone.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
+import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
-import { HAS_SOURCE_CHANNEL_SQL } from "./standby/channel.ts";
-import {
-  NO_METADATA_ERRORS,
-  parseSiteRecord,
-  SITE_RECORD_SQL,
-  type SiteRecord,
-} from "./standby/site-record.ts";
+import { parseSiteRecord, SITE_RECORD_SQL, type SiteRecord } from "./standby/site-record.ts";
 
 /** One row of performance_schema.replication_group_members, as read on one server. */
 export type ViewMember = {

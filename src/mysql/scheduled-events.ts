@@ -3,11 +3,6 @@
 // enabled. The primary's agent therefore records the disabled events in the AdminAPI's metadata, as
 // a cluster tag. That metadata is replicated and cloned with the data.
 
-import {
-  applyScheduledEventChanges,
-  type ScheduledEventChange,
-  type ScheduledEventName,
-} from "./archive/logged-statements.ts";
 import { quoteIdentifier } from "./quote.ts";
 import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";
@@ -72,48 +67,6 @@ export async function enableScheduledEvents(
   }
 }
 
-export type ScheduledEventStates = readonly (ScheduledEventName & { readonly enabled: boolean })[];
-
-/** @throws SqlError */
-export async function readScheduledEventStates(session: Session): Promise<ScheduledEventStates> {
-  return (await readEvents(session)).map(({ plainName, schema, status }) => (
-    { schema, name: plainName, enabled: status === "ENABLED" }
-  ));
-}
-
-/**
- * After a replay of binary logs, gives each scheduled event the status (enabled or disabled) that
- * it had in the original cluster at `time`. If an event's original status is unknown, the event
- * stays disabled. Returns the names of the events with unknown status.
- * @throws SqlError
- */
-export async function restoreScheduledEventStates(
-  session: Session,
-  { before, eventChanges, time }: {
-    readonly before: ScheduledEventStates;
-    readonly eventChanges: readonly ScheduledEventChange[];
-    readonly time: number;
-  },
-): Promise<string[]> {
-  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
-  const keyOf = ({ name, schema }: ScheduledEventName): string =>
-    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
-  const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
-  const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
-  const unknown: string[] = [];
-  for (const event of await readEvents(session)) {
-    const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
-    // Disable a one-time event whose time has passed. It has already run in the original cluster,
-    // but the binary log has no statement that disables it.
-    const runs = enabled === true && (event.executeAt ?? Infinity) > time;
-    if (enabled === undefined) unknown.push(event.id);
-    else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
-      await session.query(alterEventStatement(event, runs ? "ENABLE" : "DISABLE"));
-    }
-  }
-  return unknown;
-}
-
 type UserEvent = {
   readonly id: string;
   readonly schema: string;
@@ -129,7 +82,8 @@ type UserEvent = {
 /** True if the event is disabled only because it arrived by replication. */
 const isReplicaSideDisabled = ({ status }: UserEvent): boolean => status.endsWith("SIDE_DISABLED");
 
-async function readEvents(session: Session): Promise<UserEvent[]> {
+/** @throws SqlError */
+export async function readEvents(session: Session): Promise<UserEvent[]> {
   return (await session.query(EVENTS_SQL)).map((row) => ({
     id: String(row.id),
     schema: String(row.schema),
@@ -149,8 +103,10 @@ async function enable(session: Session, event: UserEvent): Promise<void> {
  * Builds an ALTER EVENT statement. It repeats the event's DEFINER, because otherwise the session's
  * account would become the definer.
  */
-const alterEventStatement = ({ definer, name }: UserEvent, status: "ENABLE" | "DISABLE"): string =>
-  `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
+export const alterEventStatement = (
+  { definer, name }: UserEvent,
+  status: "ENABLE" | "DISABLE",
+): string => `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
 
 /** Lists the events that are not enabled; undefined if the account cannot see all. @throws SqlError */
 export async function readDisabledEvents(session: Session): Promise<string[] | undefined> {

@@ -6,8 +6,8 @@ import { suspendEventScheduler } from "./event-scheduler.ts";
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL, METADATA_SCHEMA } from "./queries.ts";
+import { ifChannelExists } from "./replication/channel.ts";
 import type { Session } from "./session.ts";
-import { ifChannelExists } from "./standby/channel.ts";
 
 /**
  * The timeout is long, because START GROUP_REPLICATION takes a minute to fail if the other members

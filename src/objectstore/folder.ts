@@ -2,6 +2,7 @@
 
 import { mkdir, open, opendir, readdir, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { ignoreNotFound } from "../base/errors.ts";
 import {
   assertValidObjectKey,
   MULTIPART_PART_BYTES,
@@ -145,14 +146,6 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EROFS: "the volume is mounted read-only: use a writable PersistentVolumeClaim",
   EACCES: "UID 27 (mysql) has no permission: change the backup folder's owner or mode",
 };
-
-/**
- * A catch() handler that returns undefined for a missing path (ENOENT) and rethrows other errors.
- */
-export function ignoreNotFound(error: unknown): undefined {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
-  throw error;
-}
 
 /**
  * Returns true if a file or directory exists at `path`.

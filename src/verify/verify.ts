@@ -2,8 +2,8 @@
 // written to any server. Whatever cannot be proven equal or different is reported as undecided.
 
 import { SOURCE_SERVER } from "../api/cluster/verification.ts";
+import { SOURCE_CHANNEL } from "../mysql/replication/channel.ts";
 import { schemaObjectKey } from "../mysql/schemas.ts";
-import { SOURCE_CHANNEL } from "../mysql/standby/channel.ts";
 import { Comparison, type ComparisonOptions } from "./comparison.ts";
 import { DefinitionComparison } from "./definitions.ts";
 import { noProgress } from "./findings.ts";

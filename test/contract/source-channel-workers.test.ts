@@ -2,7 +2,8 @@
 
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { createChannel, restartApplier } from "../../src/mysql/standby/channel.ts";
+import { createChannel, SOURCE_CHANNEL } from "../../src/mysql/replication/channel.ts";
+import { restartApplier } from "../../src/mysql/standby/channel.ts";
 import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(120_000);
@@ -17,7 +18,7 @@ t.test("a member that keeps no statistics of errors applies in parallel", async 
       port: 14_879,
       caFile: "",
       verifyIdentity: false,
-    });
+    }, SOURCE_CHANNEL);
     await restartApplier(session, undefined);
     return await session.query(
       "SELECT 1 FROM performance_schema.replication_applier_status_by_worker",

@@ -5,9 +5,14 @@ import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import type { VerificationReport } from "../../src/api/cluster/verification.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
+import {
+  createChannel,
+  restartReceiver,
+  SOURCE_CHANNEL,
+} from "../../src/mysql/replication/channel.ts";
 import type { Login } from "../../src/mysql/session.ts";
 import type { Endpoint } from "../../src/mysql/shell/request.ts";
-import { createChannel, restartApplier, restartReceiver } from "../../src/mysql/standby/channel.ts";
+import { restartApplier } from "../../src/mysql/standby/channel.ts";
 import { Findings } from "../../src/verify/findings.ts";
 import type { ServerAccess } from "../../src/verify/server.ts";
 import { verifyData, type VerifyOptions } from "../../src/verify/verify.ts";
@@ -28,9 +33,9 @@ export function accessTo({ host, port }: Endpoint, as: Login = login): ServerAcc
 /** Makes `primary` follow the source through the agents' channel. */
 export function follow(primary: Mysqld, { host, port }: Endpoint, as = login): Promise<void> {
   return withSession(primary, async (session) => {
-    await createChannel(session, { host, port, caFile: "", verifyIdentity: false });
+    await createChannel(session, { host, port, caFile: "", verifyIdentity: false }, SOURCE_CHANNEL);
     await restartApplier(session, undefined);
-    await restartReceiver(session, as, undefined);
+    await restartReceiver(session, as, undefined, SOURCE_CHANNEL);
   });
 }
 

@@ -51,6 +51,14 @@ export type ActionDependencies =
     readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
     /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
     readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
+    /** Removes a standby's state where it would make MySQL Shell fail. Precedes every action. */
+    readonly prepareForGroupAction: (
+      action: AgentAction,
+      facts: Facts,
+      local: LocalServerObserver,
+    ) => Promise<void>;
+    /** Records whether a new group may take writes. Must precede status.bootstrap.at. */
+    readonly writeFirstSiteRecord: (facts: Facts, local: LocalServerObserver) => Promise<void>;
   };
 
 export type SwitchoverRequest = { readonly to: string; readonly force?: boolean };

@@ -48,7 +48,6 @@ import {
 } from "./forced-recovery.ts";
 import { alignGarbageCollection } from "./garbage-collection.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
-import { prepareForGroupAction, writeFirstSiteRecord } from "./site-preparation.ts";
 import { ownEndpoint } from "../settings.ts";
 
 /** Performs the action. @throws ActionError, SqlError, ApiError */
@@ -59,7 +58,7 @@ export async function perform(
 ): Promise<void> {
   const { options, permit } = context;
   const target = ownEndpoint(options.identity);
-  await prepareForGroupAction(action, facts, options.local);
+  await options.prepareForGroupAction(action, facts, options.local);
   await alignGarbageCollection(action, facts, options);
   switch (action.type) {
     case "steady":
@@ -192,7 +191,7 @@ async function recordBootstrap(
 ): Promise<void> {
   const { uuid } = requireServerUp(facts).member;
   assertLeaseHeld(context.permit);
-  await writeFirstSiteRecord(facts, context.options.local);
+  await context.options.writeFirstSiteRecord(facts, context.options.local);
   await context.options.cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) return undefined;
     const instance = context.options.identity.podName;

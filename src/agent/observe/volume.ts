@@ -4,9 +4,9 @@
 import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { dataDirectoryOn, POD_PATHS } from "../../api/agent/pod-paths.ts";
+import { ignoreNotFound } from "../../base/errors.ts";
 import { binlogFileName } from "../../mysql/binlog/binary-logs.ts";
 import type { BinlogFile } from "../../mysql/binlog/retention.ts";
-import { ignoreNotFound } from "../../objectstore/folder.ts";
 
 /** Size and free space of the file system, in bytes. */
 export type DiskSpace = { readonly total: number; readonly free: number };

@@ -3,7 +3,9 @@
 
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import type { DataFacts } from "../../mysql/queries.ts";
 import type { ContextFields, OpenSession } from "../context.ts";
+import { internalGtids } from "./decide/facts.ts";
 import type { SourceCredentials } from "./source-credentials.ts";
 
 export type PeerPositionOptions = ContextFields<"clock"> & {
@@ -22,4 +24,9 @@ export async function readPeerSiteGtids(
   const login = await credentials.login(spec);
   const session = await openSource({ server: { host, port }, login, clock, ...TIMEOUTS });
   return await readExecutedGtids(session).finally(() => session.close());
+}
+
+/** The peer site skips this site's internal transactions. */
+export function skippedByPeerSite({ executed, groupName, metadata }: DataFacts): string {
+  return metadata?.site ? internalGtids(groupName, metadata.site, executed) : "";
 }

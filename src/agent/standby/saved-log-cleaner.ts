@@ -1,8 +1,8 @@
 // Deletes saved relay logs that no longer hold the only local copy of a transaction. It runs on every
 // member of a site, because a former primary keeps its saved logs.
 
+import { readChannel, SOURCE_CHANNEL } from "../../mysql/replication/channel.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
-import { readChannel } from "../../mysql/standby/channel.ts";
 import { deleteSavedRelayLogs, listSavedRelayLogs } from "../../mysql/standby/saved-relay-logs.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { isReplayable } from "./decide/facts.ts";
@@ -38,7 +38,9 @@ export class SavedRelayLogCleaner implements Task {
     if (data === undefined || record === undefined) return;
     let covered = data.executed;
     for (const saved of await listSavedRelayLogs(this.#options.dataDirectory)) {
-      const channel = await this.#options.local.withSession(readChannel);
+      const channel = await this.#options.local.withSession((session) =>
+        readChannel(session, SOURCE_CHANNEL)
+      );
       const received = channel === undefined || channel.isReplay ? "" : channel.received;
       const isNeeded = isReplayable(saved, data.groupName, record) &&
         subtractGtidSets(saved.gtids, covered, received) !== "";

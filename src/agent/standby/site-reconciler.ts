@@ -7,6 +7,14 @@ import { assertNever } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { readMemberFacts } from "../../mysql/queries.ts";
+import {
+  type Channel,
+  createChannel,
+  readChannel,
+  restartReceiver,
+  SOURCE_CHANNEL,
+  stopReceiver,
+} from "../../mysql/replication/channel.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   disableRecordedEvents,
@@ -148,7 +156,7 @@ export class SiteReconciler {
     const executed = await readExecutedGtids(session);
     const record = await readSiteRecord(session);
     const saved = record && await this.#findSaved(site.id, record, executed);
-    const found = await channel.readChannel(session);
+    const found = await readChannel(session, SOURCE_CHANNEL);
     return {
       ...site,
       ...requestOf(cluster, { id: site.id, record, viewId }),
@@ -199,7 +207,7 @@ export class SiteReconciler {
     return { local, facts, step: next };
   }
 
-  #rememberErrors(local: LocalSiteFacts): channel.Channel | undefined {
+  #rememberErrors(local: LocalSiteFacts): Channel | undefined {
     const seen = { channel: local.channel, applied: foreignGtids(local, local.executed) };
     const isReceiverNew = this.#options.clock.monotonic() < this.#retryAt.receiver;
     const remembered = withUnresolvedErrors(seen, this.#before, isReceiverNew);
@@ -254,13 +262,13 @@ export class SiteReconciler {
         return await channel.skipTransactions(session, step.gtids);
       case "create-channel":
         this.#retryAt = { receiver: -Infinity, applier: -Infinity };
-        return await channel.createChannel(session, step.address);
+        return await createChannel(session, step.address, SOURCE_CHANNEL);
       case "remove-channel":
         return await this.#removeChannel();
       case "replay-saved":
         return await this.#replay(step.saved, spec?.delaySeconds ?? 0);
       case "stop-receiver":
-        return await channel.stopReceiver(session);
+        return await stopReceiver(session, SOURCE_CHANNEL);
       case "restart-applier":
         this.#retryAt.applier = clock.monotonic() + THREAD_RETRY_MS;
         return await channel.restartApplier(session, step.newDelaySeconds);
@@ -268,7 +276,12 @@ export class SiteReconciler {
         this.#retryAt.receiver = clock.monotonic() + THREAD_RETRY_MS;
         this.#wasSourceAway = false;
         return spec &&
-          await channel.restartReceiver(session, await credentials.login(spec), step.newAddress);
+          await restartReceiver(
+            session,
+            await credentials.login(spec),
+            step.newAddress,
+            SOURCE_CHANNEL,
+          );
       default:
         return assertNever(step);
     }

@@ -4,8 +4,8 @@
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { describeError } from "../../base/errors.ts";
 import { shortHash } from "../../base/hash.ts";
+import type { ChannelAddress } from "../../mysql/replication/channel.ts";
 import { type Login, type Session, SqlError } from "../../mysql/session.ts";
-import type { ChannelAddress } from "../../mysql/standby/channel.ts";
 import { isSiteOpen } from "../../mysql/standby/site-record.ts";
 import { readSourceState, type SourceState } from "../../mysql/standby/source-state.ts";
 import type { ContextFields, OpenSession } from "../context.ts";

@@ -1,6 +1,6 @@
 // Pure: renders a point-in-time recovery as SQL that the user runs with the mysql client. It has
 // the same steps as apply-logs.ts and restoreScheduledEventStates() in
-// mysql/scheduled-events.ts.
+// mysql/archive/event-states.ts.
 
 import type {
   ScheduledEventChange,

@@ -12,11 +12,11 @@ import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recover
 import { formatExactTime } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { type Logger, silentLogger } from "../../base/log.ts";
-import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import {
   readScheduledEventStates,
   restoreScheduledEventStates,
-} from "../../mysql/scheduled-events.ts";
+} from "../../mysql/archive/event-states.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import {

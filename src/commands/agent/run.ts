@@ -31,6 +31,11 @@ import { InstanceReportPublisher } from "../../agent/publish/publish.ts";
 import { RoleLabelWriter } from "../../agent/publish/roles.ts";
 import { AutoRejoinNoOpWriter } from "../../agent/act/join-heartbeat.ts";
 import { type AgentSettings, type Identity, instanceIdentityOf } from "../../agent/settings.ts";
+import {
+  prepareForGroupAction,
+  writeFirstSiteRecord,
+} from "../../agent/standby/site-preparation.ts";
+import { withChannelStopped } from "../../agent/standby/switchover.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
 import { createRoutes } from "./routes.ts";
 import { readAgentSettings } from "./inputs.ts";
@@ -222,7 +227,10 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     observe: (signal) => local.observe(signal),
     blockersOf: (primary) => new SwitchoverBlockerKiller({ ...context, rootAccount }, primary),
     redirectOf: (primary, target) => new ClientRedirect({ ...context, roles }, primary, target),
-    channelSessions: () => tasks.site.mayHaveChannel ? new MemberSessions(context) : undefined,
+    withChannelStopped: (primary, run) =>
+      tasks.site.mayHaveChannel
+        ? withChannelStopped(new MemberSessions(context), primary, run)
+        : run(),
     closerOf: (member) => new IdleConnectionCloser(context, member),
     endClients: async () => local.session && await killClientConnections(local.session, AGENT_USER),
     close: async () => local.session && await prepareForShutdown(local.session),
@@ -236,6 +244,8 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     cluster,
     saveErrant,
     switchOver,
+    prepareForGroupAction,
+    writeFirstSiteRecord,
   };
   const actor: ActionRunner = new ActionRunner({
     ...context,

@@ -14,7 +14,7 @@ import type { ObservationCollector } from "../../agent/observe/observer.ts";
 import { DataVolumeFiles } from "../../agent/observe/volume.ts";
 import type { AgentMetrics } from "../../agent/publish/metrics.ts";
 import type { RoleLabelWriter } from "../../agent/publish/roles.ts";
-import { readPeerSiteGtids } from "../../agent/standby/peer-position.ts";
+import { readPeerSiteGtids, skippedByPeerSite } from "../../agent/standby/peer-position.ts";
 import { PasswordRotatingConnector } from "../../agent/tasks/accounts/secret-login.ts";
 import { ApplicationReferences } from "../../agent/tasks/applications/references.ts";
 import { PeerAndArchiveGtidTracker } from "../../agent/tasks/limits/log-readers.ts";
@@ -74,7 +74,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     // Failed logins never lock the agents' account, so a refused password can be retried at once.
     agentConnector: new PasswordRotatingConnector({ ...connector, ...io.agentAccount, retryMs: 0 }),
     references: new ApplicationReferences(components),
-    readers: new PeerAndArchiveGtidTracker(components),
+    readers: new PeerAndArchiveGtidTracker({ ...components, skippedByPeerSite }),
     readPeerSite: (spec: ReplicaSpec): Promise<string> =>
       readPeerSiteGtids(spec, { clock, credentials, openSource: io.open }),
     place: io.openArchive,

@@ -1,7 +1,7 @@
 // With several primaries, one can acknowledge a write before another has even received it.
 
+import { NO_METADATA_ERRORS } from "../replication/cluster-tags.ts";
 import { type Session, sqlErrno } from "../session.ts";
-import { NO_METADATA_ERRORS } from "../standby/site-record.ts";
 import { waitUntilCaughtUpWithGroup } from "../statements.ts";
 
 /** Waits until this member has every acknowledged write, even if the metadata is missing. @throws SqlError */

@@ -5,12 +5,7 @@
 import { killConnection } from "../clients/connections.ts";
 import { decideCatchUpWorkers } from "../config/sizing.ts";
 import type { Login, Session } from "../session.ts";
-import {
-  type ChannelAddress,
-  createChannel,
-  ifChannelExists,
-  restartReceiver,
-} from "../standby/channel.ts";
+import { type ChannelAddress, createChannel, ifChannelExists, restartReceiver } from "./channel.ts";
 import { startWithWorkers } from "./workers.ts";
 
 export const CATCH_UP_CHANNEL = "mysql_operator_catch_up";

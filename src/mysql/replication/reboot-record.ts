@@ -9,7 +9,7 @@ import { randomInt } from "node:crypto";
 import { z } from "zod";
 import { parseJson, sameJson } from "../../base/json.ts";
 import type { Session } from "../session.ts";
-import { readClusterTag, tagSql, writeClusterTag } from "../standby/site-record.ts";
+import { readClusterTag, tagSql, writeClusterTag } from "./cluster-tags.ts";
 import { withoutGtidsOfSource } from "./gtid.ts";
 
 /** Each entry is a copy of one in status.recovery.restarts. */

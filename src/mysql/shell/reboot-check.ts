@@ -4,8 +4,8 @@
 
 import { findNamesInDictionary } from "../dictionary/slices.ts";
 import { quoteIdentifier } from "../quote.ts";
+import { SOURCE_CHANNEL } from "../replication/channel.ts";
 import type { Session } from "../session.ts";
-import { SOURCE_CHANNEL } from "../standby/channel.ts";
 
 /** The maximum number of names in one message. */
 export const MAX_LISTED_NAMES = 10;

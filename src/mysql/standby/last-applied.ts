@@ -3,9 +3,9 @@
 import { createReadStream } from "node:fs";
 import { binlogFileName, readBinlogPosition } from "../binlog/binary-logs.ts";
 import { BinlogScanner } from "../archive/file.ts";
+import { SOURCE_CHANNEL } from "../replication/channel.ts";
 import { formatGtid, type GtidSet } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
-import { SOURCE_CHANNEL } from "./channel.ts";
 
 /** `committedAt` is the source's commit time, in milliseconds since 1970. */
 export type AppliedTransaction = { readonly gtid: string; readonly committedAt: number };

@@ -7,8 +7,9 @@
 import { z } from "zod";
 import { sha256 } from "../../base/hash.ts";
 import { parseJson } from "../../base/json.ts";
+import { readClusterTag, tagSql, writeClusterTag } from "../replication/cluster-tags.ts";
 import { countTransactions, filterGtidsBySource } from "../replication/gtid.ts";
-import { type Session, sqlErrno } from "../session.ts";
+import type { Session } from "../session.ts";
 
 const faultSchema = z.object({
   /**
@@ -86,12 +87,8 @@ const siteRecordSchema = z.object({
 
 export type SiteRecord = z.infer<typeof siteRecordSchema>;
 
-const CLUSTERS_TABLE = "mysql_innodb_cluster_metadata.clusters";
 const SITE_TAG = "operator_site";
-export const tagSql = (tag: string): string => `attributes->>'$.tags.${tag}'`;
 export const SITE_RECORD_SQL = tagSql(SITE_TAG);
-/** Unknown schema, unknown table and invalid view. Other errors do not prove absent metadata. */
-export const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
 /** A record that grants nothing. */
 export const CLOSED_RECORD: SiteRecord = { term: 0, holder: "", mayFollow: false, internal: "" };
@@ -129,17 +126,6 @@ export async function readSiteRecord(session: Session): Promise<SiteRecord | und
   return parseSiteRecord(await readClusterTag(session, SITE_TAG));
 }
 
-/** @throws SqlError */
-export async function readClusterTag(session: Session, tag: string): Promise<string | undefined> {
-  try {
-    const [row] = await session.query(`SELECT ${tagSql(tag)} site FROM ${CLUSTERS_TABLE}`);
-    return typeof row?.site === "string" ? row.site : undefined;
-  } catch (error) {
-    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
-    throw error;
-  }
-}
-
 /**
  * Replaces the record. With `nextRecordGtid`, this is a compare-and-set: MySQL skips the update if
  * another one has used that GTID. After an error, the caller must close the session.
@@ -153,11 +139,4 @@ export async function writeSiteRecord(
   await session.query("SET gtid_next = ?", [gtid]);
   await writeClusterTag(session, SITE_TAG, record);
   await session.query("SET gtid_next = 'AUTOMATIC'");
-}
-
-/** Stores `value` as JSON text. @throws SqlError */
-export async function writeClusterTag(session: Session, tag: string, value: object): Promise<void> {
-  await session.query(`UPDATE ${CLUSTERS_TABLE} SET attributes = JSON_MERGE_PATCH(attributes, ?)`, [
-    JSON.stringify({ tags: { [tag]: JSON.stringify(value) } }),
-  ]);
 }

@@ -2,10 +2,10 @@
 // GTID, and whether it has lost transactions since the standby last saw it. The queries need only
 // the replication account's privileges.
 
+import { type Channel, readChannel, SOURCE_CHANNEL } from "../replication/channel.ts";
 import { gtidOfEvent, GtidSet, normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import { readForcedReboots } from "../replication/reboot-record.ts";
 import type { Session } from "../session.ts";
-import { type Channel, readChannel } from "./channel.ts";
 import { checkLogMark, type MarkCheck, readLogMark } from "./log-mark.ts";
 import { groupStartOf, type LogMark, readSiteRecord, type SourceSeen } from "./site-record.ts";
 import type { SourceState } from "./source-state.ts";
@@ -107,7 +107,7 @@ export async function readSourceHistory(
     }),
     ...isPeer && {
       peer: {
-        channel: await readChannel(session),
+        channel: await readChannel(session, SOURCE_CHANNEL),
         seen: (await readSiteRecord(session))?.sourceSeen,
       },
     },

@@ -17,9 +17,9 @@ import {
   openCatchUpChannel,
   removeCatchUpChannel,
 } from "../../../mysql/replication/catch-up-channel.ts";
+import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/replication/channel.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
-import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/standby/channel.ts";
 import {
   assessCatchUp,
   decideReceiving,

@@ -3,7 +3,6 @@
 
 import type { ViewMember } from "../../../mysql/queries.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
-import { drainChannel, tryLockChannel } from "../../../mysql/standby/channel.ts";
 import type { ContextFields } from "../../context.ts";
 import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../../decide/blockers.ts";
 import { addressOf, type LocalServerState } from "../../decide/facts.ts";
@@ -12,14 +11,16 @@ import { ownEndpoint, podNameOfMember } from "../../settings.ts";
 import { ActionError } from "../call.ts";
 import type { SwitchoverBlockerKiller } from "./blockers.ts";
 import type { ClientRedirect } from "./redirect.ts";
-import type { MemberSessions } from "./sessions.ts";
 
 export type SwitchPrimaryOptions = ContextFields<"identity" | "shell" | "clock"> & {
   readonly roles: RoleLabelWriter;
   readonly observe: (signal: AbortSignal) => Promise<LocalServerState>;
   readonly redirectOf: (primary: ViewMember, target: ViewMember) => ClientRedirect;
-  /** Returns new sessions if the primary may have a channel from `spec.replica.source`. */
-  readonly channelSessions?: () => MemberSessions | undefined;
+  /** Runs the switchover while the primary's channel from `spec.replica.source` is stopped. */
+  readonly withChannelStopped?: (
+    primary: ViewMember,
+    run: () => Promise<string>,
+  ) => Promise<string>;
   /** Kills the application connections on the local server. */
   readonly endClients: () => Promise<unknown>;
 };
@@ -30,7 +31,6 @@ type Switchover = {
   readonly blockers: SwitchoverBlockerKiller;
 };
 
-const CHANNEL_LOCK_WAIT_SECONDS = 10;
 const POLL_INTERVAL_MS = 50;
 /** How long to wait for the new primary after MySQL Shell has exited. */
 const NEW_PRIMARY_TIMEOUT_MS = 5_000;
@@ -41,19 +41,8 @@ export async function switchPrimary(
   switchover: Switchover,
   signal: AbortSignal,
 ): Promise<string> {
-  const sessions = options.channelSessions?.();
-  if (sessions === undefined) return await moveClientsAndSwitch(options, switchover, signal);
-  try {
-    // MySQL refuses a switchover while the primary has a running channel.
-    const session = await sessions.get(switchover.primary);
-    if (!await tryLockChannel(session, CHANNEL_LOCK_WAIT_SECONDS)) {
-      throw new Error("the primary's agent is still changing the channel from the source");
-    }
-    await drainChannel(session);
-    return await moveClientsAndSwitch(options, switchover, signal);
-  } finally {
-    sessions.close();
-  }
+  const run = (): Promise<string> => moveClientsAndSwitch(options, switchover, signal);
+  return await (options.withChannelStopped?.(switchover.primary, run) ?? run());
 }
 
 async function moveClientsAndSwitch(

@@ -1,7 +1,7 @@
 // Pure: keeps a channel's errors visible while the agent retries. MySQL clears a thread's error when
 // the thread starts, so a broken channel would look healthy after each retry.
 
-import type { Channel } from "../../../mysql/standby/channel.ts";
+import type { Channel } from "../../../mysql/replication/channel.ts";
 
 export type ChannelObservation = {
   readonly channel: Channel | undefined;

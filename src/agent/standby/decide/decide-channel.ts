@@ -1,8 +1,8 @@
 // Pure: decides how the primary of a standby keeps its channel from the source running.
 
 import { sameJson } from "../../../base/json.ts";
+import type { Channel } from "../../../mysql/replication/channel.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
-import type { Channel } from "../../../mysql/standby/channel.ts";
 import { isSiteOpen } from "../../../mysql/standby/site-record.ts";
 import {
   foreignGtids,

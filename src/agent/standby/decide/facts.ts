@@ -1,12 +1,12 @@
 // Pure: what the primary's agent knows about its site and the source, and the steps it can take.
 
 import type { ReplicaSpec } from "../../../api/cluster/replica-fields.ts";
+import type { Channel, ChannelAddress } from "../../../mysql/replication/channel.ts";
 import {
   filterGtidsBySource,
   subtractGtidSets,
   unionGtidSets,
 } from "../../../mysql/replication/gtid.ts";
-import type { Channel, ChannelAddress } from "../../../mysql/standby/channel.ts";
 import type { SavedRelayLogs } from "../../../mysql/standby/saved-relay-logs.ts";
 import {
   recordUuidOf,

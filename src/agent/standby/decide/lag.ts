@@ -2,8 +2,8 @@
 // log is applied, even if the receiver is far behind or its connection is dead.
 
 import { parseTime } from "../../../base/clock.ts";
+import type { Channel } from "../../../mysql/replication/channel.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { Channel } from "../../../mysql/standby/channel.ts";
 import { isChannelRunning, MAX_LAG_SECONDS } from "./facts.ts";
 
 /** The source's GTID set at a monotonic time. */

@@ -19,6 +19,7 @@ import {
   parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime, parseTime } from "../../../base/clock.ts";
+import { ignoreNotFound } from "../../../base/errors.ts";
 import {
   binlogFileName,
   readBinlogPosition,
@@ -27,7 +28,6 @@ import {
 } from "../../../mysql/binlog/binary-logs.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
-import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import type { EncryptionKey } from "../../../base/seal.ts";

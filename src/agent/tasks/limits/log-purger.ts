@@ -48,7 +48,6 @@ import {
   binlogsStillNeededWarning,
   VOLUME_SPACE_LOW_WARNING,
 } from "./log-findings.ts";
-import type { BinlogArchiver } from "../archive/archive.ts";
 import type { ServerView, Task, TaskDeclaration } from "../task.ts";
 
 type PurgerOptions = ContextFields<"clock" | "log"> & {
@@ -59,7 +58,11 @@ type PurgerOptions = ContextFields<"clock" | "log"> & {
     "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog"
   >;
   readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
-  readonly archiver: Pick<BinlogArchiver, "isNeeded" | "readArchived">;
+  readonly archiver: {
+    /** True if the Cluster has an archive. */
+    isNeeded(): boolean;
+    readArchived(cluster: ServerView["cluster"]): Promise<string | undefined>;
+  };
   readonly readPeerSite?: (spec: ReplicaSpec) => Promise<string>;
   readonly rootAccount: Pick<SecretBackedAccount, "login">;
   /** Reads the my.cnf of this Pod. */

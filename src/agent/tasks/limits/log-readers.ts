@@ -12,13 +12,15 @@ import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
-import { internalGtids } from "../../standby/decide/facts.ts";
 import { ownEndpoint, podNameOfMember } from "../../settings.ts";
 import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 
-export type PeerAndArchiveGtidTrackerOptions = ContextFields<
-  "identity" | "login" | "open" | "clock" | "log"
->;
+export type PeerAndArchiveGtidTrackerOptions =
+  & ContextFields<"identity" | "login" | "open" | "clock" | "log">
+  & {
+    /** Returns the local transactions that the peer site skips, and therefore needs no log for. */
+    readonly skippedByPeerSite?: (data: DataFacts) => string;
+  };
 
 /**
  * The GTID set of each peer (by Pod name) and of the binary log archive. A set is undefined if that
@@ -74,9 +76,7 @@ export class PeerAndArchiveGtidTracker {
   #adjustPeerSite({ data }: RunningServer): void {
     const has = this.#known.get(PEER_SITE_DISPLAY_NAME);
     if (has === undefined || data === undefined) return;
-    // The peer site skips this site's internal transactions, so it needs no log for them.
-    const record = data.metadata?.site;
-    if (record) has.addAll(new GtidSet(internalGtids(data.groupName, record, data.executed)));
+    has.addAll(new GtidSet(this.#options.skippedByPeerSite?.(data) ?? ""));
     // A silent site that needs a new copy may be taking it, and will need the logs since then.
     if (this.#silent.has(PEER_SITE_DISPLAY_NAME) && !has.contains(new GtidSet(data.purged))) {
       this.#known.delete(PEER_SITE_DISPLAY_NAME);

@@ -7,8 +7,8 @@
 import { existsSync } from "node:fs";
 import { open, rename, rm, stat, truncate } from "node:fs/promises";
 import { AGENT_USER } from "../../../api/names.ts";
+import { ignoreNotFound } from "../../../base/errors.ts";
 import { isSlowLogWrittenTo, parseSlowLog, reopenSlowLog } from "../../../mysql/slow-log.ts";
-import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";

@@ -5,9 +5,9 @@
 import { WRITE_LIMIT_RENEWAL_MS } from "../../../api/agent/instance-report.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { CATCH_UP_CHANNEL } from "../../../mysql/replication/catch-up-channel.ts";
+import { readChannel } from "../../../mysql/replication/channel.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
-import { readChannel } from "../../../mysql/standby/channel.ts";
 import type { ContextFields } from "../../context.ts";
 import { isPrimary, primariesOf, stateOf } from "../../decide/facts.ts";
 import { decidePursuit, deriveCurrentLimit, NO_PURSUIT } from "../../decide/write-limit.ts";

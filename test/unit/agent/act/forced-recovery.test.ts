@@ -5,6 +5,7 @@ import type { ActionContext } from "../../../../src/agent/act/call.ts";
 import { perform } from "../../../../src/agent/act/perform.ts";
 import { decide } from "../../../../src/agent/decide/decide.ts";
 import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
+import { prepareForGroupAction } from "../../../../src/agent/standby/site-preparation.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
 import { systemClock as clock } from "../../../../src/base/clock.ts";
 import * as a from "../builders.ts";
@@ -21,6 +22,7 @@ function agent(ordinal: number) {
     },
   };
   const options = {
+    prepareForGroupAction,
     identity: a.identity(ordinal),
     log,
     local: { withSession: (use: (one: object) => unknown) => use(session) },

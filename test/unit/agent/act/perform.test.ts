@@ -4,6 +4,7 @@ import t from "tap";
 import type { AgentAction } from "../../../../src/agent/decide/actions.ts";
 import { type ActionDependencies, permitWithoutLease } from "../../../../src/agent/act/call.ts";
 import { perform } from "../../../../src/agent/act/perform.ts";
+import { prepareForGroupAction } from "../../../../src/agent/standby/site-preparation.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
 import type { ShellCall } from "../../../../src/mysql/shell/request.ts";
@@ -28,7 +29,11 @@ async function leave(
   const withSession = (use: (session: Session) => Promise<unknown>) =>
     loggedIn().then(() => use(session));
   const identity = { endpointOf: () => ({ host: "main-0", port: 3306 }) };
-  const options = { local: { withSession }, identity } as unknown as ActionDependencies;
+  const options = {
+    prepareForGroupAction,
+    local: { withSession },
+    identity,
+  } as unknown as ActionDependencies;
   const permit = permitWithoutLease(() => true, new AbortController().signal);
   await perform({ type: "leave-group" }, out({ local: a.up(member) }), { options, permit });
   return told;
@@ -63,6 +68,7 @@ t.test("add-instance first stops a member in ERROR, which MySQL Shell cannot sta
   const query = (sql: string) =>
     sql.startsWith("STOP") ? Promise.reject(new Error(sql)) : Promise.resolve([]);
   const options = {
+    prepareForGroupAction,
     local: { withSession: (use: (session: unknown) => unknown) => use({ query }) },
     identity: { endpointOf: () => ({ host: "main-0", port: 3306 }) },
   } as unknown as ActionDependencies;
@@ -85,6 +91,7 @@ t.test("create-cluster uses the Cluster's current spec", async (t) => {
     return Promise.resolve({ ok: false, failure: { kind: "other", message: "enough" } });
   };
   const options = {
+    prepareForGroupAction,
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
     local: { withSession: async () => {} },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
@@ -115,6 +122,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
   const withSession = (use: (session: Session) => Promise<unknown>) =>
     use({ query } as unknown as Session);
   const options = {
+    prepareForGroupAction,
     ...{ local: { withSession }, log: silentLogger, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
     saveErrant: (_: Session, what: object) => Promise.resolve(done.push(JSON.stringify(what))),

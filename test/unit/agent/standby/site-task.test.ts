@@ -1,7 +1,7 @@
 // What an agent does between the election of a standby's primary and that primary's first pass.
 
 import t from "tap";
-import { prepareForGroupAction } from "../../../../src/agent/act/site-preparation.ts";
+import { prepareForGroupAction } from "../../../../src/agent/standby/site-preparation.ts";
 import { SiteTask } from "../../../../src/agent/standby/site-task.ts";
 import { CLOSED_RECORD, type SiteRecord } from "../../../../src/mysql/standby/site-record.ts";
 

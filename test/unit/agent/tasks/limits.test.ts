@@ -3,6 +3,7 @@
 import { linkSync, mkdirSync, statSync } from "node:fs";
 import t from "tap";
 import { diskProblemWaitAction } from "../../../../src/agent/decide/disk.ts";
+import { skippedByPeerSite } from "../../../../src/agent/standby/peer-position.ts";
 import {
   MemoryAndVolumeLimitsObserver,
 } from "../../../../src/agent/tasks/limits/granted-resources.ts";
@@ -134,7 +135,9 @@ t.test("a joiner is a reader, and during its clone it needs the logs after its d
 
 t.test("the peer site needs no internal transactions, and all logs while it may be copying", async (t) => {
   const clock = new FakeClock();
-  const readers = new PeerAndArchiveGtidTracker({ clock, identity, log } as never);
+  const readers = new PeerAndArchiveGtidTracker(
+    { clock, identity, log, skippedByPeerSite } as never,
+  );
   const groupName = "aaaaaaaa-0000-0000-0000-000000000000";
   const read = async (answers: boolean, purgedUpTo: number) => {
     const data = {

@@ -1,9 +1,9 @@
 // The remedy for a table without a primary key.
 
 import t from "tap";
+import { SOURCE_CHANNEL } from "../../../../src/mysql/replication/channel.ts";
 import type { Session } from "../../../../src/mysql/session.ts";
 import { readGroupRebootBlockers } from "../../../../src/mysql/shell/reboot-check.ts";
-import { SOURCE_CHANNEL } from "../../../../src/mysql/standby/channel.ts";
 
 function blockersWith(...channels: string[]): Promise<string[]> {
   const query = async (sql: string) =>

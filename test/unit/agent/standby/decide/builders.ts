@@ -6,7 +6,7 @@ import {
   type SiteFacts,
 } from "../../../../../src/agent/standby/decide/facts.ts";
 import { replicaSchema } from "../../../../../src/api/cluster/replica-fields.ts";
-import type { Channel } from "../../../../../src/mysql/standby/channel.ts";
+import type { Channel } from "../../../../../src/mysql/replication/channel.ts";
 import type { SiteRecord } from "../../../../../src/mysql/standby/site-record.ts";
 
 export const SELF = "aaaaaaaa-0000-0000-0000-000000000000";

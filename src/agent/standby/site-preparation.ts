@@ -9,8 +9,8 @@ import { resetMemberAction } from "../../mysql/standby/write-lock.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import { type Facts, isOnline, isPrimary, stateOf } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import { buildFirstRecord } from "../standby/decide/decide.ts";
-import { ActionError } from "./call.ts";
+import { buildFirstRecord } from "./decide/decide.ts";
+import { ActionError } from "../act/call.ts";
 
 type LocalServer = Pick<LocalServerObserver, "withSession">;
 

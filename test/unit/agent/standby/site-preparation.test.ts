@@ -1,7 +1,7 @@
 // Which new groups get a site record. A group without one takes writes.
 
 import t from "tap";
-import { writeFirstSiteRecord } from "../../../../src/agent/act/site-preparation.ts";
+import { writeFirstSiteRecord } from "../../../../src/agent/standby/site-preparation.ts";
 
 t.test("a recloned standby gets its record although spec.replica was removed", async (t) => {
   const rows: [string, object, object, boolean][] = [

@@ -1,0 +1,51 @@
+// Carries the status of scheduled events through a replay, whose applier disables them.
+
+import { alterEventStatement, readEvents } from "../scheduled-events.ts";
+import type { Session } from "../session.ts";
+import {
+  applyScheduledEventChanges,
+  type ScheduledEventChange,
+  type ScheduledEventName,
+} from "./logged-statements.ts";
+
+export type ScheduledEventStates = readonly (ScheduledEventName & { readonly enabled: boolean })[];
+
+/** @throws SqlError */
+export async function readScheduledEventStates(session: Session): Promise<ScheduledEventStates> {
+  return (await readEvents(session)).map(({ plainName, schema, status }) => (
+    { schema, name: plainName, enabled: status === "ENABLED" }
+  ));
+}
+
+/**
+ * After a replay of binary logs, gives each scheduled event the status (enabled or disabled) that
+ * it had in the original cluster at `time`. If an event's original status is unknown, the event
+ * stays disabled. Returns the names of the events with unknown status.
+ * @throws SqlError
+ */
+export async function restoreScheduledEventStates(
+  session: Session,
+  { before, eventChanges, time }: {
+    readonly before: ScheduledEventStates;
+    readonly eventChanges: readonly ScheduledEventChange[];
+    readonly time: number;
+  },
+): Promise<string[]> {
+  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
+  const keyOf = ({ name, schema }: ScheduledEventName): string =>
+    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
+  const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
+  const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
+  const unknown: string[] = [];
+  for (const event of await readEvents(session)) {
+    const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
+    // Disable a one-time event whose time has passed. It has already run in the original cluster,
+    // but the binary log has no statement that disables it.
+    const runs = enabled === true && (event.executeAt ?? Infinity) > time;
+    if (enabled === undefined) unknown.push(event.id);
+    else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
+      await session.query(alterEventStatement(event, runs ? "ENABLE" : "DISABLE"));
+    }
+  }
+  return unknown;
+}
