@@ -1,5 +1,5 @@
-// Part of `npm run check`: prints the lines of code in each folder of src, and fails if the core
-// (the Kubernetes client and the controller runtime) is no longer small enough to audit.
+// Part of `npm run check`: prints the lines of code in each folder of src, and fails if the
+// Kubernetes client and the controller runtime are no longer small enough to audit.
 
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -10,7 +10,7 @@ const CORE = "kube + runtime";
 const MAX_CORE_LINES = 2_000;
 
 /** Counts the lines that are neither empty nor only a comment. */
-function countCode(text: string): number {
+export function countCode(text: string): number {
   let inComment = false;
   return text.split("\n").filter((line) => {
     const bare = line.trim();
@@ -26,14 +26,16 @@ function partOf(path: string): string {
   return path.includes("/") ? path.slice(0, path.indexOf("/")) : "top level";
 }
 
-const root = resolve(import.meta.dirname, "../src");
-const counts = new Map<string, number>();
-for (const path of globSync("**/*.ts", { cwd: root })) {
-  const lines = countCode(readFileSync(join(root, path), "utf8"));
-  for (const part of [partOf(path), "total"]) counts.set(part, (counts.get(part) ?? 0) + lines);
+if (import.meta.main) {
+  const root = resolve(import.meta.dirname, "../src");
+  const counts = new Map<string, number>();
+  for (const path of globSync("**/*.ts", { cwd: root })) {
+    const lines = countCode(readFileSync(join(root, path), "utf8"));
+    for (const part of [partOf(path), "total"]) counts.set(part, (counts.get(part) ?? 0) + lines);
+  }
+  for (const [part, lines] of [...counts].toSorted()) {
+    const limit = part === CORE ? ` of at most ${MAX_CORE_LINES}` : "";
+    process.stdout.write(`${part.padEnd(20)}${String(lines).padStart(7)}${limit}\n`);
+  }
+  process.exitCode = (counts.get(CORE) ?? Infinity) > MAX_CORE_LINES ? 1 : 0;
 }
-for (const [part, lines] of [...counts].toSorted()) {
-  const limit = part === CORE ? ` of at most ${MAX_CORE_LINES}` : "";
-  process.stdout.write(`${part.padEnd(20)}${String(lines).padStart(7)}${limit}\n`);
-}
-process.exitCode = (counts.get(CORE) ?? Infinity) > MAX_CORE_LINES ? 1 : 0;
