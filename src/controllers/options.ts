@@ -5,7 +5,6 @@ import type { Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Stores } from "../runtime/stores.ts";
-import type { BackupCrdDetector } from "./backup/availability.ts";
 import type { EventRecorder } from "./write/recorder.ts";
 
 export type ControllerOptions = {
@@ -18,7 +17,8 @@ export type ControllerOptions = {
   readonly restrictsJobAccess?: boolean;
   /** The caches of all watched kinds. */
   readonly stores: Stores;
-  readonly availability: Pick<BackupCrdDetector, "isDisabled" | "onChange">;
+  /** Whether backups are disabled because their CRD is missing or unreadable. */
+  readonly availability: { readonly isDisabled: boolean; onChange(listener: () => void): void };
   /**
    * Resolves when this operator process may start reconciling. Until then, the controllers only
    * fill their caches.

@@ -11,7 +11,7 @@ import {
 import type { RecoveryTargetSpec } from "../api/backup/recovery-target.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import type { BackupStorageSettings } from "./jobs/storage-volumes.ts";
+import type { BackupStorageSettings } from "./storage-volumes.ts";
 
 export type SpecObjectReference = {
   /** The path of the spec field that names the object. */

@@ -65,3 +65,17 @@ export function parseRecoveryPoint(text: string | undefined): RecoveryPoint | un
   const json = parseJson(text ?? "") ?? parseJson(text?.split("\n").at(-1) ?? "");
   return recoveryPointSchema.safeParse(json).data;
 }
+
+/**
+ * The longest GTID set that a message includes. If the set is longer, the message refers the user
+ * to `status.restoredTo` instead.
+ */
+const MAX_QUOTED_LENGTH = 300;
+
+/** Formats a recovery point for a message, such as `2026-01-02T03:04:05Z (GTID set UUID:1-5)`. */
+export function describeRecoveryPoint({ gtidExecuted, time, warning }: RecoveryPoint): string {
+  const doubt = warning === undefined ? "" : `, but ${warning}`;
+  if (gtidExecuted === undefined) return time + doubt;
+  const set = gtidExecuted.length <= MAX_QUOTED_LENGTH ? gtidExecuted : "in status.restoredTo";
+  return `${time} (GTID set ${set})${doubt}`;
+}

@@ -14,6 +14,8 @@ import type { Logger } from "../../base/log.ts";
 import { MetricRegistry } from "../../base/metrics.ts";
 import { createAuthorityController } from "../../controllers/authority/controller.ts";
 import { createJobSupervisor } from "../../controllers/jobs/supervisor.ts";
+import { RESTORE_STEPS } from "../../controllers/restore/cluster-steps.ts";
+import { STANDBY_STEPS } from "../../controllers/standby/cluster-steps.ts";
 import { isMinimalImage, OPERATOR_VERSION, type OperatorConfig } from "../config.ts";
 import {
   ClusterCountMetrics,
@@ -22,6 +24,7 @@ import {
 } from "../../controllers/cluster/controller.ts";
 import {
   createApplicationsController,
+  findUserAuthorities,
   kindsWatchedForApplications,
 } from "../../controllers/applications/controller.ts";
 import { BackupCrdDetector } from "../../controllers/backup/availability.ts";
@@ -154,13 +157,17 @@ export async function runOperator(
       createClusterController({
         ...controllerOptions,
         counter: new ClusterCountMetrics(metrics, replica),
-        plan: { settings, resyncMs: config.minResyncPeriodMs },
+        plan: {
+          settings,
+          resyncMs: config.minResyncPeriodMs,
+          featureSteps: [RESTORE_STEPS, STANDBY_STEPS],
+        },
       }),
       createBackupController(controllerOptions),
       createScheduleController(controllerOptions),
       createRestoreController(controllerOptions),
       createVerificationController(controllerOptions),
-      createAuthorityController(controllerOptions),
+      createAuthorityController({ ...controllerOptions, findUserAuthorities }),
       createJobSupervisor(controllerOptions),
       createApplicationsController({ ...controllerOptions, settings }),
     ];

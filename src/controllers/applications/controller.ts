@@ -31,7 +31,7 @@ import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { publishToAgents } from "./publish.ts";
-import type { ApplicationObject, ApplicationsSnapshot } from "./snapshot.ts";
+import { type ApplicationObject, type ApplicationsSnapshot, isDeleting } from "./snapshot.ts";
 import { classifyCluster, type ObjectPlan, planObjects, type Publication } from "./status.ts";
 import { POLL_INTERVAL_MS, UserSecretTracker } from "./user-secrets.ts";
 
@@ -44,7 +44,7 @@ type Memory = {
   published?: WantedApplications | undefined;
 };
 
-export const APPLICATIONS_BY_CLUSTER = "cluster";
+const APPLICATIONS_BY_CLUSTER = "cluster";
 /** A switchover or failover takes less, so it does not change the status of every object. */
 const REPORT_GRACE_MS = 30_000;
 
@@ -55,6 +55,17 @@ const clusterKeyOf = ({ metadata, spec }: ApplicationObject): string[] =>
 export function kindsWatchedForApplications(namespaces: readonly string[]): WatchedKind[] {
   const indexes = { [APPLICATIONS_BY_CLUSTER]: clusterKeyOf };
   return [databases, users].map((type) => ({ namespaces, isOptional: true, type, indexes }));
+}
+
+/** By name, the hash of the ca.crt in the connection Secret of each of the Cluster's Users. */
+export function findUserAuthorities(
+  cluster: Cluster,
+  stores: Stores,
+): Map<string, string | undefined> {
+  const bound = stores.of(users).byIndex(APPLICATIONS_BY_CLUSTER, keyOf(cluster)).filter((user) =>
+    user.status?.binding && !isDeleting(user)
+  );
+  return new Map(bound.map((user) => [user.metadata.name, user.status?.caHash]));
 }
 
 export function createApplicationsController(options: Options): Controller {

@@ -1,7 +1,7 @@
 // The controller that replaces a Cluster's generated CA on request, and writes `status.caReplacement`.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { clusters, users } from "../../api/group.ts";
+import { clusters } from "../../api/group.ts";
 import { secrets } from "../../api/kinds.ts";
 import { REPLACE_CA_ANNOTATION } from "../../api/labels.ts";
 import { caSecretName } from "../../api/names.ts";
@@ -11,19 +11,30 @@ import { sameJson } from "../../base/json.ts";
 import { keyOf } from "../../kube/store.ts";
 import { generateAuthority } from "../../pki/certificates.ts";
 import { Controller } from "../../runtime/controller.ts";
-import { APPLICATIONS_BY_CLUSTER } from "../applications/controller.ts";
-import { isDeleting } from "../applications/snapshot.ts";
+import type { Stores } from "../../runtime/stores.ts";
 import type { ControllerOptions } from "../options.ts";
 import { decodeSecret, encodeSecretPatch } from "../secret-data.ts";
 import { findLoadedAuthorities } from "./loaded.ts";
-import { planReplacement, type ReplacementPlan, waitingBecause } from "./plan.ts";
+import {
+  planReplacement,
+  type ReplacementFacts,
+  type ReplacementPlan,
+  waitingBecause,
+} from "./plan.ts";
 
 const POLL_INTERVAL_MS = 5_000;
 
 const isReplacing = ({ metadata, status }: Cluster): boolean =>
   (metadata.annotations?.[REPLACE_CA_ANNOTATION] ?? status?.caReplacement) !== undefined;
 
-export function createAuthorityController(options: ControllerOptions): Controller {
+export type AuthorityOptions = ControllerOptions & {
+  /** By name, the hash of the ca.crt in the connection Secret of each of the Cluster's Users. */
+  readonly findUserAuthorities?:
+    | ((cluster: Cluster, stores: Stores) => ReplacementFacts["users"])
+    | undefined;
+};
+
+export function createAuthorityController(options: AuthorityOptions): Controller {
   return new Controller({
     ...options,
     name: "authority",
@@ -42,21 +53,18 @@ export function createAuthorityController(options: ControllerOptions): Controlle
 
 async function reconcile(
   cluster: Cluster,
-  { client, clock, stores }: ControllerOptions,
+  { client, clock, findUserAuthorities, stores }: AuthorityOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { metadata, spec, status } = cluster;
   const ref = { namespace: metadata.namespace, name: caSecretName(metadata.name) };
   const found = status?.caSecret ? await client.of(secrets).get(ref, signal) : undefined;
-  const bound = stores.of(users).byIndex(APPLICATIONS_BY_CLUSTER, keyOf(cluster)).filter((user) =>
-    user.status?.binding && !isDeleting(user)
-  );
   const plan = planReplacement({
     request: metadata.annotations?.[REPLACE_CA_ANNOTATION],
     isPaused: spec?.paused === true,
     secret: found && isControlledBy(found, cluster) ? decodeSecret(found) : {},
     members: findLoadedAuthorities(cluster, stores),
-    users: new Map(bound.map((user) => [user.metadata.name, user.status?.caHash])),
+    users: findUserAuthorities?.(cluster, stores) ?? new Map(),
   }, () => generateAuthority(clock.now()));
   const report = async ({ status: next }: ReplacementPlan): Promise<void> => {
     if (sameJson(status?.caReplacement, next)) return;

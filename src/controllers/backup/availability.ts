@@ -3,17 +3,13 @@
 // The check requests only our API version, so it never reads Oracle's objects.
 
 import type { Backup } from "../../api/backup/backup.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import { backups } from "../../api/group.ts";
 import { type Clock, untilAborted } from "../../base/clock.ts";
 import { errorLogFields } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { isForbidden, isUnknownKindError } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
-
-export const BACKUPS_DISABLED_MESSAGE =
-  "Backups are off: the operator is installed without its CRD " +
-  `${backups.plural}.${backups.group} or without permission to read it. To turn backups on, use the ` +
-  "complete installation, which needs a Kubernetes cluster without Oracle's CRD of that name";
 
 const RECHECK_INTERVAL_MS = 10_000;
 const RETRY_DELAY_MS = 2_000;

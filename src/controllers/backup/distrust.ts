@@ -10,14 +10,13 @@ import {
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupDistrust, BackupVerdict } from "../../api/backup/distrust.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
-import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { verificationOf } from "../../api/cluster/verification.ts";
 import { findCondition } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
+import { doubtful, STANDBY_DIFFERS } from "../jobs/doubts.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
-const STANDBY_DIFFERS = "this standby differs from its source";
 /** Release 0.4.0 recorded a rejection only in this message. */
 const REJECTION_MESSAGE = /has copied (\S+), but .* Do not restore the copy at (\S+), and create/;
 
@@ -25,31 +24,6 @@ const rejected = (instance: string): BackupVerdict => ({
   level: "rejected",
   cause: `it is a copy of ${instance}, which had differing data or errant transactions`,
 });
-
-const TIE = "a comparison found that the members differ without a majority";
-const SCHEMAS =
-  "the Cluster reported SchemasDiffer, so it lacks any tables that only other members had";
-
-/** What distrust of a member means for a backup that it does not reject. */
-const DOUBTS: Record<DistrustCause, string | undefined> = {
-  differs: "a later comparison found that this member's data differs",
-  tie: TIE,
-  tieOtherSide: TIE,
-  schemas: SCHEMAS,
-  schemasOtherSide: SCHEMAS,
-  source: `a comparison found that ${STANDBY_DIFFERS}`,
-  sourceUnverified: "the standby reported SourceUnverified, so it may differ from its source",
-  // The Job checks both when it copies the member.
-  errant: undefined,
-  unchecked: undefined,
-};
-
-function doubtful(instance: string, cause: DistrustCause | undefined): BackupVerdict | undefined {
-  const doubt = cause && DOUBTS[cause];
-  return doubt
-    ? { level: "doubtful", cause: `it is a copy of ${instance}, and ${doubt}` }
-    : undefined;
-}
 
 /** Judges the copy of `instance` that a Job has just stored. */
 export function classifyNewBackup(
@@ -60,13 +34,6 @@ export function classifyNewBackup(
   // An older image ignores the list of unfit members, and the list may have grown since.
   if (findRefusal("backup", instance, evidence, reports?.get(instance))) return rejected(instance);
   return doubtful(instance, listDistrust(instance, evidence)[0]?.cause);
-}
-
-/** Adds the doubts about a Cluster as a whole to the result of its clone. */
-export function withCloneWarning(point: RecoveryPoint, source: Cluster | undefined): RecoveryPoint {
-  const [found] = listDistrust("", trustEvidenceOf(source?.status));
-  const doubt = doubtful(`Cluster ${source?.metadata.name}`, found?.cause)?.cause;
-  return doubt ? { ...point, warning: [doubt, point.warning].filter(Boolean).join("; ") } : point;
 }
 
 /** A difference may have arisen at any time since the data was last equal or replaced. */

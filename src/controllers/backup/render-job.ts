@@ -14,8 +14,6 @@ import { clusterStorageRoot, transactionHistoryId } from "../../api/backup/log-a
 import { backupJobName } from "../../api/names.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import {
-  containerInTemplate,
-  mysqldConfigInitContainer,
   SMALL_SERVER_RESOURCES,
   temporaryDataVolume,
   temporaryServerContainer,
@@ -29,6 +27,7 @@ import {
   renderJob,
 } from "../jobs/storage-job.ts";
 import { findUnfitMembers, withUnfitMembers } from "../jobs/unfit-members.ts";
+import { containerInTemplate, mysqldConfigInitContainer } from "../member-template.ts";
 import { affinityForCloning } from "../placement.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 

@@ -27,7 +27,7 @@ import {
 } from "./operations/replace-stuck-pods.ts";
 import { pendingResizes, planNextPodResize } from "./operations/in-place/resize-resources.ts";
 import { awaitsProtection, planMemberProtection } from "./operations/protect-members.ts";
-import { planRestoreAnnotationRemoval } from "./operations/restore/in-place.ts";
+import { planRestoreAnnotationRemoval } from "./operations/restore-hold.ts";
 import {
   planNextMemberRestart,
   planRollingRestart,

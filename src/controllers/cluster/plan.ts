@@ -5,22 +5,16 @@
 // Planning is a pure function, so the caller generates the random passwords and passes them in.
 
 import { classifyCluster } from "./classify.ts";
+import type { FeatureSteps, FullPlan } from "./feature-steps.ts";
 import { planHealing } from "./healing.ts";
 import type { ClusterSnapshot } from "./model/snapshot.ts";
 import { planClusterOperations } from "./operation-order.ts";
 import { type NewPasswords, planSupportingObjectWrites } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
-import {
-  computeEffectiveSpec,
-  type EffectiveSpec,
-  isSettled,
-} from "./operations/effective-spec.ts";
+import { computeEffectiveSpec, isSettled } from "./operations/effective-spec.ts";
 import { planForeignKeyRecords } from "./operations/foreign-keys.ts";
-import { planInitFromBackup } from "./operations/restore/init-from-backup.ts";
-import { planReclone } from "./operations/restore/reclone.ts";
-import { deriveRecloneOffer } from "./operations/restore/reclone-offer.ts";
-import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/restore/release-claim.ts";
+import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/release-claim.ts";
 import type { RenderSettings } from "./render/context.ts";
 
 export type ClusterPlanOptions = {
@@ -28,13 +22,14 @@ export type ClusterPlanOptions = {
   readonly passwords: NewPasswords;
   /** How often a Cluster is reconciled when nothing changes. */
   readonly resyncMs: number;
+  readonly featureSteps: readonly FeatureSteps[];
 };
 
 /**
  * The reconcile interval while a Cluster waits for something that is not watched: objects without
  * the Cluster's label, objects that the spec refers to, volume claims, Nodes and Events.
  */
-const POLL_INTERVAL_MS = 5_000;
+export const POLL_INTERVAL_MS = 5_000;
 
 export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {
   const plan = planObjects(snapshot, options);
@@ -73,12 +68,13 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
           : planSupportingObjectWrites(snapshot, effective.context, options.passwords),
         ...planEvictionOfPodsBlockingClaimDeletion(snapshot.podsBlockingClaimDeletion),
       ];
-      // With spec.initFrom, no member starts until the backup has been restored.
-      const restore = planInitFromBackup(snapshot, effective);
-      if (restore !== undefined) {
+      // With spec.initFrom, no member starts until its data is on the first member's volume.
+      for (const { planInitialData } of options.featureSteps) {
+        const step = planInitialData(snapshot, effective);
+        if (step === undefined) continue;
         return {
-          verdict: { state: "waiting", reason: restore.reason, message: restore.message },
-          actions: [...prerequisites, ...restore.actions],
+          verdict: { state: "waiting", reason: step.reason, message: step.message },
+          actions: [...prerequisites, ...step.actions],
           effective,
           recheckAfterMs: POLL_INTERVAL_MS,
         };
@@ -89,23 +85,10 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
         prerequisites,
       );
       const recheckAfterMs = needsPolling ? POLL_INTERVAL_MS : options.resyncMs;
-      return withReclone(snapshot, { ...operations, verdict, effective, recheckAfterMs });
+      return options.featureSteps.reduce<FullPlan>(
+        (plan, { amendPlan }) => amendPlan?.(snapshot, plan) ?? plan,
+        { ...operations, verdict, effective, recheckAfterMs },
+      );
     }
   }
-}
-
-/** Adds the offer to reclone a standby, or the next step of an approved reclone. */
-function withReclone(
-  snapshot: ClusterSnapshot,
-  plan: ClusterPlan & { readonly effective: EffectiveSpec },
-): ClusterPlan {
-  const { actions, effective } = plan;
-  const offer = deriveRecloneOffer(snapshot, effective);
-  const step = planReclone(snapshot, effective, offer);
-  if (step === undefined) return offer === undefined ? plan : { ...plan, reclone: offer };
-  if ("transition" in step) {
-    return { ...plan, actions: [step.transition], recheckAfterMs: POLL_INTERVAL_MS };
-  }
-  const stopping = { reason: "Restoring", message: step.message } as const;
-  return { ...plan, actions: [...actions, ...step.actions], effective: { ...effective, stopping } };
 }

@@ -14,6 +14,7 @@ import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { type KubeWriteResults, performWrites } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
+import { withFeatureFacts } from "./feature-steps.ts";
 import type { SettledClusters } from "./settled.ts";
 import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
@@ -62,8 +63,9 @@ export async function reconcileCluster(
     authority: () => generateAuthority(clock.now()),
   };
   const observeAndPlan = async (mayUseSecretCache: boolean) => {
+    const read = await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal);
     const snapshot = {
-      ...await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal),
+      ...await withFeatureFacts(read, { sources: reconciler, steps: options.featureSteps }, signal),
       settledInputs: settled.renderInputsOf(cluster),
     };
     const plan = planCluster(snapshot, { ...options, passwords });

@@ -6,7 +6,6 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
-import { podName } from "../../api/names.ts";
 import {
   POD_PATHS,
   TEMP_SERVER_ERRORS_FILE,
@@ -14,51 +13,11 @@ import {
   temporaryDirectoryOn,
 } from "../../api/agent/pod-paths.ts";
 import type { KubeObject } from "../../kube/object.ts";
-
-export type Resources = NonNullable<Container["resources"]>;
-
-/**
- * A container that runs a POSIX sh script in the server image. Avoid `$$` in the script, because
- * Kubernetes replaces it with `$`.
- */
-export function mysqlImageScriptContainer(
-  template: PodTemplateSpec,
-  script: string,
-  resources: Resources,
-): Container {
-  const {
-    lifecycle: _lifecycle,
-    ports: _ports,
-    readinessProbe: _readinessProbe,
-    startupProbe: _startupProbe,
-    ...same
-  } = containerInTemplate(template, "mysql");
-  const path =
-    'PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec"';
-  return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources };
-}
-
-/**
- * The init container that writes mysqld's configuration files. It uses the first member's settings.
- */
-export function mysqldConfigInitContainer(
-  template: PodTemplateSpec,
-  clusterName: string,
-  resources: Resources,
-): Container {
-  const container = containerInTemplate(template, "config");
-  const env = (container.env ?? []).map((one) =>
-    one.name === "POD_NAME" ? { name: one.name, value: podName(clusterName, 0) } : one
-  );
-  return { ...container, env, resources };
-}
-
-/** Finds a container in the members' template. @throws if it is missing */
-export function containerInTemplate({ spec }: PodTemplateSpec, name: string): Container {
-  const found = [...spec.initContainers ?? [], ...spec.containers].find((one) => one.name === name);
-  if (found === undefined) throw new Error(`the members' Pod template has no container ${name}`);
-  return found;
-}
+import {
+  containerInTemplate,
+  mysqlImageScriptContainer,
+  type Resources,
+} from "../member-template.ts";
 
 /**
  * Returns the data volume of a temporary server: an ephemeral volume with the same name and size as
@@ -81,12 +40,6 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
     ...(storageClassName !== undefined && { storageClassName }),
   };
   return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];
-}
-
-/** One emptyDir volume for each of the StatefulSet's volume claim templates. */
-export function emptyDirsForClaimTemplates({ spec }: StatefulSet): Volume[] {
-  const claims = spec.volumeClaimTemplates ?? [];
-  return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
 }
 
 /**

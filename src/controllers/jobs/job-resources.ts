@@ -7,7 +7,8 @@ import { TRANSFERS_VARIABLE } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Container, Job } from "../../api/kinds.ts";
 import { quantityValue } from "../../api/quantity.ts";
-import { type Resources, SERVER_SIZES_VARIABLE } from "./job-pod.ts";
+import type { Resources } from "../member-template.ts";
+import { SERVER_SIZES_VARIABLE } from "./job-pod.ts";
 
 type Amounts = NonNullable<Resources["limits"]>;
 

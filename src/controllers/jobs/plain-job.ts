@@ -3,9 +3,9 @@
 
 import type { Job, PodTemplateSpec } from "../../api/kinds.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { containerInTemplate } from "./job-pod.ts";
+import { containerInTemplate } from "../member-template.ts";
 import { containerWithBackupStorage, renderJob } from "./storage-job.ts";
-import type { BackupStorageSettings } from "./storage-volumes.ts";
+import type { BackupStorageSettings } from "../storage-volumes.ts";
 import { withUnfitMembers } from "./unfit-members.ts";
 
 export function renderSingleContainerJob(

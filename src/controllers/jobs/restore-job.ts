@@ -24,12 +24,12 @@ import {
   containerInTemplate,
   mysqldConfigInitContainer,
   mysqlImageScriptContainer,
-  temporaryServerContainer,
-} from "./job-pod.ts";
+} from "../member-template.ts";
+import { temporaryServerContainer } from "./job-pod.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
 import { renderRecoveryPointPatch } from "./restored-point.ts";
 import { containerWithBackupStorage, JOB_RESOURCES, renderJob } from "./storage-job.ts";
-import type { BackupStorageSettings } from "./storage-volumes.ts";
+import type { BackupStorageSettings } from "../storage-volumes.ts";
 
 export type RestoreSource = BackupStorageSettings & { readonly path: string };
 

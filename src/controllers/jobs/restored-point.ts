@@ -1,23 +1,9 @@
-// Formats and records the recovery point that a restore Job reached. Pure.
+// Records the recovery point that a restore Job reached. Pure.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { KubeWrite } from "../write/apply.ts";
-
-/**
- * The longest GTID set that a message includes. If the set is longer, the message refers the user
- * to `status.restoredTo` instead.
- */
-const MAX_QUOTED_LENGTH = 300;
-
-/** Formats a recovery point for a message, such as `2026-01-02T03:04:05Z (GTID set UUID:1-5)`. */
-export function describeRecoveryPoint({ gtidExecuted, time, warning }: RecoveryPoint): string {
-  const doubt = warning === undefined ? "" : `, but ${warning}`;
-  if (gtidExecuted === undefined) return time + doubt;
-  const set = gtidExecuted.length <= MAX_QUOTED_LENGTH ? gtidExecuted : "in status.restoredTo";
-  return `${time} (GTID set ${set})${doubt}`;
-}
 
 /**
  * Renders the value of `status.restoredTo` for a merge patch. Absent fields are set to null, which

@@ -26,10 +26,14 @@ import { controllerRef } from "../../api/owner.ts";
 import { parseJson } from "../../base/json.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
-import { containerInTemplate, type Resources } from "./job-pod.ts";
+import { containerInTemplate, type Resources } from "../member-template.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../placement.ts";
 import { describePodProblem, failureCauseFromLog } from "../pod-problem.ts";
-import { type BackupStorageSettings, backupStorageVolumes, type Mount } from "./storage-volumes.ts";
+import {
+  type BackupStorageSettings,
+  backupStorageVolumes,
+  type Mount,
+} from "../storage-volumes.ts";
 
 /**
  * How many times a Job retries after its first Pod fails. With Kubernetes' backoff, the retries

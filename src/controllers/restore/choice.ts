@@ -5,11 +5,6 @@ import { renderRecoveryTargetFlag } from "../../api/backup/recovery-target.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
 import { backupChoiceJobName } from "../../api/names.ts";
 import {
-  containerInTemplate,
-  emptyDirsForClaimTemplates,
-  mysqldConfigInitContainer,
-} from "../jobs/job-pod.ts";
-import {
   archiveSourceOf,
   type RestoreSource,
   withoutRetryOfPermanentFailure,
@@ -22,6 +17,11 @@ import {
   jobOutcome,
   renderJob,
 } from "../jobs/storage-job.ts";
+import {
+  containerInTemplate,
+  emptyDirsForClaimTemplates,
+  mysqldConfigInitContainer,
+} from "../member-template.ts";
 import { planPhysicalRestoreStart } from "./in-place.ts";
 import {
   RECHECK_INTERVAL_MS,

@@ -20,7 +20,7 @@ import type { Job, Pod } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, jobNameForRestore, podName } from "../../api/names.ts";
 import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
-import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { describeRecoveryPoint, parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import { distrustOf } from "../backup/distrust.ts";
@@ -32,7 +32,6 @@ import {
   RESTORE_CONTAINER,
   type RestoreSource,
 } from "../jobs/restore-job.ts";
-import { describeRecoveryPoint } from "../jobs/restored-point.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import { planPlacementCheck } from "./placement.ts";
 import { describeWhetherOldDataSurvived } from "./previous-data.ts";

@@ -5,7 +5,6 @@ import type { Job } from "../../api/kinds.ts";
 import { backupChoiceJobName, dataClaimName, podName } from "../../api/names.ts";
 import { parseTime } from "../../base/clock.ts";
 import { jobs } from "../../api/kinds.ts";
-import { mysqlImageScriptContainer } from "../jobs/job-pod.ts";
 import type { RestoreSource } from "../jobs/restore-job.ts";
 import {
   describeJobProblems,
@@ -14,7 +13,8 @@ import {
   jobOutcome,
   renderJob,
 } from "../jobs/storage-job.ts";
-import { backupStorageVolumes } from "../jobs/storage-volumes.ts";
+import { mysqlImageScriptContainer } from "../member-template.ts";
+import { backupStorageVolumes } from "../storage-volumes.ts";
 import { RECHECK_INTERVAL_MS, type RestorePlan, type RestoreReconcileInput } from "./snapshot.ts";
 
 const CONTAINER = "place";

@@ -12,6 +12,7 @@
 // an hour after it was requested.
 
 import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import { parseJobResult } from "../../api/backup/job-result.ts";
 import {
   findCondition,
@@ -30,7 +31,6 @@ import {
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
-import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 import { distrustOf } from "../backup/distrust.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";

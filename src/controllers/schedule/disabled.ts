@@ -1,13 +1,13 @@
 // The status of a BackupSchedule while the Backup kind is not installed. Pure.
 
 import type { BackupSchedule, ScheduleStatus } from "../../api/backup/backup-schedule.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import {
   type NewCondition,
   type ScheduleConditionReason,
   type ScheduleConditionType,
   setCondition,
 } from "../../api/conditions.ts";
-import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 
 /** Sets Healthy=False and Stalled=True. The status fields about earlier backups are kept. */
 export function deriveBackupsDisabledStatus(

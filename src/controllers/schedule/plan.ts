@@ -29,7 +29,7 @@ import { planBackupRemovals } from "./removals.ts";
 import { renderRestoreTestJob } from "./render-jobs.ts";
 import { backupCompletionTime } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
-import { parseSchedule, type ScheduleDueTimes } from "./times.ts";
+import { parseSchedule, type ScheduleDueTimes } from "../jobs/times.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
 export type SchedulePlan = {

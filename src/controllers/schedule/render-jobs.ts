@@ -6,12 +6,7 @@ import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { restoreTestJobName } from "../../api/names.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import {
-  containerInTemplate,
-  mysqldConfigInitContainer,
-  SMALL_SERVER_RESOURCES,
-  temporaryDataVolume,
-} from "../jobs/job-pod.ts";
+import { SMALL_SERVER_RESOURCES, temporaryDataVolume } from "../jobs/job-pod.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
@@ -21,6 +16,7 @@ import {
   jobMetadata,
   renderJob,
 } from "../jobs/storage-job.ts";
+import { containerInTemplate, mysqldConfigInitContainer } from "../member-template.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 
 export const BACKUP_REMOVAL_CONTAINER = "remove";

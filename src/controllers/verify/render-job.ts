@@ -7,7 +7,6 @@ import { USERNAME_KEY } from "../../api/cluster/replica-fields.ts";
 import type { VerificationRequest } from "../../api/cluster/verification.ts";
 import type { Job, PodTemplateSpec, Volume } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
-import { containerInTemplate } from "../jobs/job-pod.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import {
   escapeVariableReferences,
@@ -16,6 +15,7 @@ import {
   renderJob,
   withSingleAttempt,
 } from "../jobs/storage-job.ts";
+import { containerInTemplate } from "../member-template.ts";
 
 export const VERIFY_CONTAINER = "verify";
 

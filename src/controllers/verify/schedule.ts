@@ -4,7 +4,7 @@
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Verification } from "../../api/cluster/verification.ts";
 import { parseTime } from "../../base/clock.ts";
-import { parseSchedule } from "../schedule/times.ts";
+import { parseSchedule } from "../jobs/times.ts";
 
 /** A timer cannot wait for a month. */
 const MAX_WAIT_MS = 3_600_000;

@@ -14,7 +14,6 @@ import type { SpecIssue } from "../../../api/parse-spec.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import { statefulSetName } from "../../../api/names.ts";
-import type { Restore } from "../../../api/backup/restore.ts";
 import type { Job, Node, PersistentVolumeClaim, Pod, StatefulSet } from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { kindAndNameKey } from "./owned-objects.ts";
@@ -49,13 +48,22 @@ export type RecloneObjects = Pick<InitFromBackupObjects, "job" | "pods" | "missi
   readonly hasMembers: boolean;
 };
 
+/** What the selected features add to the snapshot (../feature-steps.ts). */
+export type FeatureFacts = {
+  /** The objects for restoring `spec.initFrom`. Set only while the Cluster has no members yet. */
+  readonly restore?: InitFromBackupObjects | undefined;
+  /** True if the Restore in the Cluster's annotation no longer needs the members to be stopped. */
+  readonly hasRestoreEnded?: boolean;
+  readonly reclone?: RecloneObjects | undefined;
+};
+
 /**
  * A change that Kubernetes has not completed yet, such as a volume expansion. The message gives the
  * cause and the remedy.
  */
 export type PendingOperation = { readonly reason: ConditionReason; readonly message: string };
 
-export type ClusterSnapshot = {
+export type ClusterSnapshot = FeatureFacts & {
   /** The `renderInputs` of the previous plan, if that plan had no writes. */
   readonly settledInputs?: string | undefined;
   /** Milliseconds since 1970. */
@@ -109,14 +117,6 @@ export type ClusterSnapshot = {
    * restart may be needed.
    */
   readonly preflightPod?: Pod | undefined;
-  /** The objects for restoring `spec.initFrom`. Set only while the Cluster has no members yet. */
-  readonly restore?: InitFromBackupObjects | undefined;
-  /**
-   * The Restore for which the members are stopped, so that it can replace their data in place.
-   * Undefined if there is no such Restore, or if it was deleted.
-   */
-  readonly restoring?: Restore | undefined;
-  readonly reclone?: RecloneObjects | undefined;
   /**
    * The creation and modification times of the ConfigMaps that the Pods mount. They are read only
    * while a Pod fails to start; otherwise the list is empty.
@@ -150,4 +150,11 @@ export function countKnownMembers(snapshot: ClusterSnapshot): number {
 export function ownedStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
   const found = live.get(kindAndNameKey("StatefulSet", statefulSetName(cluster.metadata.name)));
   return found && isOwnedOrAdoptableBy(found, cluster) ? found as StatefulSet : undefined;
+}
+
+/** True for a new Cluster whose members must start on the data in `spec.initFrom`. */
+export function awaitsInitialData({ cluster, live, parsed }: ClusterSnapshot): boolean {
+  return parsed.ok && parsed.spec.initFrom !== undefined &&
+    cluster.status?.bootstrap === undefined &&
+    !live.has(kindAndNameKey("StatefulSet", statefulSetName(cluster.metadata.name)));
 }

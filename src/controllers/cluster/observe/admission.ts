@@ -10,7 +10,7 @@ import { ApiError, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
-import { containerInTemplate, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
+import { containerInTemplate, emptyDirsForClaimTemplates } from "../../member-template.ts";
 
 /**
  * Submits a member's Pod as a dry run, and returns the agent image as admission control has

@@ -11,7 +11,7 @@ import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../ap
 import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { DELETE_VOLUMES_FINALIZER } from "../operations/delete-volumes.ts";
-import { isFinishedJobPodUsingClaim } from "../operations/restore/release-claim.ts";
+import { isFinishedJobPodUsingClaim } from "../operations/release-claim.ts";
 import type { ReferenceCheckContext } from "./references.ts";
 
 /** The claims that may be deleted with the Cluster, including those of removed members. */

@@ -6,8 +6,7 @@
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { hashConfigTexts } from "../../../api/agent/instance-report.ts";
-import { backups, restores } from "../../../api/group.ts";
-import { CLUSTER_LABEL, RESTORE_ANNOTATION } from "../../../api/labels.ts";
+import { CLUSTER_LABEL } from "../../../api/labels.ts";
 import {
   caSecretName,
   configMapName,
@@ -43,8 +42,6 @@ import {
   type ReferenceCheckContext,
   type SecretReferenceCheckContext,
 } from "./references.ts";
-import { fetchObjectsForInitFromBackup } from "./init-from.ts";
-import { fetchObjectsForReclone } from "./reclone.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import {
   disabledOptionalObjects,
@@ -160,20 +157,6 @@ export async function readClusterSnapshot(
   const reports = dropPendingSettingsOfOutdatedConfig(seen.reports, configHash);
   const names = statefulSet ? namesOfClaimsToRead(cluster, parsed.spec, statefulSet) : [];
   const claims = await fetchNamedClaims(observer.client, { namespace, names }, signal);
-  const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
-    cluster.status?.bootstrap === undefined;
-  const backup = needsInitialRestore
-    ? await fetchObjectsForInitFromBackup(observer.client, cluster, {
-      spec: parsed.spec,
-      watched: observer.stores.clusters,
-      knownBackups: observer.stores.of(backups).list(),
-    }, signal)
-    : undefined;
-  const restoreName = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
-  const restoring = restoreName === undefined
-    ? undefined
-    : await observer.client.of(restores).get({ namespace, name: restoreName }, signal);
-  const reclone = await fetchObjectsForReclone(observer.client, cluster, parsed.spec, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
   const podsBlockingClaimDeletion = await fetchPodsBlockingClaimDeletion(
     observer.client,
@@ -204,9 +187,6 @@ export async function readClusterSnapshot(
     nodes: new Map([...nodes, ...restart.nodes]),
     zones,
     preflightPod: restart.preflightPod,
-    ...(backup !== undefined && { restore: backup }),
-    ...(restoring !== undefined && { restoring }),
-    ...(reclone !== undefined && { reclone }),
   };
 }
 

@@ -4,12 +4,12 @@
 // is deleted. Other changes are impossible, such as another kind of volume or a downgrade. Such a
 // change is never applied in part. The current value stays in effect, and the status explains why.
 
+import { BACKUPS_DISABLED_MESSAGE } from "../../../api/backup/disabled.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { shortHash } from "../../../base/hash.ts";
-import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
 import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
@@ -21,7 +21,7 @@ import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
 import { chooseServerImageRepository, serverImageOfStatefulSet } from "../model/repository.ts";
-import { mustStartOnlyFirstMember } from "./restore/in-place.ts";
+import { mustStartOnlyFirstMember } from "./restore-hold.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import {

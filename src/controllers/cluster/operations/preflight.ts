@@ -18,12 +18,12 @@ import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS, STALE_CONFIG_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
-import type { KubeWrite } from "../../write/apply.ts";
 import {
   emptyDirsForClaimTemplates,
   mysqldConfigInitContainer,
   mysqlImageScriptContainer,
-} from "../../jobs/job-pod.ts";
+} from "../../member-template.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../../placement.ts";

@@ -8,7 +8,7 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import { podName } from "../../../api/names.ts";
-import { activeRestoreName } from "./restore/in-place.ts";
+import { activeRestoreName } from "./restore-hold.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
 export type ShutdownStep = {
@@ -25,7 +25,7 @@ export type ShutdownPlan = { readonly refusal: string } | ShutdownStep;
 
 /** Plans the next step of stopping; undefined if the Cluster should be running. */
 export function planShutdown(
-  snapshot: Pick<ClusterSnapshot, "cluster" | "pods" | "reports" | "restoring">,
+  snapshot: Pick<ClusterSnapshot, "cluster" | "pods" | "reports" | "hasRestoreEnded">,
   spec: ClusterSpec,
   running: number,
 ): ShutdownPlan | undefined {

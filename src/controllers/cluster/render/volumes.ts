@@ -18,7 +18,7 @@ import {
 } from "../../../api/names.ts";
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
-import { backupStorageVolumes } from "../../jobs/storage-volumes.ts";
+import { backupStorageVolumes } from "../../storage-volumes.ts";
 import { CA_VOLUME_NAME } from "../model/certificate-authority.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";

@@ -15,6 +15,7 @@
 // Each message gives the blocking reason and the remedy, so that `kubectl describe` is enough.
 
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
+import { describeRecoveryPoint } from "../../../api/backup/recovery-point.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import {
   awaitsRecoveryApproval,
@@ -31,7 +32,6 @@ import {
   shutdownInEffect,
 } from "./member-health.ts";
 import { describePendingChanges } from "./pending-changes.ts";
-import { describeRecoveryPoint } from "../../jobs/restored-point.ts";
 import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,

@@ -7,9 +7,9 @@ import {
   classifyNewBackup,
   describeUnmarkedBackups,
   distrustOf,
-  withCloneWarning,
 } from "../../../../src/controllers/backup/distrust.ts";
 import { isMarkQueued, planMarking } from "../../../../src/controllers/backup/marking.ts";
+import { withCloneWarning } from "../../../../src/controllers/jobs/doubts.ts";
 import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, cluster, pass, ROOT, statefulSet } from "../schedule/builders.ts";
 

@@ -23,6 +23,8 @@ import {
   parseSpecOf,
 } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
+import { RESTORE_STEPS } from "../../../../src/controllers/restore/cluster-steps.ts";
+import { STANDBY_STEPS } from "../../../../src/controllers/standby/cluster-steps.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 
 export const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
@@ -43,6 +45,7 @@ export const OPTIONS: ClusterPlanOptions = {
     authority: () => ({ certificate: "ca-certificate", key: new Secret("ca-key") }),
   },
   resyncMs: 600_000,
+  featureSteps: [RESTORE_STEPS, STANDBY_STEPS],
 };
 
 /** What a spec says of its volume. */

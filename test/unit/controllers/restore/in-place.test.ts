@@ -11,7 +11,8 @@ import { JOB_OBSTACLE_ANNOTATION } from "../../../../src/api/labels.ts";
 import {
   activeRestoreName,
   planRestoreAnnotationRemoval,
-} from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
+} from "../../../../src/controllers/cluster/operations/restore-hold.ts";
+import { needsStoppedMembers } from "../../../../src/controllers/restore/cluster-steps.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
@@ -261,8 +262,9 @@ t.test("activeRestoreName() is set only while the Restore runs, and then the ann
     ["the data is restored", { ...begun(), metadata: waits.metadata }, aRestore(), false],
   ];
   for (const [name, cluster, restoring, expected] of rows) {
-    t.equal(activeRestoreName({ cluster, restoring }) !== undefined, expected, name);
-    const [end] = planRestoreAnnotationRemoval({ cluster, restoring });
+    const hasRestoreEnded = !needsStoppedMembers(restoring, cluster);
+    t.equal(activeRestoreName({ cluster, hasRestoreEnded }) !== undefined, expected, name);
+    const [end] = planRestoreAnnotationRemoval({ cluster, hasRestoreEnded });
     t.strictSame(
       end?.body,
       expected ? undefined : { metadata: { annotations: { "mysql.oracle.com/restore": null } } },
@@ -270,7 +272,7 @@ t.test("activeRestoreName() is set only while the Restore runs, and then the ann
     );
   }
   t.strictSame(
-    planRestoreAnnotationRemoval({ cluster: aClusterWith({}), restoring: undefined }),
+    planRestoreAnnotationRemoval({ cluster: aClusterWith({}) }),
     [],
   );
 });

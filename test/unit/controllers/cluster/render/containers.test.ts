@@ -3,7 +3,7 @@
 import t from "tap";
 import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../../src/api/kinds.ts";
-import { backupStorageVolumes } from "../../../../../src/controllers/jobs/storage-volumes.ts";
+import { backupStorageVolumes } from "../../../../../src/controllers/storage-volumes.ts";
 import { fullSpec } from "../../../api/cluster/full-spec.ts";
 import { aCluster, bootstrapped, liveObjects } from "../builders.ts";
 

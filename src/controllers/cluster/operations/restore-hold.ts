@@ -1,23 +1,20 @@
 // The Cluster controller's part of an in-place restore. It keeps the members stopped while a
 // Restore replaces the data on the first member's volume (controllers/restore/in-place.ts).
 
-import { RESTORE_ANNOTATION } from "../../../../api/labels.ts";
-import { podName } from "../../../../api/names.ts";
-import type { KubeWrite } from "../../../write/apply.ts";
-import { isFinishedOrDeleting } from "../../../jobs/job-controller.ts";
-import type { ClusterSnapshot } from "../../model/snapshot.ts";
-import { annotationRemovalPatch } from "../switchover.ts";
+import { RESTORE_ANNOTATION } from "../../../api/labels.ts";
+import { podName } from "../../../api/names.ts";
+import type { KubeWrite } from "../../write/apply.ts";
+import type { ClusterSnapshot } from "../model/snapshot.ts";
+import { annotationRemovalPatch } from "./switchover.ts";
 
-type RestoreInput = Pick<ClusterSnapshot, "cluster" | "restoring">;
+type RestoreInput = Pick<ClusterSnapshot, "cluster" | "hasRestoreEnded">;
 
 /**
- * Returns the name of the in-place Restore that needs the members to stay stopped. Returns
- * undefined once that Restore has finished or has been deleted.
+ * Returns the name of the in-place Restore that needs the members to stay stopped. The annotation
+ * holds until the Restore is known to have ended, because its Job may still write to the volume.
  */
-export function activeRestoreName({ cluster, restoring }: RestoreInput): string | undefined {
-  if (restoring === undefined || isFinishedOrDeleting(restoring)) return undefined;
-  const { name, uid } = restoring.metadata;
-  return cluster.status?.bootstrap?.restore?.uid === uid ? undefined : name;
+export function activeRestoreName({ cluster, hasRestoreEnded }: RestoreInput): string | undefined {
+  return hasRestoreEnded ? undefined : cluster.metadata.annotations?.[RESTORE_ANNOTATION];
 }
 
 /**

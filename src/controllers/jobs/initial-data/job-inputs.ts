@@ -1,12 +1,12 @@
-// Detects and ends a Job that fills the first member's volume according to an outdated spec.
+// Detects and ends a Job that fills the first member's volume according to an outdated spec. Pure.
 
-import type { CopyRequest } from "../../../../api/backup/initial-copy.ts";
-import { type Job, jobs, type Pod, pods as podResource } from "../../../../api/kinds.ts";
-import { jobOutcome } from "../../../jobs/storage-job.ts";
-import type { KubeWrite } from "../../../write/apply.ts";
-import { fingerprint } from "../../../write/fingerprint.ts";
-import type { ClusterSnapshot } from "../../model/snapshot.ts";
-import type { EffectiveSpec } from "../effective-spec.ts";
+import type { CopyRequest } from "../../../api/backup/initial-copy.ts";
+import { type Job, jobs, type Pod, pods as podResource } from "../../../api/kinds.ts";
+import { jobOutcome } from "../storage-job.ts";
+import type { KubeWrite } from "../../write/apply.ts";
+import { fingerprint } from "../../write/fingerprint.ts";
+import type { ClusterSnapshot } from "../../cluster/model/snapshot.ts";
+import type { EffectiveSpec } from "../../cluster/operations/effective-spec.ts";
 
 /** This Job annotation holds a hash of the Cluster settings that the Job depends on. */
 export const INPUTS_HASH_ANNOTATION = "mysql.oracle.com/restore-inputs";

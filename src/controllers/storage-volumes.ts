@@ -2,9 +2,9 @@
 // the credentials, so the operator never sees them. The volume names have a prefix to avoid clashes
 // with the user's volumes.
 
-import type { Container, Volume } from "../../api/kinds.ts";
-import { POD_PATHS } from "../../api/agent/pod-paths.ts";
-import { cloudStorageOf, type StorageProvider } from "../../api/backup/storage-provider.ts";
+import type { Container, Volume } from "../api/kinds.ts";
+import { POD_PATHS } from "../api/agent/pod-paths.ts";
+import { cloudStorageOf, type StorageProvider } from "../api/backup/storage-provider.ts";
 
 export type Mount = NonNullable<Container["volumeMounts"]>[number];
 

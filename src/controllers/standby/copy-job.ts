@@ -4,20 +4,17 @@ import { binlogReplayDirectory, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { CopyRequest } from "../../api/backup/initial-copy.ts";
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
+import { containerInTemplate, mysqldConfigInitContainer } from "../member-template.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
 import type { SpecObjectReference } from "../references.ts";
-import {
-  containerInTemplate,
-  mysqldConfigInitContainer,
-  temporaryServerContainer,
-} from "./job-pod.ts";
+import { temporaryServerContainer } from "../jobs/job-pod.ts";
 import {
   RESTORE_CONTAINER,
   type RestoreDestination,
   withoutRetryOfPermanentFailure,
-} from "./restore-job.ts";
-import { escapeVariableReferences, JOB_RESOURCES, renderJob } from "./storage-job.ts";
-import { withUnfitMembers } from "./unfit-members.ts";
+} from "../jobs/restore-job.ts";
+import { escapeVariableReferences, JOB_RESOURCES, renderJob } from "../jobs/storage-job.ts";
+import { withUnfitMembers } from "../jobs/unfit-members.ts";
 
 export type CopySource = {
   readonly request: CopyRequest;

@@ -1,12 +1,12 @@
 // One reconcile of a standby with two members.
 
-import { parseClusterSpec } from "../../../../../../src/api/cluster/cluster.ts";
-import { findCondition } from "../../../../../../src/api/conditions.ts";
-import type { Job, Pod, StatefulSet } from "../../../../../../src/api/kinds.ts";
-import { APPROVE_PLAN_ANNOTATION } from "../../../../../../src/api/labels.ts";
-import type { ClusterSnapshot } from "../../../../../../src/controllers/cluster/model/snapshot.ts";
-import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus } from "../../../../../../src/controllers/cluster/status/status.ts";
+import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
+import { findCondition } from "../../../../src/api/conditions.ts";
+import type { Job, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
+import { APPROVE_PLAN_ANNOTATION } from "../../../../src/api/labels.ts";
+import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,
@@ -16,7 +16,7 @@ import {
   liveObjects,
   NOW,
   OPTIONS,
-} from "../../builders.ts";
+} from "../cluster/builders.ts";
 
 export const ERRANT = "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:7";
 export const REPLICA = {

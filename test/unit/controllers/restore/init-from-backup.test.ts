@@ -2,15 +2,15 @@
 // them.
 
 import t from "tap";
-import type { Backup } from "../../../../../../src/api/backup/backup.ts";
-import type { ClusterStatus } from "../../../../../../src/api/cluster/cluster.ts";
-import { findCondition } from "../../../../../../src/api/conditions.ts";
-import type { Job, PersistentVolumeClaim } from "../../../../../../src/api/kinds.ts";
-import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
-import type { InitFromBackupObjects } from "../../../../../../src/controllers/cluster/model/snapshot.ts";
-import { deriveClusterStatus } from "../../../../../../src/controllers/cluster/status/status.ts";
-import { aJob, aTry } from "../../../job-builders.ts";
-import { aCluster, aSnapshot, DATA_VOLUME, NOW, OPTIONS } from "../../builders.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
+import type { ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
+import { findCondition } from "../../../../src/api/conditions.ts";
+import type { Job, PersistentVolumeClaim } from "../../../../src/api/kinds.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import type { InitFromBackupObjects } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
+import { aJob, aTry } from "../job-builders.ts";
+import { aCluster, aSnapshot, DATA_VOLUME, NOW, OPTIONS } from "../cluster/builders.ts";
 
 const storageProvider = { persistentVolumeClaim: { claimName: "backups" } };
 const path = "db.main.0a1b2c3d/backups/x";

@@ -1,27 +1,86 @@
 // The parts of `spec.initFrom` that are specific to `clone` and `source`, which copy a running
-// server. init-from-backup.ts runs their Job like that of a restore.
+// server. Pure. jobs/initial-data/plan.ts runs their Job like that of a restore.
 
 import {
   type CopyRequest,
   initialCopySchema,
   type InitialCopyStatus,
-} from "../../../../api/backup/initial-copy.ts";
+} from "../../api/backup/initial-copy.ts";
+import { type Cluster, type ClusterSpec, parseClusterSpec } from "../../api/cluster/cluster.ts";
+import { USERNAME_KEY } from "../../api/cluster/replica-fields.ts";
+import { type Pod, secrets } from "../../api/kinds.ts";
+import { PASSWORD_KEY, rootPasswordSecretName } from "../../api/names.ts";
+import type { InitialDataStep } from "../cluster/feature-steps.ts";
+import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
+import { withCloneWarning } from "../jobs/doubts.ts";
+import { hashJobInputs } from "../jobs/initial-data/job-inputs.ts";
 import {
-  type Cluster,
-  type ClusterSpec,
-  parseClusterSpec,
-} from "../../../../api/cluster/cluster.ts";
-import { USERNAME_KEY } from "../../../../api/cluster/replica-fields.ts";
-import { type Pod, secrets } from "../../../../api/kinds.ts";
-import { PASSWORD_KEY, rootPasswordSecretName } from "../../../../api/names.ts";
-import { describeLackOfFitMember } from "../../../jobs/unfit-members.ts";
-import type { SpecObjectReference } from "../../../references.ts";
-import type { ClusterSnapshot } from "../../model/snapshot.ts";
+  type JobRenderer,
+  planInitialData,
+  progressSuffix,
+  restoreStep,
+} from "../jobs/initial-data/plan.ts";
+import { describeLackOfFitMember, findUnfitMembers } from "../jobs/unfit-members.ts";
+import type { SpecObjectReference } from "../references.ts";
+import type { ClusterSnapshot } from "../cluster/model/snapshot.ts";
+import { renderCopyJob } from "./copy-job.ts";
 
 type Refusal = {
   readonly reason: "Restoring" | "RestoreFailed" | "ReferenceMissing";
   readonly message: string;
 };
+
+export const startsFromServer = ({ initFrom }: ClusterSpec): boolean =>
+  (initFrom?.clone ?? initFrom?.source) !== undefined;
+
+export function planInitFromServer(
+  snapshot: ClusterSnapshot,
+  effective: EffectiveSpec,
+): InitialDataStep | undefined {
+  const { cluster, restore } = snapshot;
+  const { spec } = effective.context;
+  if (restore === undefined || !startsFromServer(spec)) return undefined;
+  const request = buildCopyRequest(spec);
+  const inputs = hashJobInputs(snapshot, effective, request);
+  const report = findCopyReport(cluster, restore.pods);
+  return planInitialData(snapshot, effective, {
+    inputs,
+    // A copy that was made for another spec is never used. An incomplete spec stops no Job.
+    isReusable: request === undefined,
+    chooseJob: () => chooseJob(snapshot, spec, inputs),
+    describeActivity: (running) =>
+      (request ? describeCopy(request, running && report) : "is running") +
+      (report ? "" : progressSuffix(running)),
+    describeFailure: ({ metadata }) =>
+      report?.obstacles.length ? describeObstacles(metadata.name, report) : undefined,
+    advice: report?.warnings.length ? "Read the warnings in status.initialCopy" : undefined,
+    withWarning: (point) => withCloneWarning(point, restore.sourceCluster),
+  });
+}
+
+function chooseJob(
+  snapshot: ClusterSnapshot,
+  spec: ClusterSpec,
+  inputs: string,
+): JobRenderer | InitialDataStep {
+  const refusal = classifyCopyRefusal(snapshot, spec);
+  if (refusal !== undefined) return { ...refusal, actions: [] };
+  const request = buildCopyRequest(spec);
+  if (request === undefined) {
+    return restoreStep(
+      "RestoreFailed",
+      "spec.initFrom.source copies the server in spec.replica.source. Set spec.replica",
+    );
+  }
+  const original = snapshot.restore?.sourceCluster;
+  const source = {
+    request,
+    requestId: `${snapshot.cluster.metadata.uid}-${inputs}`,
+    secrets: copySecretReferences(request, original),
+    unfitMembers: [...findUnfitMembers(original).keys()],
+  };
+  return (metadata, destination) => renderCopyJob(metadata, destination, source);
+}
 
 /** Undefined for a backup, and for `initFrom.source` without `spec.replica`. */
 export function buildCopyRequest({ initFrom, replica }: ClusterSpec): CopyRequest | undefined {
@@ -54,21 +113,16 @@ export function copySecretReferences(
   ];
 }
 
-/** Returns why the copy cannot start, or undefined if it can or if the spec asks for none. */
-export function classifyCopyRefusal(
+/** Returns why the copy cannot start, or undefined if it can. */
+function classifyCopyRefusal(
   { cluster: { metadata }, restore }: ClusterSnapshot,
-  { initFrom: { clone, source, until } = {}, replica }: ClusterSpec,
+  { initFrom: { clone, until } = {} }: ClusterSpec,
 ): Refusal | undefined {
   const failed = (message: string): Refusal => ({ reason: "RestoreFailed", message });
-  if ((clone ?? source) !== undefined && until !== undefined) {
+  if (until !== undefined) {
     return failed(
       "spec.initFrom.until needs a backup, but clone and source copy the current data. " +
         "Remove until, or use spec.initFrom.backup",
-    );
-  }
-  if (source !== undefined && replica === undefined) {
-    return failed(
-      "spec.initFrom.source copies the server in spec.replica.source. Set spec.replica",
     );
   }
   if (clone === undefined) return undefined;
@@ -109,7 +163,7 @@ export function describeCopy(request: CopyRequest, report?: InitialCopyStatus): 
 }
 
 /** The way to check again comes first, because an Event shows only the start of a long message. */
-export function describeObstacles(job: string, { obstacles, warnings }: InitialCopyStatus): string {
+function describeObstacles(job: string, { obstacles, warnings }: InitialCopyStatus): string {
   return [
     `The source cannot be copied. Remove these obstacles, then delete Job ${job} to check again:`,
     ...obstacles.map((obstacle, index) => `(${index + 1}) ${obstacle}`),

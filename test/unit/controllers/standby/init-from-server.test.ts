@@ -1,14 +1,14 @@
 // A new Cluster that copies a running server: its Job, its refusals, and what its status shows.
 
 import t from "tap";
-import type { ClusterStatus } from "../../../../../../src/api/cluster/cluster.ts";
-import type { Job } from "../../../../../../src/api/kinds.ts";
-import { ALLOWED_CLIENT_LABEL } from "../../../../../../src/api/labels.ts";
-import { parseCommandLine } from "../../../../../../src/commands/config.ts";
-import type { InitFromBackupObjects } from "../../../../../../src/controllers/cluster/model/snapshot.ts";
-import { planCluster } from "../../../../../../src/controllers/cluster/plan.ts";
-import { aJob, aTry } from "../../../job-builders.ts";
-import { aCluster, aSnapshot, DATA_VOLUME, OPTIONS } from "../../builders.ts";
+import type { ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
+import type { Job } from "../../../../src/api/kinds.ts";
+import { ALLOWED_CLIENT_LABEL } from "../../../../src/api/labels.ts";
+import { parseCommandLine } from "../../../../src/commands/config.ts";
+import type { InitFromBackupObjects } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import { aJob, aTry } from "../job-builders.ts";
+import { aCluster, aSnapshot, DATA_VOLUME, OPTIONS } from "../cluster/builders.ts";
 
 type Pass = { readonly said: string; readonly job: Job | undefined; readonly evicted: string[] };
 

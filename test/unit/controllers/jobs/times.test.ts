@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { formatTime } from "../../../../src/base/clock.ts";
-import { parseSchedule } from "../../../../src/controllers/schedule/times.ts";
+import { parseSchedule } from "../../../../src/controllers/jobs/times.ts";
 
 const at = (text: string): number => Date.parse(text);
 const since = at("2026-01-01T00:00:30Z");

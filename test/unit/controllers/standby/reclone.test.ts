@@ -1,11 +1,11 @@
 // The steps of an approved reclone, and everything that must keep it from replacing the data.
 
 import t from "tap";
-import type { Job, Pod } from "../../../../../../src/api/kinds.ts";
-import { RESTORE_ANNOTATION } from "../../../../../../src/api/labels.ts";
-import { parseCommandLine } from "../../../../../../src/commands/config.ts";
-import { recloneJobName } from "../../../../../../src/controllers/cluster/operations/restore/reclone.ts";
-import { aJob, aTry, type End } from "../../../job-builders.ts";
+import type { Job, Pod } from "../../../../src/api/kinds.ts";
+import { RESTORE_ANNOTATION } from "../../../../src/api/labels.ts";
+import { parseCommandLine } from "../../../../src/commands/config.ts";
+import { recloneJobName } from "../../../../src/controllers/standby/reclone.ts";
+import { aJob, aTry, type End } from "../job-builders.ts";
 import { approving, ERRANT, reconcile, REPLICA, type Situation } from "./reclone-builders.ts";
 
 const HASH = reconcile().offer?.hash ?? "";

@@ -1,18 +1,18 @@
 // Offers the plan RecloneStandby for a standby that only a new copy of its source repairs.
-// reclone.ts runs the plan once the user has approved it.
+// reclone.ts runs the plan once the user has approved it. Pure.
 
-import { POD_PATHS, previousDataDirectory } from "../../../../api/agent/pod-paths.ts";
-import { type RecoveryPlan, renderApprovalCommand } from "../../../../api/agent/recovery-plan.ts";
-import { formatSourceAddress, type ReplicaReport } from "../../../../api/agent/replica.ts";
-import type { ClusterSpec, ClusterStatus } from "../../../../api/cluster/cluster.ts";
-import { differingServersOf, SOURCE_SERVER } from "../../../../api/cluster/verification.ts";
-import { parseTime } from "../../../../base/clock.ts";
-import { shortHash } from "../../../../base/hash.ts";
-import { describeGtidSet } from "../../../../mysql/replication/gtid.ts";
-import { deriveInstances } from "../../model/instances.ts";
-import type { ClusterSnapshot } from "../../model/snapshot.ts";
-import type { RecloneOffer } from "../cluster-plan.ts";
-import type { EffectiveSpec } from "../effective-spec.ts";
+import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
+import { type RecoveryPlan, renderApprovalCommand } from "../../api/agent/recovery-plan.ts";
+import { formatSourceAddress, type ReplicaReport } from "../../api/agent/replica.ts";
+import type { ClusterSpec, ClusterStatus } from "../../api/cluster/cluster.ts";
+import { differingServersOf, SOURCE_SERVER } from "../../api/cluster/verification.ts";
+import { parseTime } from "../../base/clock.ts";
+import { shortHash } from "../../base/hash.ts";
+import { describeGtidSet } from "../../mysql/replication/gtid.ts";
+import { deriveInstances } from "../cluster/model/instances.ts";
+import type { ClusterSnapshot } from "../cluster/model/snapshot.ts";
+import type { RecloneOffer } from "../cluster/operations/cluster-plan.ts";
+import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
 
 const WITHOUT_VOLUMES =
   "Only a new copy of the source repairs this standby, and a copy needs persistent volumes. Save " +

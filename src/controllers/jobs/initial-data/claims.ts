@@ -1,18 +1,18 @@
-// Checks the existing volume claims before the backup in `spec.initFrom` is restored.
+// Checks the existing volume claims before the backup in `spec.initFrom` is restored. Pure.
 //
 // After a restore, an annotation on the first member's claim records which backup was restored. If
 // the Cluster is deleted and created again, the operator finds that annotation and reuses the
 // volumes instead of overwriting them.
 
-import type { Cluster } from "../../../../api/cluster/cluster.ts";
-import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../../api/kinds.ts";
-import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../../api/labels.ts";
-import { dataClaimName, podName } from "../../../../api/names.ts";
-import type { RestoreDestination } from "../../../jobs/restore-job.ts";
-import type { KubeWrite } from "../../../write/apply.ts";
-import { fingerprint } from "../../../write/fingerprint.ts";
-import { isBeingDeleted, isOlderThanCluster } from "../../model/claims.ts";
-import type { EffectiveSpec } from "../effective-spec.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
+import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
+import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../api/labels.ts";
+import { dataClaimName, podName } from "../../../api/names.ts";
+import type { RestoreDestination } from "../restore-job.ts";
+import type { KubeWrite } from "../../write/apply.ts";
+import { fingerprint } from "../../write/fingerprint.ts";
+import { isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
+import type { EffectiveSpec } from "../../cluster/operations/effective-spec.ts";
 
 export type InitFromVolumeClaimsState =
   /** The backup in `spec.initFrom` is already restored. The volumes may also hold later writes. */

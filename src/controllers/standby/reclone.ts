@@ -1,8 +1,8 @@
 // Runs an approved plan RecloneStandby: an in-place restore (controllers/restore/in-place.ts) whose
-// Job is the copy Job of `spec.initFrom.source`. `status.reclone` records how far it is.
+// Job is the copy Job of `spec.initFrom.source`. `status.reclone` records how far it is. Pure.
 //
-//   Running  The members stop (../stop.ts). The Job then copies the source beside the first
-//            member's data.
+//   Running  The members stop (cluster/operations/stop.ts). The Job then copies the source beside
+//            the first member's data.
 //   Copied   Written together with `status.bootstrap.restore`, so the members move their previous
 //            data aside when they start, and create a new group on the copy.
 //   Failed   The members start on their previous data.
@@ -10,27 +10,34 @@
 // Only the step to Copied replaces data. Each step is a patch of the Cluster, which fails if the
 // Cluster has changed since it was read.
 
-import { parseRecoveryPoint } from "../../../../api/backup/recovery-point.ts";
-import type { SourceRequest } from "../../../../api/backup/initial-copy.ts";
-import type { Cluster, ClusterSpec } from "../../../../api/cluster/cluster.ts";
-import { type RecloneStatus, runningRecloneOf } from "../../../../api/cluster/reclone.ts";
-import { clusters } from "../../../../api/group.ts";
-import { type Job, jobs } from "../../../../api/kinds.ts";
-import { APPROVE_PLAN_ANNOTATION, RESTORE_ANNOTATION } from "../../../../api/labels.ts";
-import { unionGtidSets } from "../../../../mysql/replication/gtid.ts";
-import { renderCopyJob } from "../../../jobs/copy-job.ts";
-import { withJobResources } from "../../../jobs/job-resources.ts";
-import { renderRestartOnRestoredData, RESTORE_CONTAINER } from "../../../jobs/restore-job.ts";
-import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
-import type { KubeWrite } from "../../../write/apply.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../../model/snapshot.ts";
-import type { RecloneOffer } from "../cluster-plan.ts";
-import type { EffectiveSpec } from "../effective-spec.ts";
-import { firstMemberDestination } from "./claims.ts";
+import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import type { SourceRequest } from "../../api/backup/initial-copy.ts";
+import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
+import { type RecloneStatus, runningRecloneOf } from "../../api/cluster/reclone.ts";
+import { clusters } from "../../api/group.ts";
+import { type Job, jobs } from "../../api/kinds.ts";
+import { APPROVE_PLAN_ANNOTATION, RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { unionGtidSets } from "../../mysql/replication/gtid.ts";
+import type { FullPlan } from "../cluster/feature-steps.ts";
+import { POLL_INTERVAL_MS } from "../cluster/plan.ts";
+import { renderCopyJob } from "./copy-job.ts";
+import { withJobResources } from "../jobs/job-resources.ts";
+import { renderRestartOnRestoredData, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
+import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import type { KubeWrite } from "../write/apply.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../cluster/model/snapshot.ts";
+import type { RecloneOffer } from "../cluster/operations/cluster-plan.ts";
+import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
+import { firstMemberDestination } from "../jobs/initial-data/claims.ts";
 import { copySecretReferences, describeCopy, findCopyReport } from "./init-from-server.ts";
-import { hashJobInputs, INPUTS_HASH_ANNOTATION, planJobTermination } from "./job-inputs.ts";
+import {
+  hashJobInputs,
+  INPUTS_HASH_ANNOTATION,
+  planJobTermination,
+} from "../jobs/initial-data/job-inputs.ts";
+import { deriveRecloneOffer } from "./reclone-offer.ts";
 
-export type RecloneStep =
+type RecloneStep =
   /** The reconcile must write nothing else, because its other writes assume the old state. */
   | { readonly transition: KubeWrite }
   | { readonly message: string; readonly actions: readonly KubeWrite[] };
@@ -52,7 +59,20 @@ export function buildRecloneRequest(
   return { replica: settings, from: { method: initFrom?.source?.method ?? "Auto" }, beside: plan };
 }
 
-export function planReclone(
+/** Adds the offer to reclone a standby, or the next step of an approved reclone. */
+export function withReclone(snapshot: ClusterSnapshot, plan: FullPlan): FullPlan {
+  const { actions, effective } = plan;
+  const offer = deriveRecloneOffer(snapshot, effective);
+  const step = planReclone(snapshot, effective, offer);
+  if (step === undefined) return offer === undefined ? plan : { ...plan, reclone: offer };
+  if ("transition" in step) {
+    return { ...plan, actions: [step.transition], recheckAfterMs: POLL_INTERVAL_MS };
+  }
+  const stopping = { reason: "Restoring", message: step.message } as const;
+  return { ...plan, actions: [...actions, ...step.actions], effective: { ...effective, stopping } };
+}
+
+function planReclone(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
   offer: RecloneOffer | undefined,

@@ -2,8 +2,8 @@
 // while any Pod refers to it, even the finished Pod of a restore Job. The operator keeps that Pod
 // so that its log can be read, and evicts it only when the claim is being deleted.
 
-import { type Pod, pods } from "../../../../api/kinds.ts";
-import type { KubeWrite } from "../../../write/apply.ts";
+import { type Pod, pods } from "../../../api/kinds.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 
 export function isFinishedJobPodUsingClaim(
   { metadata, spec, status }: Pod,

@@ -1,8 +1,8 @@
 // Which standbys are offered a new copy, what the plan says, and what its hash binds.
 
 import t from "tap";
-import { eventsForStatusChange } from "../../../../../../src/controllers/cluster/status/events.ts";
-import { bootstrapped, NO_PENDING_CHANGES } from "../../builders.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
+import { bootstrapped, NO_PENDING_CHANGES } from "../cluster/builders.ts";
 import { aPrimary, ERRANT, reconcile, REPLICA, type Situation } from "./reclone-builders.ts";
 
 const inState = (state: string, more: object = {}) => ({
