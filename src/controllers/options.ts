@@ -1,5 +1,6 @@
 // The dependencies that all controllers share.
 
+import type { Feature } from "../api/features.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
@@ -13,6 +14,8 @@ export type ControllerOptions = {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: MetricRegistry;
+  /** The selected features. */
+  readonly features: ReadonlySet<Feature>;
   readonly workers: number;
   readonly restrictsJobAccess?: boolean;
   /** The caches of all watched kinds. */

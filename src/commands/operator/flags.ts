@@ -3,7 +3,9 @@
 // Each key below becomes a field of OperatorConfig. Keys of durations end in `Ms` (milliseconds).
 // No flag holds a secret.
 
+import { z } from "zod";
 import { DEFAULT_IMAGE_REPOSITORY } from "../../api/cluster/repositories.ts";
+import { FEATURE_NAMES, parseFeatures } from "../../api/features.ts";
 import { BACKUP_ACCESS_LABEL } from "../../api/labels.ts";
 import {
   booleanFlagSchema,
@@ -15,6 +17,16 @@ import {
   nonEmptyStringSchema,
 } from "../flags.ts";
 import { commonFlagDefinitions, dnsDomainSchema } from "../process-flags.ts";
+
+const featuresSchema = z.string().transform((text, context) => {
+  try {
+    return parseFeatures(text);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    context.addIssue({ code: "custom", message: `accepted, because ${error.message}` });
+    return z.NEVER;
+  }
+});
 
 export const operatorFlagDefinitions = {
   namespace: {
@@ -32,6 +44,13 @@ export const operatorFlagDefinitions = {
     file: "watchNamespaces",
     description: "Watch only these namespaces; empty means all.",
     schema: commaSeparatedListSchema,
+  },
+  features: {
+    name: "features",
+    type: "all|core|name,name…",
+    default: "all",
+    description: `The optional features to load and run: ${FEATURE_NAMES.join(", ")}.`,
+    schema: featuresSchema,
   },
   mysqlServerImage: {
     name: "mysql-server-image",

@@ -13,41 +13,17 @@ import { createAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { MetricRegistry } from "../../base/metrics.ts";
 import { createAuthorityController } from "../../controllers/authority/controller.ts";
-import { createJobSupervisor } from "../../controllers/jobs/supervisor.ts";
-import { RESTORE_STEPS } from "../../controllers/restore/cluster-steps.ts";
-import { STANDBY_STEPS } from "../../controllers/standby/cluster-steps.ts";
 import { isMinimalImage, OPERATOR_VERSION, type OperatorConfig } from "../config.ts";
 import {
   ClusterCountMetrics,
   clusterWatches,
   createClusterController,
 } from "../../controllers/cluster/controller.ts";
-import {
-  createApplicationsController,
-  findUserAuthorities,
-  kindsWatchedForApplications,
-} from "../../controllers/applications/controller.ts";
-import { BackupCrdDetector } from "../../controllers/backup/availability.ts";
-import {
-  createBackupController,
-  kindsWatchedForBackups,
-} from "../../controllers/backup/controller.ts";
-import { registerBackupMetrics } from "../../controllers/backup/metrics.ts";
-import { registerPointInTimeRecoveryMetrics } from "../../controllers/backup/recovery-metrics.ts";
 import { registerConditionMetrics } from "../../controllers/cluster/metrics.ts";
-import {
-  createRestoreController,
-  kindsWatchedForRestores,
-} from "../../controllers/restore/controller.ts";
-import {
-  createScheduleController,
-  kindsWatchedForSchedules,
-} from "../../controllers/schedule/controller.ts";
-import { createVerificationController } from "../../controllers/verify/controller.ts";
-import { registerVerificationMetrics } from "../../controllers/verify/metrics.ts";
 import { EventRecorder } from "../../controllers/write/recorder.ts";
 import { connect } from "../../kube/client.ts";
 import { createExec } from "../../mysql/exec.ts";
+import { loadFeatures } from "./features.ts";
 import { readOwnImage, refuseOwnImage } from "./own-image.ts";
 import {
   type HealthResponse,
@@ -85,7 +61,12 @@ export async function runOperator(
     metrics,
   });
   const replica = config.hostname ?? hostname();
-  log.info("operator starting", { version: OPERATOR_VERSION, server: connection.server, replica });
+  log.info("operator starting", {
+    version: OPERATOR_VERSION,
+    server: connection.server,
+    replica,
+    features: [...config.features].join() || "core",
+  });
   const servers: HealthServer[] = [];
   try {
     const lock = config.leaderElect
@@ -110,27 +91,16 @@ export async function runOperator(
       clock,
       log,
     });
-    const { watchNamespaces } = config;
-    const availability = new BackupCrdDetector({
-      client,
-      namespaces: watchNamespaces,
-      clock,
-      log,
-    });
-    const watched = [
-      ...clusterWatches(watchNamespaces),
-      ...kindsWatchedForBackups(watchNamespaces, availability.served),
-      ...kindsWatchedForSchedules(watchNamespaces),
-      ...kindsWatchedForRestores(watchNamespaces),
-      ...kindsWatchedForApplications(watchNamespaces),
-    ];
+    const { features, watchNamespaces: namespaces } = config;
+    const wirings = await loadFeatures(features, { client, namespaces, clock, log });
+    const [availability] = wirings.flatMap((one) => one.availability ?? []);
+    const [findUserAuthorities] = wirings.flatMap((one) => one.findUserAuthorities ?? []);
+    const featureSteps = wirings.flatMap((one) => one.clusterSteps ?? []);
+    const watched = [...clusterWatches(namespaces), ...wirings.flatMap((one) => one.watched ?? [])];
     // All controllers share these caches. `name` only sets the label controller="cluster" on the
     // watch metrics, because dashboards filter on that label.
     const stores = new Stores({ name: "cluster", client, watched, clock, log, metrics });
-    registerBackupMetrics(metrics, stores);
-    registerPointInTimeRecoveryMetrics(metrics, stores);
     registerConditionMetrics(metrics, stores);
-    registerVerificationMetrics(metrics, stores);
     const leading = Promise.withResolvers<void>();
     const settings = renderSettings(config);
     const { ownPod, mysqlAgentImage } = config;
@@ -138,7 +108,7 @@ export async function runOperator(
       if (ownPod && !mysqlAgentImage) {
         settings.agentImage = await readOwnImage(ownPod, client, signal);
       }
-      await availability.checked;
+      await availability?.checked;
     });
     readyToReconcile.catch(() => {}); // the controllers await this promise and report its error
     const controllerOptions = {
@@ -149,7 +119,8 @@ export async function runOperator(
       log,
       metrics,
       startWhen: readyToReconcile,
-      availability,
+      features,
+      availability: availability ?? { isDisabled: false, onChange() {} },
       workers: config.workers,
       restrictsJobAccess: config.restrictsJobAccess,
     };
@@ -157,19 +128,10 @@ export async function runOperator(
       createClusterController({
         ...controllerOptions,
         counter: new ClusterCountMetrics(metrics, replica),
-        plan: {
-          settings,
-          resyncMs: config.minResyncPeriodMs,
-          featureSteps: [RESTORE_STEPS, STANDBY_STEPS],
-        },
+        plan: { settings, resyncMs: config.minResyncPeriodMs, featureSteps },
       }),
-      createBackupController(controllerOptions),
-      createScheduleController(controllerOptions),
-      createRestoreController(controllerOptions),
-      createVerificationController(controllerOptions),
       createAuthorityController({ ...controllerOptions, findUserAuthorities }),
-      createJobSupervisor(controllerOptions),
-      createApplicationsController({ ...controllerOptions, settings }),
+      ...wirings.flatMap((one) => one.createTasks?.({ ...controllerOptions, settings }) ?? []),
     ];
 
     let hasLed = false;
@@ -192,7 +154,7 @@ export async function runOperator(
       recorder,
       clock,
       log,
-      tasks: [stores, availability, ...controllers],
+      tasks: [stores, ...controllers],
       graceMs: config.shutdownGraceMs,
       begin() {
         leads?.(1);

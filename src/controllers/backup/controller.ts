@@ -5,7 +5,7 @@ import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs, pods } from "../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
@@ -15,7 +15,6 @@ import {
   createBackupOrRestoreController,
   JOBS_BY_OWNER_INDEX,
   lookUpClusterAndStatefulSet,
-  ownerIndexKeysOf,
 } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
@@ -32,17 +31,7 @@ export function kindsWatchedForBackups(
   namespaces: readonly string[],
   served: Promise<void>,
 ): WatchedKind[] {
-  const watched = { namespaces, isOptional: true };
-  return [
-    { ...watched, type: backups, after: served },
-    {
-      ...watched,
-      type: jobs,
-      labelSelector: CLUSTER_LABEL,
-      deferred: true,
-      indexes: { [JOBS_BY_OWNER_INDEX]: ownerIndexKeysOf },
-    },
-  ];
+  return [{ namespaces, isOptional: true, type: backups, after: served }];
 }
 
 export function createBackupController(options: ControllerOptions): Controller {

@@ -51,6 +51,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     recorder,
     clock,
     options: plan,
+    features: options.features,
     stores,
     recent: new WriteResponseCache(clock),
     overruled: new WebhookMutationCache(clock),

@@ -2,15 +2,18 @@
 
 import { API_GROUP } from "../../api/group.ts";
 import { events, type Job, jobs, type Pod, pods } from "../../api/kinds.ts";
+import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { ApiError, isConflict } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import { resourcePath } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller } from "../../runtime/controller.ts";
+import type { WatchedKind } from "../../runtime/stores.ts";
 import type { ControllerOptions } from "../options.ts";
 import { performWrites } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
+import { JOBS_BY_OWNER_INDEX, ownerIndexKeysOf } from "./job-controller.ts";
 import { isRunningOrFailed, jobOutcome, listPodsOfJobs } from "./storage-job.ts";
 import {
   findCurrentPod,
@@ -20,6 +23,18 @@ import {
 } from "./supervision.ts";
 
 const POLL_INTERVAL_MS = 5_000;
+
+/** The watch is optional, because the permissions may be those of an older release. */
+export function kindsWatchedForJobs(namespaces: readonly string[]): WatchedKind[] {
+  return [{
+    namespaces,
+    isOptional: true,
+    type: jobs,
+    labelSelector: CLUSTER_LABEL,
+    deferred: true,
+    indexes: { [JOBS_BY_OWNER_INDEX]: ownerIndexKeysOf },
+  }];
+}
 
 export function createJobSupervisor(options: ControllerOptions): Controller {
   const { client, clock, stores } = options;

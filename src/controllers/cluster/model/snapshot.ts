@@ -10,6 +10,7 @@ import {
   parseClusterSpec,
 } from "../../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../../api/cluster/last-valid-spec.ts";
+import type { Feature } from "../../../api/features.ts";
 import type { SpecIssue } from "../../../api/parse-spec.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
@@ -68,6 +69,8 @@ export type ClusterSnapshot = FeatureFacts & {
   readonly settledInputs?: string | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;
+  /** The selected features. No rendered object may depend on them. */
+  readonly features: ReadonlySet<Feature>;
   readonly cluster: Cluster;
   /** The validated spec with defaults. Use this instead of cluster.spec. */
   readonly parsed: ClusterSpecParseResult;

@@ -6,6 +6,7 @@
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { hashConfigTexts } from "../../../api/agent/instance-report.ts";
+import type { Feature } from "../../../api/features.ts";
 import { CLUSTER_LABEL } from "../../../api/labels.ts";
 import {
   caSecretName,
@@ -73,6 +74,7 @@ export type ClusterWatchCaches = {
 
 export type ClusterSnapshotSources = {
   readonly clock: Pick<Clock, "now">;
+  readonly features: ReadonlySet<Feature>;
   readonly client: KubeClient;
   readonly stores: ClusterWatchCaches;
   readonly recent: WriteResponseCache;
@@ -105,6 +107,7 @@ export async function readClusterSnapshot(
   const pods = observePods(observer, cluster);
   const seen = {
     now: observer.clock.now(),
+    features: observer.features,
     cluster,
     parsed,
     specIssues,

@@ -10,6 +10,7 @@ import {
   type InstanceReport,
   renderInstanceReport,
 } from "../../../../src/api/agent/instance-report.ts";
+import { parseFeatures } from "../../../../src/api/features.ts";
 import { AGENT_REPORT_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
 import {
@@ -84,6 +85,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
   const live = new Map((options.live ?? []).map((object) => [kindAndNameOf(object), object]));
   return {
     now: NOW,
+    features: parseFeatures("all"),
     cluster,
     ...parseSpecOf(cluster),
     missingReferences: [],

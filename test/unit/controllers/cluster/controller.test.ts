@@ -68,6 +68,7 @@ t.test("a Cluster that cannot be parsed is not reconciled, and this is logged", 
   const controller = createClusterController({
     ...{ client, stores, clock, log, metrics, workers: 1, startWhen: Promise.resolve() },
     ...{ counter: new ClusterCountMetrics(metrics, "op"), recorder: { emit() {} } },
+    features: new Set(),
     availability: { isDisabled: false, onChange() {} },
     plan: {} as ClusterControllerOptions["plan"],
   });

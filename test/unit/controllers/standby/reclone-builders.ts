@@ -61,7 +61,7 @@ export function reconcile(situation: Situation = {}) {
   const live = liveObjects({ ...cluster, spec: running, status: bootstrapped() } as never);
   (live.find(({ kind }) => kind === "StatefulSet") as StatefulSet).spec.replicas = replicas;
   const pods = situation.pods ?? [aPrimary(0, report), anOnlinePod(1, 2)];
-  const snapshot = aSnapshot({ cluster, live, pods, reclone });
+  const snapshot = aSnapshot({ hasRestoreEnded: true, cluster, live, pods, reclone });
   const plan = planCluster(snapshot, OPTIONS);
   const derived = deriveClusterStatus({ snapshot, plan, now: NOW });
   const written = (kind: string) => plan.actions.find(({ object }) => object.kind === kind);
