@@ -13,14 +13,15 @@ export async function readOptionalFile(file: string): Promise<string> {
   }
 }
 
-/** Replaces a file atomically. */
+/** Replaces a file atomically. With `flush`, the content reaches the disk before the rename. */
 export async function replaceFile(
   file: string,
   text: string | Buffer,
   mode: number,
+  { flush = false }: { readonly flush?: boolean } = {},
 ): Promise<void> {
   const temporary = `${file}.new`;
-  await writeFile(temporary, text, { mode });
+  await writeFile(temporary, text, { flush, mode });
   await chmod(temporary, mode); // writeFile does not change the mode of an existing file
   await rename(temporary, file);
 }

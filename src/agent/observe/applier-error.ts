@@ -2,12 +2,13 @@
 // the error when it restarts, and the member could then be cloned as if it were only behind.
 
 import { existsSync } from "node:fs";
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import type { RecordedApplierError } from "../decide/facts.ts";
+import { replaceFile } from "../init/files.ts";
 
 const recordSchema = z.object({
   errno: z.number(),
@@ -41,10 +42,7 @@ export class ApplierErrorRecord {
 
   async #store(): Promise<void> {
     if (this.#last === undefined) await rm(this.#file, { force: true });
-    else {
-      await writeFile(`${this.#file}.new`, JSON.stringify(this.#last), { flush: true });
-      await rename(`${this.#file}.new`, this.#file);
-    }
+    else await replaceFile(this.#file, JSON.stringify(this.#last), 0o644, { flush: true });
     this.#stored = this.#last;
   }
 }

@@ -2,9 +2,10 @@
 // clones (decide/copy.ts), so it is kept on the volume, where it outlives the agent and the data.
 
 import { existsSync } from "node:fs";
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
+import { replaceFile } from "../init/files.ts";
 
 const recordSchema = z.object({ clonedAt: z.number(), count: z.number() });
 type CloneCount = z.infer<typeof recordSchema>;
@@ -38,10 +39,7 @@ export class CloneCounter {
   }
 
   async #store(record: CloneCount): Promise<void> {
-    await writeFile(`${this.#file}.new`, JSON.stringify(record), {
-      flush: true,
-    });
-    await rename(`${this.#file}.new`, this.#file);
+    await replaceFile(this.#file, JSON.stringify(record), 0o644, { flush: true });
     this.#stored = record;
   }
 }

@@ -6,12 +6,13 @@
 // So the previous CA stays trusted for a while. Otherwise agents would reject their peers'
 // certificates.
 
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { shortHash } from "../../base/hash.ts";
 import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { splitCertificates } from "../../pki/certificates.ts";
+import { replaceFile } from "../init/files.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { Task, TaskDeclaration, TaskView } from "./task.ts";
@@ -98,7 +99,6 @@ export class CertificateReloader implements Task {
       "",
     );
     if (all === known) return;
-    await writeFile(`${file}.new`, all, { mode: 0o644 });
-    await rename(`${file}.new`, file);
+    await replaceFile(file, all, 0o644);
   }
 }
