@@ -12,6 +12,10 @@ operatorImage: ""
 imagePullSecrets: []
 # One replica is the leader; the others are standbys.
 replicas: 2
+# The optional features: all, core (none of them), or a list of backups, archive, applications, standby,
+# verify and dumps. Any value but `all` removes the other features' permissions, and sets the flag
+# --restrict-job-access. See docs/features.md.
+features: all
 # Watch only these namespaces, with a Role in each instead of ClusterRoles. They must exist.
 watchNamespaces: []
 # With watchNamespaces, set to true to add a ClusterRole that can only get Nodes. The operator then

@@ -27,6 +27,7 @@ import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
 import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
 import { whySettingIsForbidden } from "../src/mysql/config/my-cnf.ts";
 import { auditRows } from "./audit-table.ts";
+import { PERMISSIONS } from "./permissions.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
 /** Fields whose subfields are not listed: Kubernetes' own types, and types with their own table. */
@@ -75,6 +76,7 @@ export function renderTables(): Map<string, Tables> {
   return new Map([
     ["deploy/docs/reference/api.md", specTables()],
     ["deploy/docs/reference/status.md", statusTables()],
+    ["deploy/docs/security.md", { permissions: permissionTable() }],
     ["src/agent/AUDIT.md", auditTables()],
   ]);
 }
@@ -85,6 +87,17 @@ function auditTables(): Tables {
     tasks: table(["task", "changes", "runs on", "interval", "while paused", "file", "test"], tasks),
     actions: table(["action", "changes", "decided in", "performed in"], actions),
   };
+}
+
+function permissionTable(): string {
+  const rows = PERMISSIONS.toSorted((a, b) => a.features.length - b.features.length)
+    .map(({ features, purpose, resources, verbs }) => [
+      resources.map(code).join(", "),
+      verbs.join(", "),
+      features.join(", ") || "core",
+      purpose,
+    ]);
+  return table(["resource", "verbs", "needed by", "purpose"], rows);
 }
 
 function specTables(): Tables {

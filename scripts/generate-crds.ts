@@ -1,10 +1,12 @@
-// Generates deploy/crds/*.yaml and the tables of the API reference from the sources, and the version
-// strings from package.json. With --check it writes nothing, and fails if a file is out of date.
+// Generates deploy/crds/*.yaml, the RBAC rules and the manual's tables from the sources, and the
+// version strings from package.json. With --check it writes nothing, and fails if a file is out of
+// date.
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { fillTables, renderTables } from "./api-tables.ts";
+import { deriveManifestRules, fillRules, renderChartFeatures } from "./permission-rules.ts";
 import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
 import { versionedFiles, withVersion } from "./version-strings.ts";
 import packageJson from "../package.json" with { type: "json" };
@@ -97,6 +99,10 @@ async function main(isCheck: boolean): Promise<void> {
   for (const [page, tables] of renderTables()) {
     files.set(page, fillTables(await readFile(ROOT + page, "utf8"), tables));
   }
+  for (const [path, rules] of deriveManifestRules()) {
+    files.set(path, fillRules(path, await readFile(ROOT + path, "utf8"), rules));
+  }
+  files.set("deploy/templates/_features.tpl", renderChartFeatures());
   for (const path of versionedFiles(ROOT)) {
     const text = files.get(path) ?? await readFile(ROOT + path, "utf8");
     files.set(path, withVersion(path, text, packageJson.version));

@@ -35,7 +35,7 @@ build_images() {
 copy_deploy() {
   local folder
   cp -RL deploy "$1/deploy"
-  for folder in operator install; do
+  for folder in operator install core; do
     sed "s|newName: .*mysql-operator|newName: $REGISTRY/mysql-operator|; s|newTag: .*|newTag: $VERSION|" \
       deploy/$folder/kustomization.yaml >"$1/deploy/$folder/kustomization.yaml"
   done

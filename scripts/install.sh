@@ -1,16 +1,26 @@
 #!/usr/bin/env bash
-# install.sh REGISTRY: installs the operator into kubectl's current cluster, with the images that
-# push-images.sh pushed to REGISTRY, and waits until it runs. It applies the Backup CRD and a
+# install.sh [--core NAMESPACE] REGISTRY: installs the operator into kubectl's current cluster, with the
+# images that push-images.sh pushed to REGISTRY, and waits until it runs. It applies the Backup CRD and a
 # temporary copy of deploy/install. It also upgrades an installation that it made, but no other.
+# --core NAMESPACE: applies deploy/core instead, with no optional feature, for the Clusters of one namespace.
 # TIMEOUT=DURATION: how long it waits for the operator (default 5m).
 set -euo pipefail
-[[ $# -eq 1 && $1 != -* ]] || { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
+usage() { sed -n '2,6s/^# //p' "$0" >&2; exit 2; }
+registry= watched=
+while [ $# -gt 0 ]; do
+  case $1 in
+    --core=*) set -- --core "${1#*=}" "${@:2}" ;;
+    --core) [[ -z $watched && -n ${2:-} ]] || usage; watched=$2; shift 2 ;;
+    *) [[ -z $registry && $1 != -* ]] || usage; registry=$1; shift ;;
+  esac
+done
+[ -n "$registry" ] || usage
 source "$(dirname "${BASH_SOURCE[0]}")/images.sh"
 
 NAMESPACE=mysql-cluster-operator
 MANUAL=deploy/docs/install.md
 # `kubectl apply` of any other entry point removes this annotation from the Deployment.
-INSTALLED_BY=scripts/install.sh
+INSTALLED_BY="scripts/install.sh${watched:+ --core $watched}"
 TIMEOUT=${TIMEOUT:-5m}
 
 get() { kubectl get --request-timeout=30s "$@" || die "kubectl could not read $1, see above. Nothing was changed"; }
@@ -18,24 +28,35 @@ get() { kubectl get --request-timeout=30s "$@" || die "kubectl could not read $1
 refuse_other_installations() {
   local kind found namespace installer
   kind=$(get crd mysqlbackups.mysql.oracle.com --ignore-not-found -o 'jsonpath={.spec.names.kind}')
-  [ "$kind" != MySQLBackup ] ||
+  [[ $kind != MySQLBackup || -n $watched ]] ||
     die "Oracle's operator is installed here, and has a CRD of the same name as ours. Nothing was changed: see $MANUAL#beside-oracles-operator"
   # Oracle's Deployment has another selector.
   found=$(get deployments --all-namespaces -o "jsonpath={range .items[?(@.spec.selector.matchLabels.app\.kubernetes\.io/name=='mysql-operator')]}{.metadata.namespace} {.metadata.annotations.installed-by}{'\n'}{end}")
   while read -r namespace installer; do
-    [ -z "$namespace" ] || [ "$namespace $installer" = "$NAMESPACE $INSTALLED_BY" ] ||
-      die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator or $MANUAL#uninstall"
+    [[ -n $namespace && "$namespace $installer" != "$NAMESPACE $INSTALLED_BY" ]] || continue
+    # Applying one over the other would leave the earlier permissions in place.
+    [[ $installer != scripts/install.sh* ]] ||
+      die "the operator was installed with \"$installer REGISTRY\". Nothing was changed: upgrade it with that command, or see $MANUAL#switch-to-or-from-the-core"
+    die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator or $MANUAL#uninstall"
   done <<<"$found"
 }
 
 render() {
   copy_deploy "$work"
   cat >"$work/kustomization.yaml" <<END
-resources: [deploy/install]
+resources: [$base]
 patches:
   - target: { kind: Deployment, name: mysql-operator }
     patch: |
       { apiVersion: apps/v1, kind: Deployment, metadata: { name: any, annotations: { installed-by: $INSTALLED_BY } } }
+END
+  [ -z "$watched" ] || cat >>"$work/kustomization.yaml" <<END
+  - target: { kind: Deployment, name: mysql-operator }
+    patch: |
+      - { op: replace, path: /spec/template/spec/containers/0/args/2, value: --watch-namespaces=$watched }
+  - target: { namespace: databases }
+    patch: |
+      - { op: replace, path: /metadata/namespace, value: "$watched" }
 END
   kubectl kustomize "$work"
 }
@@ -55,20 +76,35 @@ warn_without_default_class() {
 spec.volumeClaimTemplate.spec.storageClassName in a copy of its manifest: that field cannot change later." >&2
 }
 
-use_registry "$1"
+use_registry "$registry"
 [[ $TIMEOUT =~ ^[1-9][0-9]*[smh]$ ]] || die "TIMEOUT is \"$TIMEOUT\": it must be a duration such as 90s or 10m"
 need_on_path kubectl
-grep -qxF 'resources: [../operator, ../everywhere]' deploy/install/kustomization.yaml ||
-  die "deploy/install/kustomization.yaml selects a variant, which this script does not install: see $MANUAL#install-with-kustomize"
+if [ -n "$watched" ]; then
+  [[ $watched =~ ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$ ]] || die "NAMESPACE is \"$watched\": it must be the name of one namespace"
+  grep -q -- '--watch-namespaces=databases$' deploy/namespaced/kustomization.yaml ||
+    die "deploy/namespaced/kustomization.yaml selects other namespaces, which this script does not install: see $MANUAL#install-only-the-core"
+  base=deploy/core backup_crd=
+else
+  grep -qxF 'resources: [../operator, ../everywhere]' deploy/install/kustomization.yaml ||
+    die "deploy/install/kustomization.yaml selects a variant, which this script does not install: see $MANUAL#install-with-kustomize"
+  base=deploy/install backup_crd=deploy/crds/mysqlbackups.yaml
+fi
 context=$(kubectl config current-context 2>/dev/null) ||
   die "kubectl has no current context: set KUBECONFIG, or run \"kubectl config use-context NAME\""
 echo "Installing $VERSION into the cluster of the context $context"
 refuse_other_installations
+if [ -n "$watched" ]; then
+  found=$(get namespace "$watched" --ignore-not-found -o name)
+  [ -n "$found" ] || die "the namespace $watched does not exist. Nothing was changed: run \"kubectl create namespace $watched\" first"
+  found=$(get clusterrolebindings $NAMESPACE $NAMESPACE-secrets --ignore-not-found -o name)
+  [ -z "$found" ] ||
+    die "an earlier installation still grants the operator permissions in all namespaces. Nothing was changed: see $MANUAL#switch-to-or-from-the-core"
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 render >"$work/operator.yaml"
-kubectl apply -f deploy/crds/mysqlbackups.yaml -f "$work/operator.yaml" ||
+kubectl apply ${backup_crd:+-f "$backup_crd"} -f "$work/operator.yaml" ||
   die "kubectl could not apply everything, see above. It needs a cluster administrator and Kubernetes 1.31 or newer"
 wait_for_operator
-echo "The operator is running. To create a Cluster: kubectl apply -f deploy/examples/cluster.yaml"
+echo "The operator is running. To create a Cluster: kubectl ${watched:+-n $watched }apply -f deploy/examples/cluster.yaml"
 warn_without_default_class

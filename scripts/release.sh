@@ -33,6 +33,7 @@ manifests() {
   kubectl kustomize "$install" >"$files/operator.yaml"
   use_base ../without-backups "$install"
   kubectl kustomize "$install" >"$files/operator-without-backups.yaml"
+  kubectl kustomize "$work/deploy/core" >"$files/operator-core.yaml"
   # These two upgrade the installations that were made with files of the same names.
   kubectl kustomize "$work/deploy" >"$files/install.yaml"
   kubectl kustomize "$work/deploy/without-backups" >"$files/install-without-backups.yaml"

@@ -9,5 +9,5 @@ export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
   "the nodes' container runtime, to kill containers": e2e("{backup,changes,creation,operators}"),
   "the local image builds": e2e("{image,minimal-image,upgrade*}"),
   "the nodes' processes or network": e2e("{memory,pools}"),
-  "the API server's audit log": e2e("rbac"),
+  "the API server's audit log": e2e("{core,rbac}"),
 };

@@ -272,7 +272,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     images: ALL_IMAGES,
     minutes: 25,
     steps: [
-      { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "upgrade*") },
+      { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "core", "upgrade*") },
     ],
   },
 ];

@@ -6,7 +6,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: mysql-operator
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters]
     verbs: [get, list, watch, patch]
@@ -86,12 +86,13 @@ rules:
     resources: [nodes]
     verbs: [get]
 ---
-# A separate ClusterRole, so that access to Secrets can be bound in selected namespaces only.
+# A separate ClusterRole, so that access to Secrets can be bound in selected namespaces only. That does
+# not protect the other Secrets from the holder of the role above, who can create a Pod that mounts them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: mysql-operator-secrets
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, patch]

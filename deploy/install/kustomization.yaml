@@ -8,6 +8,7 @@ resources: [../operator, ../everywhere]
 components:
   - ../minimal
   - single-operator
+  - own-names
 images:
   # The operator.
   - name: mysql-operator-minimal
@@ -17,34 +18,3 @@ images:
   - name: mysql-operator
     newName: mysql-operator
     newTag: 0.5.0
-patches:
-  - target: { name: mysqlbackups.mysql.oracle.com|mysql-operator-guard }
-    patch: |
-      { $patch: delete, apiVersion: v1, kind: Any, metadata: { name: any } }
-  # The field `namespace` would also move the Roles of the watched namespaces.
-  - target: { namespace: mysql-operator }
-    patch: |
-      - { op: replace, path: /metadata/namespace, value: mysql-cluster-operator }
-  - target: { kind: Namespace|ClusterRole, name: mysql-operator }
-    patch: |
-      - { op: replace, path: /metadata/name, value: mysql-cluster-operator }
-  # The bindings have their own names, so that they cannot take the permissions away from an
-  # installation in the namespace mysql-operator.
-  - target: { kind: ClusterRoleBinding|RoleBinding, name: mysql-operator.* }
-    patch: |
-      - { op: replace, path: /subjects/0/namespace, value: mysql-cluster-operator }
-  - target: { kind: ClusterRoleBinding|RoleBinding, name: mysql-operator }
-    patch: |
-      - { op: replace, path: /metadata/name, value: mysql-cluster-operator }
-  - target: { kind: ClusterRoleBinding, name: mysql-operator }
-    patch: |
-      - { op: replace, path: /roleRef/name, value: mysql-cluster-operator }
-  - target: { kind: ClusterRoleBinding, name: mysql-operator-secrets }
-    patch: |
-      - { op: replace, path: /metadata/name, value: mysql-cluster-operator-secrets }
-  - target: { kind: ClusterRoleBinding, name: mysql-operator-owners }
-    patch: |
-      - { op: replace, path: /metadata/name, value: mysql-cluster-operator-owners }
-  - target: { kind: ClusterRoleBinding, name: mysql-operator-nodes }
-    patch: |
-      - { op: replace, path: /metadata/name, value: mysql-cluster-operator-nodes }

@@ -5,7 +5,7 @@ metadata:
   name: mysql-operator-view
   labels:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
     verbs: [get, list, watch]
@@ -20,7 +20,7 @@ metadata:
   labels:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
     verbs: [create, update, patch, delete]

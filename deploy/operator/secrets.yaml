@@ -17,7 +17,7 @@ spec:
     - name: by-the-operator
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:mysql-operator$')
-        && authorizer.group('mysql.oracle.com').resource('mysqlusers').subresource('status')
+        && authorizer.group('mysql.oracle.com').resource('mysqlclusters').subresource('status')
         .namespace(request.namespace).check('patch').allowed()
         && !authorizer.requestResource.check('update').allowed()
   validations:

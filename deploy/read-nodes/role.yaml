@@ -3,7 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: mysql-operator-nodes
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]

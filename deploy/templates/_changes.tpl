@@ -18,6 +18,14 @@
 {{- with $values.watchNamespaces }}
 {{- $args = append $args (print "--watch-namespaces=" (join "," .)) }}
 {{- end }}
+{{- if ne .features "all" }}
+{{- $args = concat $args (list "--restrict-job-access" (print "--features=" .features)) }}
+{{- end }}
+{{- range $values.args }}
+{{- if regexMatch "^--?features(=|$)" . }}
+{{- fail "args: set the value features instead of the flag --features, so that the permissions match" }}
+{{- end }}
+{{- end }}
 {{- $_ := set $container "args" (concat $args ($values.args | default list)) }}
 {{- $_ := set $container "resources" $values.resources }}
 {{- end }}
@@ -45,17 +53,53 @@
 {{- end }}
 {{- end }}
 
-{{- /* Like without-backups/kustomization.yaml: removes the permissions on mysqlbackups. */}}
-{{- define "mysql-operator.withoutBackups" }}
-{{- if .rules }}
+{{- /* Validates .features as the operator does, and adds the permissions that they do not need to .omitted. */}}
+{{- define "mysql-operator.selectFeatures" }}
+{{- $table := include "mysql-operator.featureTable" . | fromYaml }}
+{{- $known := keys $table.requires | sortAlpha }}
+{{- $selected := splitList "," .features }}
+{{- if has .features (list "all" "core") }}
+{{- $selected = ternary $known list (eq .features "all") }}
+{{- end }}
+{{- range $name := $selected }}
+{{- if not (has $name $known) }}
+{{- fail (printf "features: there is no feature %q: use all, core, or a list of %s" $name (join ", " $known)) }}
+{{- end }}
+{{- range get $table.requires $name }}
+{{- if not (has . $selected) }}
+{{- fail (printf "features: %s requires %s: add %s to the list" $name . .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range $permission, $features := $table.permissions }}
+{{- $_ := set $.omitted $permission true }}
+{{- range $features }}
+{{- if has . $selected }}
+{{- $_ := unset $.omitted $permission }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Removes the keys of .omitted from .role: a resource with its subresources, or "RESOURCE VERB". */}}
+{{- define "mysql-operator.omitPermissions" }}
 {{- $rules := list }}
-{{- range $rule := .rules }}
-{{- with without $rule.resources "mysqlbackups" "mysqlbackups/status" "mysqlbackups/finalizers" }}
-{{- $rules = append $rules (set $rule "resources" .) }}
+{{- range $rule := .role.rules }}
+{{- range $resource := $rule.resources }}
+{{- if pick $.omitted $resource (splitList "/" $resource | first) }}
+{{- $_ := set $rule "resources" (without $rule.resources $resource) }}
+{{- end }}
+{{- range $verb := $rule.verbs }}
+{{- if hasKey $.omitted (print $resource " " $verb) }}
+{{- $_ := set $rule "verbs" (without $rule.verbs $verb) }}
 {{- end }}
 {{- end }}
-{{- $_ := set . "rules" $rules }}
 {{- end }}
+{{- if $rule.resources }}
+{{- $rules = append $rules $rule }}
+{{- end }}
+{{- end }}
+{{- $_ := set .role "rules" $rules }}
 {{- end }}
 
 {{- /* Like the kustomizations: renames the ClusterRole whose name Oracle's operator also uses. */}}

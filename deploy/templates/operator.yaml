@@ -5,6 +5,13 @@
 {{- fail "Oracle's MySQL operator owns the CRD mysqlbackups.mysql.oracle.com here: install with --set backups.enabled=false, in a namespace other than Oracle's" }}
 {{- end }}
 
+{{- $features := .Values.features | default "all" | join "," | nospace }}
+{{- $omitted := dict }}
+{{- include "mysql-operator.selectFeatures" (dict "features" $features "omitted" $omitted) }}
+{{- if not $hasBackups }}
+{{- $_ := set $omitted "mysqlbackups" true }}
+{{- end }}
+
 {{- /* Lists the files to render, each with the namespace for its objects. */}}
 {{- $files := list }}
 {{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/secrets.yaml" "operator/deployment.yaml" }}
@@ -39,16 +46,18 @@
 {{- range $object.subjects }}
 {{- $_ := set . "namespace" $.Release.Namespace }}
 {{- end }}
-{{- if not $hasBackups }}
-{{- include "mysql-operator.withoutBackups" $object }}
+{{- if $object.rules }}
+{{- include "mysql-operator.omitPermissions" (dict "role" $object "omitted" $omitted) }}
 {{- end }}
 {{- $clusterRole := ternary "mysql-operator-everywhere" "mysql-cluster-operator" $hasBackups }}
 {{- include "mysql-operator.renameClusterRole" (dict "object" $object "name" $clusterRole) }}
 {{- if eq $object.kind "Deployment" }}
 {{- include "mysql-operator.setImages" (dict "deployment" $object "values" $.Values "version" $.Chart.AppVersion) }}
-{{- include "mysql-operator.setValues" (dict "deployment" $object "values" $.Values) }}
+{{- include "mysql-operator.setValues" (dict "deployment" $object "values" $.Values "features" $features) }}
 {{- end }}
+{{- if or $object.rules (not (hasKey $object "rules")) }}
 ---
 {{ toYaml $object }}
+{{- end }}
 {{- end }}
 {{- end }}

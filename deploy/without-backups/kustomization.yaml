@@ -11,25 +11,116 @@ patches:
   - target: { name: mysqlbackups.mysql.oracle.com|mysql-operator-guard }
     patch: |
       { $patch: delete, apiVersion: v1, kind: Any, metadata: { name: any } }
-  # RBAC ignores API versions, so a permission on mysqlbackups would apply to Oracle's objects.
   - target: { kind: ClusterRole, name: mysql-operator }
     patch: |
-      - { op: test, path: /rules/7/resources/0, value: mysqlbackups/finalizers }
-      - { op: remove, path: /rules/7/resources/0 }
-      - { op: test, path: /rules/6/resources/0, value: mysqlbackups/status }
-      - { op: remove, path: /rules/6/resources/0 }
-      - { op: test, path: /rules/3/resources, value: [mysqlbackups] }
-      - { op: remove, path: /rules/3 }
       - { op: replace, path: /metadata/name, value: mysql-cluster-operator }
   - target: { kind: ClusterRoleBinding, name: mysql-operator }
     patch: |
       - { op: replace, path: /metadata/name, value: mysql-cluster-operator }
       - { op: replace, path: /roleRef/name, value: mysql-cluster-operator }
-  - target: { kind: ClusterRole, name: mysql-operator-view|mysql-operator-edit }
+  # RBAC ignores API versions, so a permission on mysqlbackups would apply to Oracle's objects.
+  - target: { kind: ClusterRole, name: mysql-operator }
     patch: |
-      - { op: test, path: /rules/0/resources/1, value: mysqlbackups }
-      - { op: remove, path: /rules/0/resources/1 }
+      apiVersion: rbac.authorization.k8s.io/v1
+      kind: ClusterRole
+      metadata: { name: any }
+      rules: # generated from scripts/permissions.ts
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters]
+          verbs: [get, list, watch, patch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters/status]
+          verbs: [patch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters/finalizers]
+          verbs: [update]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlbackupschedules]
+          verbs: [list, watch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlrestores]
+          verbs: [get, list, watch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlbackupschedules/status, mysqlrestores/status]
+          verbs: [patch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlbackupschedules/finalizers, mysqlrestores/finalizers]
+          verbs: [update]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqldatabases]
+          verbs: [list, watch, patch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlusers]
+          verbs: [get, list, watch, patch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqldatabases/status, mysqlusers/status]
+          verbs: [patch]
+        - apiGroups: [batch]
+          resources: [jobs]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [apps]
+          resources: [statefulsets]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [""]
+          resources: [services, configmaps, serviceaccounts]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [policy]
+          resources: [poddisruptionbudgets]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [networking.k8s.io]
+          resources: [networkpolicies]
+          verbs: [get, list, watch, create, patch, delete]
+        - apiGroups: [monitoring.coreos.com]
+          resources: [servicemonitors]
+          verbs: [get, create, patch, delete]
+        - apiGroups: [rbac.authorization.k8s.io]
+          resources: [roles, rolebindings]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [get, list, watch, create, patch, update]
+        - apiGroups: [""]
+          resources: [pods]
+          verbs: [get, list, watch, create, patch]
+        - apiGroups: [""]
+          resources: [pods/eviction]
+          verbs: [create]
+        - apiGroups: [""]
+          resources: [pods/log]
+          verbs: [get]
+        - apiGroups: [""]
+          resources: [pods/resize]
+          verbs: [patch]
+        - apiGroups: [""]
+          resources: [persistentvolumeclaims]
+          verbs: [get, create, patch]
+        - apiGroups: [""]
+          resources: [events]
+          verbs: [list, create]
+        - apiGroups: [""]
+          resources: [nodes]
+          verbs: [get]
   - target: { kind: ClusterRole, name: mysql-operator-view }
     patch: |
-      - { op: test, path: /rules/1/resources/2, value: mysqlbackups/status }
-      - { op: remove, path: /rules/1/resources/2 }
+      apiVersion: rbac.authorization.k8s.io/v1
+      kind: ClusterRole
+      metadata: { name: any }
+      rules: # generated from scripts/permissions.ts
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
+          verbs: [get, list, watch]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters/status, mysqlclusters/scale, mysqlbackupschedules/status, mysqlrestores/status, mysqldatabases/status, mysqlusers/status]
+          verbs: [get]
+  - target: { kind: ClusterRole, name: mysql-operator-edit }
+    patch: |
+      apiVersion: rbac.authorization.k8s.io/v1
+      kind: ClusterRole
+      metadata: { name: any }
+      rules: # generated from scripts/permissions.ts
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters, mysqlbackupschedules, mysqlrestores, mysqldatabases, mysqlusers]
+          verbs: [create, update, patch, delete]
+        - apiGroups: [mysql.oracle.com]
+          resources: [mysqlclusters/scale]
+          verbs: [update, patch]

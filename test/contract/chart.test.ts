@@ -6,10 +6,13 @@ import t, { type Test } from "tap";
 import { parse, parseAllDocuments } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
 import packageJson from "../../package.json" with { type: "json" };
+import { FEATURE_NAMES, FEATURES } from "../../src/api/features.ts";
+import { rightsOf, rulesFor } from "../unit/deploy/rbac-rules.ts";
 import {
   CHART,
   earlierRelease,
   helm,
+  installVariant,
   kubectl,
   makeRelease,
   REGISTRY,
@@ -67,6 +70,76 @@ t.test("the chart is what kustomize makes", (t) => {
   t.end();
 });
 
+const ofKinds = (objects: Objects, kinds: RegExp): Objects =>
+  Object.fromEntries(Object.entries(objects).filter(([, { kind }]) => kinds.test(kind)));
+
+t.test("every released entry point has the roles and bindings of release 0.4.0", (t) => {
+  const released = earlierRelease(t, "0.4.0");
+  const compare = (name: string, render: (root: string) => Objects) => {
+    const expected = ofKinds(render(released), /Role/);
+    t.not(Object.keys(expected).length, 0);
+    t.strictSame(ofKinds(render(ROOT), /Role/), expected, name);
+  };
+  const kustomize = (folder: string) => objectsOf(text(kubectl, "kustomize", folder));
+  const variants = ["namespaced", "openshift", "without-backups"];
+  for (const folder of ["", "install", ...variants]) {
+    compare(`deploy/${folder}`, (root) => kustomize(join(root, "deploy", folder)));
+  }
+  for (const variant of [...variants, "namespaced, ../read-nodes"]) {
+    compare(
+      `deploy/install with ${variant}`,
+      (root) => kustomize(installVariant(t, variant, root)),
+    );
+  }
+  const namespaced = ["watchNamespaces={databases}", "readNodes=true", "openshift=true"];
+  for (const values of [[], ["backups.enabled=false"], namespaced]) {
+    compare(`the chart with [${values}]`, (root) => chart("any", values, join(root, "deploy")));
+  }
+  t.end();
+});
+
+t.test("the chart's core is the core installation of a release", (t) => {
+  const core = objectsOf(readFileSync(join(release, "operator-core.yaml"), "utf8"));
+  const values = ["features=core", "watchNamespaces={databases}", "readNodes=true"];
+  const fromChart = chart("mysql-cluster-operator", values, join(release, CHART));
+  t.strictSame(ofKinds(core, /Role$|Deployment/), ofKinds(fromChart, /Role$|Deployment/));
+  t.strictSame(Object.keys(ofKinds(core, /ClusterRoleBinding|CustomResourceDefinition/)), [
+    "CustomResourceDefinition/mysqlclusters.mysql.oracle.com",
+    "ClusterRoleBinding/mysql-cluster-operator-nodes",
+  ]);
+  const rules = ["Role/mysql-operator", "ClusterRole/mysql-operator-nodes"].flatMap((name) =>
+    core[name].rules
+  );
+  t.strictSame([...rightsOf(rules)].sort(), [...rightsOf(rulesFor([]))].sort());
+  t.end();
+});
+
+t.test("the value features sets the flag, and grants only those features' permissions", (t) => {
+  for (const feature of FEATURE_NAMES) {
+    const selected = [...FEATURES[feature].requires, feature];
+    const objects = chart("any", [`features={${selected}}`]);
+    const rules = ["everywhere", "secrets"]
+      .flatMap((name) => objects[`ClusterRole/mysql-operator-${name}`].rules);
+    t.strictSame([...rightsOf(rules)].sort(), [...rightsOf(rulesFor(selected))].sort(), feature);
+    const [{ args }] = objects["Deployment/mysql-operator"].spec.template.spec.containers;
+    t.strictSame(args.slice(2), ["--restrict-job-access", `--features=${selected}`]);
+  }
+  t.strictSame(
+    chart("any", ["features=verify\\, standby"]),
+    chart("any", ["features={verify,standby}"]),
+    "a string is the same as a list",
+  );
+  const refused = [
+    ["features=backup", /there is no feature "backup"/],
+    ["features={core,verify}", /there is no feature "core"/],
+    ["features=archive", /archive requires backups/],
+    ["features=", /schema.*features/s],
+    ["args={--features=core}", /set the value features/],
+  ] as const;
+  for (const [value, message] of refused) t.throws(() => chart("any", [value]), { message }, value);
+  t.end();
+});
+
 t.test("the role for reading Nodes is bound to the operator in both installations", (t) => {
   const folder = temporaryFolder(t);
   cpSync(join(ROOT, "deploy"), folder, { recursive: true });
@@ -113,6 +186,7 @@ t.test("an overlay's images reach the operator and the agents", (t) => {
   };
   const both = ["own/operator:2", "own/agents:1"];
   t.strictSame(render("deploy/install"), both);
+  t.strictSame(render("deploy/core"), both);
   for (const base of ["", "/namespaced", "/openshift", "/without-backups"]) {
     t.strictSame(render(`deploy${base}`), ["own/agents:1", "own/agents:1"], `deploy${base}`);
     t.strictSame(render(`deploy${base}`, "deploy/minimal"), both, `deploy${base}, minimal`);

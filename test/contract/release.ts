@@ -41,9 +41,9 @@ export function earlierRelease(t: Scope, release: Release): string {
 }
 
 /** Returns a copy of deploy/install that uses a variant, such as `namespaced`, as the manual shows. */
-export function installVariant(t: Scope, variant: string): string {
+export function installVariant(t: Scope, variant: string, root = ROOT): string {
   const copy = temporaryFolder(t);
-  cpSync(join(ROOT, "deploy"), copy, { recursive: true });
+  cpSync(join(root, "deploy"), copy, { recursive: true });
   const file = join(copy, "install/kustomization.yaml");
   const original = readFileSync(file, "utf8");
   writeFileSync(file, original.replace(/^resources: .*/m, `resources: [../${variant}]`));

@@ -11,10 +11,11 @@ import type { KubeRequest } from "../../src/kube/request.ts";
 export type Audited = {
   readonly verb: keyof typeof METHODS;
   readonly requestURI: string;
+  readonly requestReceivedTimestamp: string;
   readonly user: { readonly username: string };
   readonly objectRef?: { readonly resource: string; readonly subresource?: string };
   readonly requestObject?: KubeObject & Partial<Pick<Role, "rules">> & { roleRef?: object };
-  readonly responseStatus?: { readonly code: number };
+  readonly responseStatus?: { readonly code: number; readonly message?: string };
 };
 
 /** Where the requests are sent again. */
@@ -31,11 +32,16 @@ const METHODS = {
   delete: "DELETE",
 } as const;
 
-export function readAudited(): Audited[] {
+export function readAuditLog(): Audited[] {
   return readFileSync(auditLog(readPaths()), "utf8").split("\n").slice(0, -1)
-    .map((line) => JSON.parse(line) as Audited)
-    .filter(({ objectRef, responseStatus }) => objectRef && responseStatus?.code !== FORBIDDEN);
+    .map((line) => JSON.parse(line) as Audited);
 }
+
+export const wasForbidden = ({ responseStatus }: Audited): boolean =>
+  responseStatus?.code === FORBIDDEN;
+
+export const readAudited = (): Audited[] =>
+  readAuditLog().filter((one) => one.objectRef && !wasForbidden(one));
 
 const madeBy = ({ requestObject, responseStatus }: Audited) =>
   responseStatus?.code === MADE ? requestObject : undefined;

@@ -23,12 +23,12 @@ export async function operatorIs(there: boolean): Promise<void> {
 }
 
 /** Waits until the operator's Deployment is rolled out. A timeout reports the state of its Pods. */
-export function waitForOperatorRollout(): Promise<void> {
+export function waitForOperatorRollout(namespace = NAMESPACE): Promise<void> {
   return waitFor("the operator rolled out", 120_000, async () => {
     const rollout = ["rollout", "status", "deployment/mysql-operator", "--watch=false"];
-    const status = await kubectl(["-n", NAMESPACE, ...rollout]);
+    const status = await kubectl(["-n", namespace, ...rollout]);
     if (status.includes("successfully rolled out")) return true;
-    return status + await kubectl(["-n", NAMESPACE, "get", "pods", "-o", "wide"]);
+    return status + await kubectl(["-n", namespace, "get", "pods", "-o", "wide"]);
   }, 2000);
 }
 

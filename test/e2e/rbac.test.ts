@@ -8,8 +8,16 @@ import { crdDefinitions } from "../../src/api/definition.ts";
 import { ApiError, isForbidden } from "../../src/kube/api-error.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import { LIMIT, World } from "../integration/operator-world.ts";
-import { rightsOf, type Rule, rulesOf } from "../unit/deploy/rbac-rules.ts";
-import { dryRequest, NAMESPACE, oneOfEach, orphanOf, readAudited, replaysOf } from "./audit-log.ts";
+import { rightsOf, type Rule, rulesFor, rulesOf } from "../unit/deploy/rbac-rules.ts";
+import {
+  type Audited,
+  dryRequest,
+  NAMESPACE,
+  oneOfEach,
+  orphanOf,
+  readAudited,
+  replaysOf,
+} from "./audit-log.ts";
 import { SERVICE_MONITORS } from "./service-monitors.ts";
 import { waitFor } from "./wait.ts";
 
@@ -113,6 +121,16 @@ function requestsOfPeople(): KubeRequest[] {
   ];
 }
 
+/** True for a request on a resource that only features use, or for an object of an optional kind. */
+function isForFeature({ objectRef, requestObject, verb }: Audited): boolean {
+  const { resource = "", subresource } = objectRef ?? {};
+  // The body of a patch may have no metadata.
+  const owners = requestObject?.metadata?.ownerReferences ?? [];
+  return /^(jobs$|mysql(?!clusters))/.test(resource) || subresource === "log" ||
+    (resource === "persistentvolumeclaims" && verb === "create") ||
+    owners.some(({ kind }) => kind !== "Cluster");
+}
+
 const audited = readAudited();
 const sentBy = (who: RegExp) => audited.filter(({ user }) => who.test(user.username));
 const ofOperator = sentBy(/^system:serviceaccount:mysql-operator:mysql-operator$/);
@@ -149,6 +167,19 @@ for (const [holder, [rules, requests]] of Object.entries(ROLES)) {
     }
   });
 }
+
+// contract/chart shows that the core installation has these rules.
+t.test("every permission of the core is needed without the features' requests", async (t) => {
+  const core = rulesFor([]);
+  const requests = oneOfEach(ofOperator.filter((one) => !isForFeature(one))).flatMap(replaysOf);
+  const refused = await takeEachAway([...core, ...owners], requests);
+  for (const right of rightsOf(core)) {
+    t.ok(
+      refused.get(right),
+      `without ${right} this is refused: ${refused.get(right) ?? "nothing"}`,
+    );
+  }
+});
 
 t.test("an unused permission is detected", async (t) => {
   const spare = { apiGroups: [""], resources: ["pods"], verbs: ["delete"] };

@@ -18,6 +18,8 @@ import {
   temporaryFolder,
   text,
 } from "../contract/release.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { spawnOperator } from "./operator-process.ts";
 
 t.setTimeout(600_000);
 const DEPLOYMENT = ["-n", "mysql-cluster-operator", "deployment/mysql-operator"];
@@ -28,15 +30,15 @@ async function startCluster(t: Test) {
   symlinkSync(kubectl, join(home, "kubectl"));
   const PATH = `${home}:${process.env["PATH"]}`;
   const env = { PATH, HOME: home, KUBECONFIG: server.kubeconfig, TIMEOUT: "1s" };
-  const install = (registry = REGISTRY, root = ROOT) =>
-    spawnSync(join(root, "scripts/install.sh"), [registry], {
+  const install = (registry = REGISTRY, root = ROOT, ...options: string[]) =>
+    spawnSync(join(root, "scripts/install.sh"), [...options, registry], {
       env,
       encoding: "utf8",
       timeout: 120_000,
     });
   const flags = ["--kubeconfig", server.kubeconfig, "--cache-dir", join(home, "cache")];
   const run = (...args: string[]) => text(kubectl, ...flags, ...args);
-  const refuses = (cause: RegExp, root = ROOT) => {
+  const refuses = (cause: RegExp, root = ROOT, ...options: string[]) => {
     const versions = () =>
       run(
         "get",
@@ -46,7 +48,7 @@ async function startCluster(t: Test) {
         "jsonpath={.items[*].metadata.resourceVersion}",
       );
     const before = versions();
-    t.match(install(REGISTRY, root), { status: 1, stderr: cause });
+    t.match(install(REGISTRY, root, ...options), { status: 1, stderr: cause });
     t.equal(versions(), before, "nothing is changed");
   };
   return { install, refuses, run, server };
@@ -88,8 +90,52 @@ t.test("it installs both images, and succeeds only once the operator is ready", 
   t.strictSame({ status, stderr }, { status: 0, stderr: "" });
 
   run("create", "namespace", "databases");
+  refuses(/installed with "scripts\/install.sh REGISTRY"/, ROOT, "--core=databases");
   run("apply", "-k", installVariant(t, "namespaced"));
   refuses(/namespace mysql-cluster-operator has an operator that this script did not install/);
+  run("delete", ...DEPLOYMENT);
+  refuses(/permissions in all namespaces/, ROOT, "--core=databases");
+});
+
+t.test("--core installs an operator that manages one namespace", async (t) => {
+  const { install, refuses, run, server } = await startCluster(t);
+  refuses(/name of one namespace/, ROOT, "--core", "a,b");
+  refuses(/namespace shop does not exist/, ROOT, "--core", "shop");
+  run("create", "namespace", "shop");
+  for (const stdout of [/apps\/mysql-operator created/, /apps\/mysql-operator unchanged/]) {
+    t.match(install(REGISTRY, ROOT, "--core", "shop"), { stdout, stderr: /not become ready/ });
+  }
+  refuses(/installed with "scripts\/install.sh --core shop REGISTRY"/);
+  t.strictSame(run("get", "crds", "-o", "name").match(/\/\w+/g), ["/mysqlclusters"]);
+
+  const { metadata, spec } = JSON.parse(run("get", ...DEPLOYMENT, "-o", "json"));
+  const [{ args: program, image }] = spec.template.spec.containers;
+  t.equal(image, RELEASED_MINIMAL_IMAGE);
+  const kubeconfig = join(server.dir, "operator-kubeconfig");
+  const token = run("create", "token", "mysql-operator", "-n", metadata.namespace).trim();
+  server.writeKubeconfig(kubeconfig, { token });
+  const { log } = spawnOperator(t, {
+    kubeconfig,
+    program: ["src/main.ts", ...program],
+    args: [`--leader-election-namespace=${metadata.namespace}`, "--log-level=debug"],
+  });
+  const inShop = (...args: string[]) => run("-n", "shop", ...args);
+  const until = (object: string, part: string) =>
+    waitFor(object, 90_000, async () => inShop("get", object, "-oyaml").includes(part) || log());
+  inShop("apply", "-f", "deploy/examples/cluster.yaml");
+  await until("statefulsets", "name: main");
+  // This is the core's only use of its permission to patch Secrets.
+  inShop("annotate", "mysqlcluster/main", "mysql.oracle.com/replace-ca=prepare");
+  await until("secret/main-operator-ca", "next.key");
+  t.notMatch(log(), /forbidden/i);
+
+  inShop("create", "secret", "generic", "other");
+  const asOperator = `--as=system:serviceaccount:${metadata.namespace}:mysql-operator`;
+  t.throws(
+    () => inShop("label", "secret/other", "a=b", asOperator),
+    /only connection Secrets and generated CAs/,
+    "the admission policy also recognizes the core's operator",
+  );
 });
 
 t.test("it refuses to replace or to duplicate another installation", async (t) => {

@@ -70,7 +70,7 @@ const sha256 = (name: string): string =>
 t.test("every file of the release has its checksum", async (t) => {
   const files = readdirSync(release).filter((name) => name !== "SHA256SUMS");
   const lines = readFileSync(join(release, "SHA256SUMS"), "utf8").trim().split("\n");
-  t.equal(files.length, 9);
+  t.equal(files.length, 10);
   t.strictSame(lines.sort(), files.map((name) => `${sha256(name)}  ${name}`).sort());
 });
 

@@ -3,7 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: mysql-operator
-rules:
+rules: # generated from scripts/permissions.ts
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters]
     verbs: [get, list, watch, patch]

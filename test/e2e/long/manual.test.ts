@@ -185,6 +185,16 @@ t.test("installation for selected namespaces", async (t) => {
   await type("kubectl delete namespace databases");
 });
 
+t.test("the core installation, and the switch to all features", async (t) => {
+  t.match(await follow("deploy/docs/install.md#install-only-the-core"), /condition met/);
+  await follow("deploy/docs/install.md#remove-the-core-installation");
+  t.notMatch(await kubectl(["get", "crds"]), /mysql/);
+  await type(`./scripts/install.sh --core databases ${REGISTRY}`);
+  t.match(await follow("deploy/docs/install.md#switch-to-or-from-the-core"), /is running/);
+  await uninstall();
+  await type("kubectl delete namespace databases");
+});
+
 t.test("installation without backups", async (t) => {
   t.match(await follow("deploy/docs/install.md#beside-oracles-operator"), /successfully/);
   t.notMatch(await kubectl(["get", "crds"]), /mysqlbackups\./);

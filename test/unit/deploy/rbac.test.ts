@@ -1,63 +1,20 @@
-// The operator's RBAC rules (deploy/everywhere/rbac.yaml) grant exactly what it uses and what it
-// delegates to agents. Each is explained in deploy/docs/security.md, and none has a wildcard.
+// The operator's RBAC rules cover what it watches and what it delegates to agents, and none has a
+// wildcard. e2e/rbac shows that each permission is needed.
 
+import { globSync } from "node:fs";
+import { resolve } from "node:path";
 import t from "tap";
 import { parse } from "yaml";
 import { parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
-import {
-  backups,
-  backupSchedules,
-  clusters,
-  databases,
-  restores,
-  users,
-} from "../../../src/api/group.ts";
+import { backups } from "../../../src/api/group.ts";
 import type { Role } from "../../../src/api/kinds.ts";
 import { WATCHED_OWNED_KINDS } from "../../../src/controllers/cluster/model/owned-objects.ts";
 import { renderSupportingObjects } from "../../../src/controllers/cluster/render/objects.ts";
 import { fullSpec, standbySpec } from "../api/cluster/full-spec.ts";
-import { quoted, read, rowsOf } from "../docs/markdown.ts";
-import { objectsOf, rightsOf, type Rule, rulesOf } from "./rbac-rules.ts";
+import { read } from "../docs/markdown.ts";
+import { objectsOf, rightsOf, type Rule, rulesFor, rulesOf } from "./rbac-rules.ts";
 
 const rules = rulesOf("deploy/everywhere/rbac.yaml");
-
-const rule = (group: string, resource: string, ...verbs: string[]): Rule => (
-  { apiGroups: [group], resources: [resource], verbs }
-);
-
-const own: Rule[] = [
-  rule(clusters.group, clusters.plural, "list", "watch", "patch"), // its finalizer
-  rule(clusters.group, `${clusters.plural}/status`, "patch"),
-  rule(clusters.group, `${clusters.plural}/finalizers`, "update"), // blockOwnerDeletion
-  ...WATCHED_OWNED_KINDS.map(({ group, plural }) =>
-    rule(group, plural, "get", "list", "watch", "create", "patch")
-  ),
-  rule("networking.k8s.io", "networkpolicies", "delete"), // when ipAllowlist is removed
-  rule("monitoring.coreos.com", "servicemonitors", "get", "create", "patch", "delete"),
-  rule("", "pods", "list", "watch", "create"), // create: a preflight check
-  rule("", "pods/eviction", "create"),
-  rule("", "pods/log", "get"),
-  rule("", "pods/resize", "patch"),
-  rule("", "persistentvolumeclaims", "get", "create", "patch"), // create: for a backup; patch: their owner
-  rule(backups.group, backups.plural, "get", "list", "watch", "create", "delete"),
-  rule(backups.group, backupSchedules.plural, "list", "watch"),
-  rule(backups.group, `${backupSchedules.plural}/status`, "patch"),
-  rule(backups.group, `${backupSchedules.plural}/finalizers`, "update"),
-  rule(backups.group, restores.plural, "get", "list", "watch"),
-  rule(backups.group, `${restores.plural}/status`, "patch"),
-  rule(backups.group, `${restores.plural}/finalizers`, "update"),
-  rule(backups.group, `${backups.plural}/status`, "patch"),
-  rule(backups.group, `${backups.plural}/finalizers`, "update"),
-  rule(users.group, users.plural, "get", "list", "watch", "patch"), // patch: the finalizer
-  rule(users.group, databases.plural, "list", "watch", "patch"),
-  rule(users.group, `${users.plural}/status`, "patch"),
-  rule(users.group, `${databases.plural}/status`, "patch"),
-  rule("batch", "jobs", "get", "list", "watch", "create", "patch"), // patch: its deadline
-  rule("", "secrets", "get", "create", "patch"),
-  rule("", "nodes", "get"), // a Role cannot grant it: limited to namespaces the operator does without
-  rule("", "events", "list", "create"),
-  rule("coordination.k8s.io", "leases", "get", "create", "update"), // leader election
-];
 
 /** The agents' rules for a Cluster with every field, once with one primary and once with many. */
 function agentRules(): Rule[] {
@@ -79,11 +36,18 @@ function agentRules(): Rule[] {
   });
 }
 
-t.test("the operator has the permissions that it uses or grants to agents, and no others", async (t) => {
-  const needed = rightsOf([...own, ...agentRules()]);
-  const granted = rightsOf(rules);
-  t.strictSame([...needed].filter((right) => !granted.has(right)), [], "nothing is missing");
-  t.strictSame([...granted].filter((right) => !needed.has(right)), [], "nothing is superfluous");
+t.test("the core can apply a Cluster's objects, and grant the agents their permissions", async (t) => {
+  const verbs = ["get", "list", "watch", "create", "patch"];
+  const own = WATCHED_OWNED_KINDS.map(({ group, plural }) => (
+    { apiGroups: [group], resources: [plural], verbs }
+  ));
+  const granted = rightsOf(rulesFor([]));
+  t.strictSame([...rightsOf([...own, ...agentRules()])].filter((right) => !granted.has(right)), []);
+});
+
+t.test("the core has no permission on Jobs, logs or the optional kinds", async (t) => {
+  const optional = /^batch\/|\/log |^mysql\.oracle\.com\/(?!mysqlclusters)/;
+  t.strictSame([...rightsOf(rulesFor([]))].filter((right) => optional.test(right)), []);
 });
 
 t.test("the permissions have no wildcard, delete only three kinds, and cannot list Secrets", async (t) => {
@@ -101,14 +65,11 @@ t.test("the permissions have no wildcard, delete only three kinds, and cannot li
   t.strictSame(secrets, ["/secrets get", "/secrets create", "/secrets patch"]);
 });
 
-t.test("deploy/docs/security.md explains every permission", async (t) => {
-  const lines = (resources: string[], verbs: string[]): string[] => (
-    resources.map((resource) => `${resource}: ${verbs.join(", ")}`)
-  );
-  const granted = rules.flatMap(({ resources = [], verbs }) => lines(resources, verbs));
-  const explained = rowsOf(read("deploy/docs/security.md"), "Operator permissions")
-    .flatMap(([resources, verbs = ""]) => lines(quoted(resources), verbs.split(", ")));
-  t.strictSame(explained.sort(), granted.sort());
+t.test("no patch addresses a rule by its position", async (t) => {
+  const cwd = resolve(import.meta.dirname, "../../..");
+  for (const file of globSync("deploy/**/kustomization.yaml", { cwd })) {
+    t.notMatch(read(file), /\/rules\/\d/, file);
+  }
 });
 
 t.test("a namespaced installation grants the same permissions with Roles alone", async (t) => {
