@@ -76,7 +76,7 @@ FROM program AS program-node
 # The agent role also disables V8's other compilers (src/main.ts). Node.js 22 does not know
 # --memory-saver-mode, so NODE_IMAGE must be newer.
 ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
-RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/commands/operator/run.ts", "--import=/app/src/commands/agent/run.ts", "--import=/app/src/commands/agent/init.ts", "--import=/app/src/commands/backup/run.ts", "--import=/app/src/commands/migration/copy.ts", "--import=/app/src/commands/backup/offline.ts", "--import=/app/src/commands/verify.ts", "/app/src/main.ts", "--version"]
+RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/commands/operator/run.ts", "--import=/app/src/commands/operator/applications.ts", "--import=/app/src/commands/operator/backup.ts", "--import=/app/src/commands/operator/jobs.ts", "--import=/app/src/commands/operator/standby.ts", "--import=/app/src/commands/operator/verify.ts", "--import=/app/src/commands/agent/run.ts", "--import=/app/src/commands/agent/init.ts", "--import=/app/src/commands/backup/run.ts", "--import=/app/src/commands/migration/copy.ts", "--import=/app/src/commands/backup/offline.ts", "--import=/app/src/commands/verify.ts", "/app/src/main.ts", "--version"]
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "/app/src/main.ts"]
 
 FROM program AS program-deno
@@ -104,7 +104,7 @@ FROM ${NODE_IMAGE} AS operator-cache
 COPY --from=operator-code /code /app
 RUN install -d -o 27 -g 27 /var/cache/node
 USER 27:27
-RUN NODE_COMPILE_CACHE=/var/cache/node node --max-semi-space-size=1 --memory-saver-mode --no-opt --import=/app/src/commands/operator/run.ts /app/src/main.ts --version
+RUN NODE_COMPILE_CACHE=/var/cache/node node --max-semi-space-size=1 --memory-saver-mode --no-opt --import=/app/src/commands/operator/run.ts --import=/app/src/commands/operator/applications.ts --import=/app/src/commands/operator/backup.ts --import=/app/src/commands/operator/jobs.ts --import=/app/src/commands/operator/standby.ts --import=/app/src/commands/operator/verify.ts /app/src/main.ts --version
 USER 0
 RUN chown -R 0:0 /var/cache/node && chmod -R u=rwX,go=rX /var/cache/node
 

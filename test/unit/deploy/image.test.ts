@@ -1,6 +1,6 @@
 // What an image holds and what for, by a listing; and its bill of materials.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import t from "tap";
@@ -73,6 +73,27 @@ t.test("contentsOf() allows less in the minimal image", async (t) => {
     .map((name) => `-rw-r--r-- 0/0 9 2026-12-23 19:06 ${name}\n`).join("");
   t.strictSame(contentsOf(listing, MINIMAL_PURPOSES).useless, foreign);
   t.strictSame(contentsOf(listing).useless, []);
+});
+
+t.test("both compile caches hold the code that the operator imports on demand", async (t) => {
+  const root = join(import.meta.dirname, "../../..");
+  const read = (path: string): string => readFileSync(join(root, path), "utf8");
+  const entries = globSync("src/{commands/operator,controllers}/**/*.ts", { cwd: root })
+    .flatMap((path) =>
+      [...read(path).matchAll(/\bimport\(\s*"(\.[^"]+)"/g)]
+        .map(([, target = ""]) => join(dirname(path), target))
+    );
+  t.ok(entries.includes("src/commands/operator/backup.ts"));
+  t.strictSame(
+    entries.filter((entry) => !entry.startsWith("src/commands/operator/")),
+    [],
+    "the minimal image takes its entry files from this folder",
+  );
+  const steps = read("deploy/Dockerfile").match(/^RUN .*--import=.*/gm) ?? [];
+  t.strictSame(
+    steps.map((step) => entries.filter((entry) => !step.includes(`--import=/app/${entry}`))),
+    [[], []],
+  );
 });
 
 t.test("partsOfImage() finds what the official MySQL Shell package bundles", async (t) => {
