@@ -7,7 +7,7 @@
 
 import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
-import { agentFlagDefinitions } from "./agent/flags.ts";
+import { type AgentConfig, agentFlagDefinitions } from "./agent/flags.ts";
 import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./jobs/flags.ts";
 import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
 import {
@@ -20,6 +20,8 @@ import {
   validateStorageFlags,
 } from "./backup/offline-flags.ts";
 import { operatorFlagDefinitions } from "./operator/flags.ts";
+import type { OwnPod } from "./operator/own-image.ts";
+import { FULL_IMAGE_REMEDY } from "./process-flags.ts";
 
 export { UsageError } from "./flags.ts";
 
@@ -37,9 +39,8 @@ export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
    * The operator's own Pod, if its image matters. Without --mysql-agent-image, the agents run this
    * Pod's image. With that flag, it is the minimal image, which the agents must not run.
    */
-  readonly ownPod?: { readonly name: string; readonly namespace: string };
+  readonly ownPod?: OwnPod;
 };
-export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
 export type BackupCommandConfig = FlagValues<typeof backupFlagDefinitions>;
 export type CopyCommandConfig = FlagValues<typeof copyFlagDefinitions>;
 export type VerifyCommandConfig = FlagValues<typeof verifyFlagDefinitions>;
@@ -101,10 +102,6 @@ export const USAGE_TEXT = `Usage:
   verify               compare a Cluster's data; kubectl mysql verify starts it
   version              print the version
 Run a command with --help to list its flags.`;
-
-/** Says what the agents and Jobs need instead of the minimal image. */
-export const FULL_IMAGE_REMEDY =
-  `set --mysql-agent-image or OPERATOR_IMAGE to the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`;
 
 /** The minimal image sets this variable. It has only the code of the `operator` command. */
 export const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATOR_ONLY"] === "true";

@@ -1,6 +1,11 @@
 // Flags that the operator and the agent share: logging and access to the API server.
 
+import packageJson from "../../package.json" with { type: "json" };
 import { enumFlagSchema, integerFlagSchema, nonEmptyStringSchema } from "./flags.ts";
+
+/** Says what the agents and Jobs need instead of the minimal image. */
+export const FULL_IMAGE_REMEDY =
+  `set --mysql-agent-image or OPERATOR_IMAGE to the full image, such as REGISTRY/mysql-operator:${packageJson.version}`;
 
 export const dnsDomainSchema = nonEmptyStringSchema.regex(
   /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/,

@@ -1,6 +1,5 @@
 // Runs a child process with an argument array, an explicit environment, a timeout and an output
-// limit, and never through a shell. pipe.ts does the same for programs whose input or output is
-// streamed.
+// limit, and never through a shell.
 //
 // On a timeout or an abort the program gets SIGINT, and SIGKILL much later. SIGINT comes first
 // because it lets MySQL Shell finish its metadata updates. Any other signal would stop MySQL Shell

@@ -19,7 +19,7 @@ t.test("the full image", async (t) => {
   const cache = Buffer.concat(
     globSync(`${root}/var/cache/node/*/*`).map((file) => readFileSync(file)),
   );
-  for (const file of globSync("src/{main,commands/{config,copy,verify,*/*}}.ts")) {
+  for (const file of globSync("src/{main,commands/{config,verify,*/*}}.ts")) {
     const [firstLine = ""] = readFileSync(file, "utf8").split("\n");
     t.ok(cache.includes(firstLine), `no start has to strip the types from ${file}`);
   }

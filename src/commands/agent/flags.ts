@@ -10,6 +10,7 @@ import {
   definePathFlag,
   durationMsSchema,
   enumFlagSchema,
+  type FlagValues,
   integerFlagSchema,
   nonEmptyStringSchema,
 } from "../flags.ts";
@@ -167,3 +168,5 @@ export const agentFlagDefinitions = {
   },
   ...commonFlagDefinitions,
 } as const;
+
+export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;

@@ -1,17 +1,18 @@
 // `agent init`: writes the configuration files and scripts that mysqld and the agent need. Every
 // Pod start waits for this command, so it does not load the rest of the agent.
 
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import type { AgentConfig } from "./flags.ts";
 import { readMyCnfInputs } from "./inputs.ts";
 import { writeMysqldStartupFiles } from "../../agent/init/init.ts";
 import { readReplacementSettings, waitForMountedConfig } from "../../agent/init/mounted-config.ts";
 import { renewServerCertificate } from "../../agent/init/server-certificate.ts";
 import { instanceIdentityOf } from "../../agent/settings.ts";
-import type { AgentConfig } from "../config.ts";
-import type { AgentDeps } from "./run.ts";
 
 export async function runAgentInit(
   config: AgentConfig,
-  { clock, log }: AgentDeps,
+  { clock, log }: { readonly clock: Clock; readonly log: Logger },
   signal: AbortSignal,
 ): Promise<void> {
   await waitForMountedConfig(config, clock, signal);

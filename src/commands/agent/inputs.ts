@@ -3,7 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { SETTINGS_FILE } from "../../agent/init/mounted-config.ts";
 import { type AgentSettings, type Identity, parseAgentSettings } from "../../agent/settings.ts";
-import type { AgentConfig } from "../config.ts";
+import type { AgentConfig } from "./flags.ts";
 
 const TEMPORARY_DIRECTORY = "/tmp";
 

@@ -31,6 +31,7 @@ import { createDiskIo, type DiskIo } from "../../agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "../../agent/tasks/settings/pending.ts";
 import type { AgentSettings, Identity } from "../../agent/settings.ts";
 import type { TaskDeclaration } from "../../agent/tasks/task.ts";
+import type { AgentConfig } from "./flags.ts";
 import { readMyCnfInputs } from "./inputs.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
@@ -45,7 +46,6 @@ import {
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
-import type { AgentConfig } from "../config.ts";
 import { createExec, type Exec, withLogFileSizeLimit } from "../../mysql/exec.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { renderMyCnfWithoutUserSettings } from "../../mysql/config/my-cnf.ts";

@@ -37,6 +37,7 @@ import {
 } from "../../agent/standby/site-preparation.ts";
 import { withChannelStopped } from "../../agent/standby/switchover.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
+import type { AgentConfig } from "./flags.ts";
 import { createRoutes } from "./routes.ts";
 import { readAgentSettings } from "./inputs.ts";
 import { type AgentIo, createAgentIo } from "./io.ts";
@@ -44,7 +45,6 @@ import { AGENT_USER } from "../../api/names.ts";
 import { clusters } from "../../api/group.ts";
 import { type Clock, startDeadline } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import type { AgentConfig } from "../config.ts";
 import { OPERATOR_VERSION } from "../config.ts";
 import { connect, type KubeClient } from "../../kube/client.ts";
 import { watch } from "../../kube/watch.ts";

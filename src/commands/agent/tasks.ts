@@ -23,7 +23,7 @@ import type { TaskClass } from "../../agent/tasks/task.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import type { Login, Session } from "../../mysql/session.ts";
-import type { AgentConfig } from "../config.ts";
+import type { AgentConfig } from "./flags.ts";
 import type { AgentIo } from "./io.ts";
 
 import * as taskList from "../../agent/task-list.ts";

@@ -5,11 +5,11 @@ import { pods } from "../../api/kinds.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { FULL_IMAGE_REMEDY, type OperatorConfig } from "../config.ts";
 import { isForbidden } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
+import { FULL_IMAGE_REMEDY } from "../process-flags.ts";
 
-type OwnPod = NonNullable<OperatorConfig["ownPod"]>;
+export type OwnPod = { readonly name: string; readonly namespace: string };
 
 const RETRY_MS = 2_000;
 
