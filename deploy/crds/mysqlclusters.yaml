@@ -1952,6 +1952,12 @@ spec:
                 labelSelector:
                   type: string
                   description: Label selector of the members' Pods, for the scale subresource.
+                disabledFeatures:
+                  type: array
+                  description: The features that the operator runs without.
+                  maxItems: 32
+                  items:
+                    type: string
                 bootstrap:
                   type: object
                   description: Record of the group's creation, written once by the first member's agent.

@@ -136,6 +136,7 @@ const OPERATOR_REASONS = {
   VolumeExpansionPending: "a volume has not reached its requested size",
   SidecarNotReady: "a container other than mysqld and the agent keeps a member's Pod unready",
   BackupsDisabled: "the spec needs a Backup, but the operator was installed without the Backup CRD",
+  FeatureDisabled: "the Cluster needs a feature that the operator runs without",
   ReconcileFailed: "an API server request failed and is retried",
   Paused: "spec.paused is set: the operator only updates the status",
   Stopped: "spec.stopped is set: the members are stopping or stopped",
@@ -179,6 +180,7 @@ export type ConditionReason = keyof typeof CLUSTER_CONDITION_REASONS;
 /** Every reason that a condition of a Backup can have, with its meaning. */
 export const BACKUP_CONDITION_REASONS = {
   ClusterNotReady: "the Cluster does not exist, or no member can be backed up yet",
+  BackupsDisabled: "the backup is a dump, and the feature dumps is off",
   ReferenceMissing: "a referenced Secret, volume claim or key does not exist",
   Running: "a Job is taking the backup",
   Retrying: "an attempt failed, and the Job is retrying",
@@ -217,7 +219,8 @@ export const SCHEDULE_CONDITION_REASONS = {
   Running: "the first backup or a restore test is in progress",
   BackupFailed: "the last backup failed, or is damaged or doubtful",
   BackupLate: "a backup cannot start, or missed its starting deadline",
-  BackupsDisabled: "the operator is installed without its Backup CRD",
+  BackupsDisabled:
+    "the operator is installed without its Backup CRD, or the backups are dumps and that feature is off",
   Suspended: "spec.suspend is set",
   InvalidSpec: "the spec is invalid",
   DrillPassed: "the restore test passed; the message gives any point in time reached",

@@ -59,6 +59,9 @@ export function renderClusterStatus(
     renderReplica(status?.replica, spec?.replica?.delaySeconds),
     renderWindow(status?.recoveryWindow),
     verification === undefined ? "" : describeVerification(verification),
+    status?.disabledFeatures?.length
+      ? `Features that are off: ${status.disabledFeatures.join(", ")}`
+      : "",
     columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
     columns(warnings.map(({ message, reason }) => ["Warning", reason, message])),
     ...plans.map((plan) =>

@@ -12,6 +12,7 @@ import {
   type Verification,
   verificationOf,
 } from "../api/cluster/verification.ts";
+import { describeDisabledFeature } from "../api/disabled-features.ts";
 import {
   VERIFY_ANNOTATION,
   VERIFY_KEEP_ANNOTATION,
@@ -47,6 +48,8 @@ export async function verifyCluster(
     return { text: "--load must be a whole number from 1 to 100\n", code: 2 };
   }
   const { metadata, status } = read();
+  const disabled = describeDisabledFeature("verify", status?.disabledFeatures);
+  if (disabled !== undefined) return { text: `${disabled}\n`, code: EXIT_CODES.Undecided };
   for (const { name, state, waiting } of status?.instances ?? []) {
     if (state !== "Online") progress(`${name} cannot be compared now: ${waiting ?? state}\n`);
   }
@@ -76,7 +79,10 @@ export async function verifyCluster(
 
 /** Erases nothing, because the plan needs an approval of its own. @throws KubectlError */
 export async function keepMember(io: VerifyIo, member: string): Promise<Outcome> {
-  const { completedAt = "" } = verificationOf(io.read().status) ?? {};
+  const { status: before } = io.read();
+  const disabled = describeDisabledFeature("verify", before?.disabledFeatures);
+  if (disabled !== undefined) return { text: `${disabled}\n`, code: 1 };
+  const { completedAt = "" } = verificationOf(before) ?? {};
   io.annotate(`${VERIFY_KEEP_ANNOTATION}=${member}@${completedAt}`);
   const answered = await poll(
     io,
@@ -142,11 +148,15 @@ async function follow(
     await clock.sleep(POLL_INTERVAL_MS, new AbortController().signal);
     const isLate = clock.monotonic() - answeredAt > TIMEOUT_MS;
     let current: Verification | undefined;
+    let disabled: string | undefined;
     try {
-      current = verificationOf(read().status);
+      const { status } = read();
+      current = verificationOf(status);
+      disabled = describeDisabledFeature("verify", status?.disabledFeatures);
     } catch (error) {
       if (isLate || !(error instanceof KubectlError)) throw error;
     }
+    if (disabled !== undefined) return { state: "Undecided", differing: [], message: disabled };
     if (current?.state === "Running") {
       answeredAt = clock.monotonic();
       const line = describeVerification(current);

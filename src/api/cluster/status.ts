@@ -167,6 +167,10 @@ export const clusterStatusSchema = z.object({
   labelSelector: z.string().describe(
     "Label selector of the members' Pods, for the scale subresource.",
   ).optional(),
+  disabledFeatures: z.array(z.string()).max(32).meta({
+    description: "The features that the operator runs without.",
+    "x-kubernetes-list-type": "atomic",
+  }).optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
   reclone: recloneStatusSchema.optional(),

@@ -1,8 +1,9 @@
 // The controller that replaces a Cluster's generated CA on request, and writes `status.caReplacement`.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { describeDisabledFeature, listDisabledFeatures } from "../../api/disabled-features.ts";
 import { clusters } from "../../api/group.ts";
-import { secrets } from "../../api/kinds.ts";
+import { configMaps, secrets } from "../../api/kinds.ts";
 import { REPLACE_CA_ANNOTATION } from "../../api/labels.ts";
 import { caSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
@@ -13,6 +14,7 @@ import { generateAuthority } from "../../pki/certificates.ts";
 import { Controller } from "../../runtime/controller.ts";
 import type { Stores } from "../../runtime/stores.ts";
 import type { ControllerOptions } from "../options.ts";
+import { hasPublished } from "../published.ts";
 import { decodeSecret, encodeSecretPatch } from "../secret-data.ts";
 import { findLoadedAuthorities } from "./loaded.ts";
 import {
@@ -38,7 +40,11 @@ export function createAuthorityController(options: AuthorityOptions): Controller
   return new Controller({
     ...options,
     name: "authority",
-    sources: [{ type: clusters, keys: (cluster) => isReplacing(cluster) ? [keyOf(cluster)] : [] }],
+    sources: [
+      { type: clusters, keys: (cluster) => isReplacing(cluster) ? [keyOf(cluster)] : [] },
+      // This only delays the first reconcile until the published Users are known.
+      { type: configMaps, keys: () => [] },
+    ],
     async reconcile(key, { retryWithin }, signal) {
       const stored = options.stores.of(clusters).get(key);
       // A stale annotation could withdraw the wrong CA.
@@ -53,7 +59,7 @@ export function createAuthorityController(options: AuthorityOptions): Controller
 
 async function reconcile(
   cluster: Cluster,
-  { client, clock, findUserAuthorities, stores }: AuthorityOptions,
+  { client, clock, features, findUserAuthorities, stores }: AuthorityOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { metadata, spec, status } = cluster;
@@ -65,6 +71,9 @@ async function reconcile(
     secret: found && isControlledBy(found, cluster) ? decodeSecret(found) : {},
     members: findLoadedAuthorities(cluster, stores),
     users: findUserAuthorities?.(cluster, stores) ?? new Map(),
+    whyUsersUnmanaged: hasPublished(["users"], cluster, stores.of(configMaps))
+      ? describeDisabledFeature("applications", listDisabledFeatures(features))
+      : undefined,
   }, () => generateAuthority(clock.now()));
   const report = async ({ status: next }: ReplacementPlan): Promise<void> => {
     if (sameJson(status?.caReplacement, next)) return;

@@ -24,6 +24,8 @@ export type ReplacementFacts = {
   /** By name, the hash of the ca.crt that each member and each User has. */
   readonly members: ReadonlyMap<string, string | undefined>;
   readonly users: ReadonlyMap<string, string | undefined>;
+  /** Set if the Cluster has Users, but their feature is off: the cause and the remedy. */
+  readonly whyUsersUnmanaged?: string | undefined;
 };
 
 export type ReplacementPlan = {
@@ -65,6 +67,10 @@ export function planReplacement(
   const step = secret["next.key"] ? "prepare" : secret["previous.key"] ? "switch" : "none";
   if (!Object.hasOwn(COMPLETE, request) || step === "none" && request === "switch") {
     return waitingBecause(`${REPLACE_CA_ANNOTATION} must first be "prepare", and then "switch"`);
+  }
+  // Finishing or cancelling keeps the issuing CA, which the connection Secrets already have.
+  if (facts.whyUsersUnmanaged !== undefined && request !== "none") {
+    return waitingBecause(`the connection Secrets cannot be updated. ${facts.whyUsersUnmanaged}`);
   }
   const awaitHolders = (kind: "members" | "users"): ReplacementPlan | undefined => {
     const names = [...facts[kind]].filter(([, hash]) => hash !== shortHash(bundle)).map(([name]) =>

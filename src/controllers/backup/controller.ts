@@ -3,6 +3,7 @@
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
+import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs, pods } from "../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, SCHEDULE_LABEL } from "../../api/labels.ts";
@@ -40,6 +41,7 @@ export function createBackupController(options: ControllerOptions): Controller {
     type: backups,
     verdicts: {
       ClusterNotReady: ["waits", "Warning"],
+      BackupsDisabled: ["waits", "Warning"],
       ReferenceMissing: ["waits", "Warning"],
       Running: ["Running", "Normal"],
       Retrying: ["Running", "Warning"],
@@ -73,6 +75,7 @@ export function createBackupController(options: ControllerOptions): Controller {
       });
       return {
         ...found,
+        disabledFeatures: listDisabledFeatures(options.features),
         reports: new Map(reports),
         backup,
         parsed,

@@ -17,6 +17,7 @@ import {
 } from "../../api/backup/backup.ts";
 import type { BackupDistrust } from "../../api/backup/distrust.ts";
 import type { BackupConditionReason } from "../../api/conditions.ts";
+import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
@@ -117,6 +118,9 @@ function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const wait = (reason: BackupPlan["reason"], message: string) => (
     { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
+  const disabled = parsed.ok &&
+    describeDisabledFeature(featureOfBackup(parsed.spec), snapshot.disabledFeatures);
+  if (disabled) return wait("BackupsDisabled", disabled);
   const name = parsed.ok ? parsed.spec.cluster.name : "";
   const ready = checkClusterReadyForJob(snapshot, `${backup.metadata.namespace}/${name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);

@@ -7,7 +7,8 @@
 //   paused: none. `spec.paused` is set.
 //   blocked: none. An object that the Cluster does not own has a name that the Cluster needs.
 //   waiting: everything except the StatefulSet. A Secret, ConfigMap or volume that the Pods mount
-//     is missing, or mysqld would not start with the configuration.
+//     is missing, mysqld would not start with the configuration, or the members' data needs a
+//     feature that is off.
 //   free: everything. None of the states above applies.
 //
 // A name conflict stops every write, not only the conflicting one: a foreign Service or Secret
@@ -19,6 +20,7 @@ import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
+import { describeWaitsForFeatures } from "./model/disabled-features.ts";
 import { describeIgnoredMysqldSettings } from "./model/server-settings.ts";
 import { generatedSecretNames, kindAndNameKey } from "./model/owned-objects.ts";
 import { isOwnedOrAdoptableBy } from "./model/ownership.ts";
@@ -95,6 +97,11 @@ function describeObject({ kind, metadata }: KubeObject): string {
 }
 
 function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | undefined {
+  const waits = describeWaitsForFeatures(snapshot);
+  if (waits.length > 0) {
+    const message = ["No member is started", ...waits].join(". ");
+    return { state: "waiting", reason: "FeatureDisabled", message };
+  }
   const problems = [
     ...snapshot.missingReferences,
     ...describeLostSecrets(snapshot),

@@ -1,6 +1,7 @@
 // The Restore controller. This file defines what it watches, which objects a reconcile reads, and
 // which condition becomes True for each status reason.
 
+import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs } from "../../api/kinds.ts";
@@ -95,6 +96,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
       );
       return {
         areBackupsDisabled,
+        disabledFeatures: listDisabledFeatures(options.features),
         sourceCluster: source.cluster,
         restore,
         parsed,

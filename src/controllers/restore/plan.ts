@@ -1,6 +1,6 @@
 // Plans one reconcile of a Restore. Pure. The first case that applies decides:
 //
-//   refused    the spec is invalid, the Backup is unusable, or the Restore is too old
+//   refused    the spec is invalid, the Backup is unusable, a feature is off, or the Restore is too old
 //   starting   the Cluster is starting on the data of a physical backup (in-place.ts)
 //   running    its Job is loading the dump or restoring the data
 //   loaded     its Job has succeeded
@@ -20,6 +20,7 @@ import {
   type RestoreConditionReason,
 } from "../../api/conditions.ts";
 import { describeStandbyRefusal } from "../../api/backup/standby.ts";
+import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
 import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
@@ -100,6 +101,10 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
   if (renaming !== undefined) {
     return refuse(`spec.rename ${renaming}. Then ${RETRY_RESTORE_ADVICE}`);
   }
+  // Waiting instead could keep the members stopped, if this Restore has already stopped them.
+  const feature = spec.until ? "archive" : featureOfBackup(snapshot.backup?.spec);
+  const disabled = describeDisabledFeature(feature, snapshot.disabledFeatures);
+  if (disabled !== undefined) return refuse(`${disabled}. Then ${RETRY_RESTORE_ADVICE}`);
   const next = beginOrWait(snapshot, spec);
   // Checking a long archive may take more than the hour.
   const { job: choosing, pods = [] } = snapshot.choice ?? {};

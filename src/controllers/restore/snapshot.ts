@@ -4,6 +4,7 @@ import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { RestoreConditionReason } from "../../api/conditions.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
+import type { Feature } from "../../api/features.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
@@ -11,6 +12,7 @@ import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts"
 
 export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly restore: Restore;
+  readonly disabledFeatures?: readonly Feature[];
   readonly parsed: SpecParseResult<RestoreSpec>;
   /** The Job that chooses the backup, or checks that a node can mount it. */
   readonly choice?: { readonly job: Job; readonly pods: readonly Pod[] } | undefined;

@@ -7,6 +7,11 @@ import {
   parseScheduleSpec,
   type ScheduleStatus,
 } from "../../api/backup/backup-schedule.ts";
+import {
+  describeDisabledFeature,
+  featureOfBackup,
+  listDisabledFeatures,
+} from "../../api/disabled-features.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
@@ -21,6 +26,7 @@ import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { performWrites, type WriteContext } from "../write/apply.ts";
 import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
@@ -68,11 +74,15 @@ export function createScheduleController(options: ControllerOptions): Controller
       if (stored === undefined) return {};
       const schedule = caches.recent.latest(stored);
       const reconciler = { ...options, ...caches, log };
-      if (availability.isDisabled) {
+      const disabled = availability.isDisabled ? BACKUPS_DISABLED_MESSAGE : describeDisabledFeature(
+        featureOfBackup(schedule.spec?.backupTemplate),
+        listDisabledFeatures(options.features),
+      );
+      if (disabled !== undefined) {
         await publish(
           reconciler,
           schedule,
-          deriveBackupsDisabledStatus(schedule, clock.now()),
+          deriveBackupsDisabledStatus(schedule, disabled, clock.now()),
           signal,
         );
         return { requeueAfterMs: MAX_REQUEUE_DELAY_MS };

@@ -1,7 +1,7 @@
-// The status of a BackupSchedule while the Backup kind is not installed. Pure.
+// The status of a BackupSchedule while the Backup kind is not installed, or its backups need a
+// feature that is off. Pure.
 
 import type { BackupSchedule, ScheduleStatus } from "../../api/backup/backup-schedule.ts";
-import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import {
   type NewCondition,
   type ScheduleConditionReason,
@@ -12,13 +12,14 @@ import {
 /** Sets Healthy=False and Stalled=True. The status fields about earlier backups are kept. */
 export function deriveBackupsDisabledStatus(
   { metadata: { generation }, status }: BackupSchedule,
+  message: string,
   now: number,
 ): ScheduleStatus {
   const { conditions = [], nextBackup: _never, ...kept } = status ?? {};
   const observed = generation === undefined ? {} : { observedGeneration: generation };
   const why = {
     reason: "BackupsDisabled",
-    message: BACKUPS_DISABLED_MESSAGE,
+    message,
     ...observed,
   } as const;
   const next: NewCondition<ScheduleConditionType, ScheduleConditionReason>[] = [

@@ -2,6 +2,7 @@
 
 import { recoveryTargetSchema } from "../../api/backup/recovery-target.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { describeDisabledFeature } from "../../api/disabled-features.ts";
 import { canonicalVariableName } from "../../mysql/config/enforced-settings.ts";
 import { KubectlError } from "../kubectl.ts";
 
@@ -43,6 +44,8 @@ export function planUndo(
   if (spec?.archive === undefined) {
     throw new KubectlError(`Cluster ${name} has no spec.archive; restore a Backup instead`);
   }
+  const disabled = describeDisabledFeature("archive", cluster.status?.disabledFeatures);
+  if (disabled !== undefined) throw new KubectlError(disabled);
   if (flags["in-place"] && flags.into) throw new KubectlError("give either --into or --in-place");
   if (flags["in-place"]) {
     const metadata = { generateName: `${name}-undo-`, namespace };

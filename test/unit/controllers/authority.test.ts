@@ -24,6 +24,7 @@ const SECRETS = {
 };
 const MEMBER_LAGS = { members: new Map([["main-1", undefined]]) };
 const USER_LAGS = { users: new Map([["shop", "other"]]) };
+const USERS_UNMANAGED = { users: new Map(), whyUsersUnmanaged: "It is off" };
 
 type State = keyof typeof SECRETS;
 const ROWS: [State, string | undefined, Partial<ReplacementFacts>, State | RegExp][] = [
@@ -42,6 +43,10 @@ const ROWS: [State, string | undefined, Partial<ReplacementFacts>, State | RegEx
   ["switched", "prepare", MEMBER_LAGS, "prepared"],
   ["switched", undefined, MEMBER_LAGS, /^Waiting.*: main-1/],
   ["switched", undefined, {}, "new"],
+  ["old", "prepare", USERS_UNMANAGED, /^Waiting.*It is off/],
+  ["prepared", "switch", USERS_UNMANAGED, /^Waiting.*It is off/],
+  ["prepared", undefined, USERS_UNMANAGED, "old"],
+  ["switched", undefined, USERS_UNMANAGED, "new"],
   ["new", undefined, USER_LAGS, /^Waiting/],
   ["new", undefined, {}, /^$/],
 ];

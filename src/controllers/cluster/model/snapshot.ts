@@ -67,6 +67,8 @@ export type PendingOperation = { readonly reason: ConditionReason; readonly mess
 export type ClusterSnapshot = FeatureFacts & {
   /** The `renderInputs` of the previous plan, if that plan had no writes. */
   readonly settledInputs?: string | undefined;
+  /** True if the agents have Databases or Users. Read only while that feature is off. */
+  readonly hasApplications?: boolean | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;
   /** The selected features. No rendered object may depend on them. */

@@ -51,6 +51,7 @@ import {
   type ObjectIdentity,
   requiredOwnedObjects,
 } from "../model/owned-objects.ts";
+import { hasPublished } from "../../published.ts";
 import { describePodProblem } from "../../pod-problem.ts";
 import { type ClusterSnapshot, type ConfigMapTimestamps, parseSpecOf } from "../model/snapshot.ts";
 import {
@@ -108,6 +109,8 @@ export async function readClusterSnapshot(
   const seen = {
     now: observer.clock.now(),
     features: observer.features,
+    hasApplications: !observer.features.has("applications") &&
+      hasPublished(["databases", "users"], cluster, observer.stores.of(configMaps)),
     cluster,
     parsed,
     specIssues,

@@ -7,6 +7,7 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
+import type { Feature } from "../../../api/features.ts";
 import { podName } from "../../../api/names.ts";
 import { activeRestoreName } from "./restore-hold.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -25,14 +26,18 @@ export type ShutdownPlan = { readonly refusal: string } | ShutdownStep;
 
 /** Plans the next step of stopping; undefined if the Cluster should be running. */
 export function planShutdown(
-  snapshot: Pick<ClusterSnapshot, "cluster" | "pods" | "reports" | "hasRestoreEnded">,
+  snapshot: Pick<ClusterSnapshot, "cluster" | "features" | "pods" | "reports" | "hasRestoreEnded">,
   spec: ClusterSpec,
   running: number,
 ): ShutdownPlan | undefined {
-  const { cluster: { metadata, status }, pods, reports } = snapshot;
-  const restoreName = activeRestoreName(snapshot);
+  const { cluster: { metadata, status }, features, pods, reports } = snapshot;
+  // Without its feature, a Restore or reclone cannot proceed, so no member is stopped for it. Its Job
+  // starts only at zero replicas, and from then on the members must stay stopped.
+  const holds = (feature: Feature): boolean => running === 0 || features.has(feature);
+  const restoreName = holds("backups") ? activeRestoreName(snapshot) : undefined;
+  const reclone = holds("standby") ? runningRecloneOf(status) : undefined;
   const restore = restoreName === undefined
-    ? runningRecloneOf(status) && "the standby's reclone"
+    ? reclone && "the standby's reclone"
     : `Restore ${restoreName}. See its status for progress`;
   if (!spec.stopped && restore === undefined) return undefined;
   if (spec.volumeClaimTemplate === undefined && status?.bootstrap !== undefined) {

@@ -120,7 +120,7 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
   const { effective, verdict } = plan;
   if (verdict.state !== "free" && verdict.state !== "paused") {
-    return no(verdict.reason, verdict.message);
+    return no(verdict.reason, [verdict.message, failure].filter(Boolean).join(". "));
   }
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];

@@ -198,6 +198,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "NoReport",
   "MembersNotSpread",
   "BackupsDisabled",
+  "FeatureDisabled",
   "ReclonePending",
   "VerificationUndecided",
   "ResizePending",

@@ -32,6 +32,8 @@ type ProblemInput = {
   readonly instances: readonly Instance[];
   readonly members: number;
   readonly revokedTokens: readonly string[];
+  /** What the Cluster asks of features that are off. */
+  readonly unservedRequests?: readonly string[];
   readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
@@ -51,7 +53,12 @@ const OOM_WARNING_DURATION_MS = 3_600_000;
 
 export function findClusterProblems(observed: ProblemInput): Problem[] {
   const { archiving, instances, now, plan } = observed;
-  if (plan.effective?.stopping !== undefined) return keepSchemaWarning(observed);
+  const unserved = (observed.unservedRequests ?? []).map((message): Problem => ({
+    reason: "FeatureDisabled",
+    message,
+    effect: "unapplied",
+  }));
+  if (plan.effective?.stopping !== undefined) return [...keepSchemaWarning(observed), ...unserved];
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
   const findings = findingsOf(instances);
   const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
@@ -73,6 +80,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
+    ...unserved,
     ...redundancyWarnings(observed),
     ...describeAgentVersions(observed).map((message) => warning("AgentVersionDiffers", message)),
     ...describeSharedFailureDomains(observed).map((message) =>

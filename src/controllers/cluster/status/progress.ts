@@ -29,6 +29,7 @@ const STALLED_REASONS: readonly ConditionReason[] = [
   "ResourceExists",
   "RestoreFailed",
   "BackupsDisabled",
+  "FeatureDisabled",
   "SplitBrain",
   "DataLost",
   "Diverged",

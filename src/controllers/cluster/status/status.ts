@@ -8,6 +8,7 @@ import { mergePlans } from "../../../api/agent/recovery-plan.ts";
 import { renderLastValidSpec } from "../../../api/cluster/last-valid-spec.ts";
 import type { Cluster, ClusterStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type NewCondition, setCondition } from "../../../api/conditions.ts";
+import { listDisabledFeatures } from "../../../api/disabled-features.ts";
 import { formatTime, parseTime } from "../../../base/clock.ts";
 import { sameJson } from "../../../base/json.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
@@ -16,6 +17,7 @@ import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
 import { deriveConditions } from "./conditions.ts";
 import { type ReconcileOutcome, shutdownInEffect } from "./member-health.ts";
 import { deriveMemberStateHistory } from "./history.ts";
+import { describeUnservedRequests } from "../model/disabled-features.ts";
 import { buildInstanceStatus, deriveInstances, type Instance } from "../model/instances.ts";
 import { countKnownMembers, ownedStatefulSet } from "../model/snapshot.ts";
 import { deriveReplicaSummary } from "./replica.ts";
@@ -88,11 +90,13 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     instances,
     members,
     revokedTokens: describeRevokedTokens(snapshot),
+    unservedRequests: describeUnservedRequests(snapshot),
     zones: snapshot.zones,
     archiving,
     replica: replica?.status,
     now,
   });
+  const disabledFeatures = listDisabledFeatures(snapshot.features);
   const warnings = problems.map(({ effect: _effect, ...warning }) => warning);
   const summary = { members, instances, online, primaries, archiving, replica, problems };
   const conditions = deriveConditions(outcome, summary);
@@ -108,6 +112,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(nativeForeignKeys !== undefined && { nativeForeignKeys }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(lastValidSpec !== undefined && { lastValidSpec }),
+    ...(disabledFeatures.length > 0 && { disabledFeatures }),
     labelSelector: formatSelector(selectorLabels(name)),
     instances: instanceStatuses,
     ...(history.length > 0 && { history }),

@@ -1,0 +1,113 @@
+// What a Cluster asks of the features that are off. Pure.
+//
+// The Pods and their agents are the same with every selection of features, so running members are
+// never affected. The only effect besides a warning is that members do not start on data which a
+// feature has yet to prepare.
+
+import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
+import { verificationOf } from "../../../api/cluster/verification.ts";
+import {
+  describeDisabledFeature,
+  featureOfInitFrom,
+  listDisabledFeatures,
+} from "../../../api/disabled-features.ts";
+import { type Feature, FEATURE_NAMES } from "../../../api/features.ts";
+import {
+  DIFFERING_ANNOTATION,
+  RESTORE_ANNOTATION,
+  TIE_ANNOTATION,
+  VERIFY_ANNOTATION,
+  VERIFY_KEEP_ANNOTATION,
+} from "../../../api/labels.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
+
+/** A feature, and the consequence of its absence. Falsy if the Cluster makes no such request. */
+type Request = readonly [feature: Feature, consequence: string] | false | undefined;
+
+/** Why no member may start. Empty if they may. */
+export function describeWaitsForFeatures(snapshot: ClusterSnapshot): string[] {
+  if (snapshot.features.size === FEATURE_NAMES.length) return [];
+  // A Job that replaces the data is created only while the StatefulSet has no replicas. Without
+  // its feature, the operator cannot tell whether that Job still writes to the first volume.
+  const replacements = ownedStatefulSet(snapshot)?.spec.replicas ? [] : listReplacements(snapshot);
+  return describe(snapshot, [...listInitialRequests(snapshot), ...replacements]);
+}
+
+/** One message for each request that is not served, including those that keep the members stopped. */
+export function describeUnservedRequests(snapshot: ClusterSnapshot): string[] {
+  if (snapshot.features.size === FEATURE_NAMES.length) return [];
+  return describe(snapshot, [
+    ...listInitialRequests(snapshot),
+    ...listReplacements(snapshot),
+    ...listContinuousRequests(snapshot),
+    ...listComparisons(snapshot),
+  ]);
+}
+
+function describe({ features }: ClusterSnapshot, requests: readonly Request[]): string[] {
+  return requests.filter((request) => !!request).flatMap(([feature, consequence]) => {
+    const cause = describeDisabledFeature(feature, listDisabledFeatures(features));
+    return cause === undefined ? [] : [`${consequence}. ${cause}`];
+  });
+}
+
+function isNew(snapshot: ClusterSnapshot): boolean {
+  return !ownedStatefulSet(snapshot) && snapshot.cluster.status?.bootstrap === undefined;
+}
+
+function listInitialRequests(snapshot: ClusterSnapshot): Request[] {
+  const { cluster, dataClaims = [], parsed } = snapshot;
+  if (!parsed.ok || !isNew(snapshot)) return [];
+  const { initFrom, replica } = parsed.spec;
+  // The agents distrust such a volume only once the feature has copied its record to the status.
+  const hasUnknownDifference = verificationOf(cluster.status) === undefined &&
+    dataClaims.some(({ metadata: { annotations = {} } }) =>
+      DIFFERING_ANNOTATION in annotations || TIE_ANNOTATION in annotations
+    );
+  return [
+    initFrom && [featureOfInitFrom(initFrom), "The data in spec.initFrom cannot be loaded"],
+    replica && !initFrom?.source && ["standby", "A Cluster with spec.replica cannot be created"],
+    hasUnknownDifference &&
+    ["verify", "The volumes of an earlier Cluster of this name hold data that is known to differ"],
+  ];
+}
+
+function listReplacements({ cluster: { metadata, status } }: ClusterSnapshot): Request[] {
+  const restore = metadata.annotations?.[RESTORE_ANNOTATION];
+  return [
+    restore !== undefined && ["backups", `Restore ${restore} cannot finish`],
+    runningRecloneOf(status) && ["standby", "The standby's reclone cannot finish"],
+  ];
+}
+
+function listContinuousRequests(snapshot: ClusterSnapshot): Request[] {
+  const { cluster: { status }, hasApplications, parsed } = snapshot;
+  const { archive, replica } = parsed.ok ? parsed.spec : {};
+  const pruning = snapshot.features.has("backups") ? "" : " or pruned";
+  return [
+    archive && [
+      "archive",
+      `The agents still follow spec.archive, but the archived logs cannot be restored${pruning}`,
+    ],
+    !isNew(snapshot) && (replica !== undefined || status?.replica?.role === "Standby") &&
+    ["standby", "The agents still follow spec.replica, but a damaged standby cannot be recloned"],
+    hasApplications && [
+      "applications",
+      "Changes to this Cluster's Databases and Users are ignored, and a deleted User keeps its " +
+      "login. Their status and connection Secrets are not updated",
+    ],
+  ];
+}
+
+function listComparisons({ cluster: { metadata, status }, parsed }: ClusterSnapshot): Request[] {
+  const { [VERIFY_ANNOTATION]: asked, [VERIFY_KEEP_ANNOTATION]: kept } = metadata.annotations ?? {};
+  const { differing = [], request, state, tie } = verificationOf(status) ?? {};
+  const consequences = [
+    parsed.ok && parsed.spec.verifySchedule && "spec.verifySchedule is ignored",
+    asked && asked !== request && `The annotation ${VERIFY_ANNOTATION} is ignored`,
+    kept !== undefined && `The annotation ${VERIFY_KEEP_ANNOTATION} is ignored`,
+    state === "Running" && "The last comparison gets no result",
+    (differing.length > 0 || tie) && "DataDiffers stays, even after a repair",
+  ].filter(Boolean);
+  return [consequences.length > 0 && ["verify", consequences.join(". ")]];
+}
