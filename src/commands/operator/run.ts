@@ -13,6 +13,7 @@ import { createAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { MetricRegistry } from "../../base/metrics.ts";
 import { createAuthorityController } from "../../controllers/authority/controller.ts";
+import { registerDataMetrics } from "../../controllers/cluster/data-metrics.ts";
 import { isMinimalImage, OPERATOR_VERSION, type OperatorConfig } from "../config.ts";
 import {
   ClusterCountMetrics,
@@ -101,6 +102,7 @@ export async function runOperator(
     // watch metrics, because dashboards filter on that label.
     const stores = new Stores({ name: "cluster", client, watched, clock, log, metrics });
     registerConditionMetrics(metrics, stores);
+    registerDataMetrics(metrics, stores);
     const leading = Promise.withResolvers<void>();
     const settings = renderSettings(config);
     const { ownPod, mysqlAgentImage } = config;

@@ -1,14 +1,8 @@
 // Wires up the comparison of the members' data.
 
 import { createVerificationController } from "../../controllers/verify/controller.ts";
-import { registerVerificationMetrics } from "../../controllers/verify/metrics.ts";
 import type { FeatureWiring } from "./feature-wiring.ts";
 
 export function wire(): FeatureWiring {
-  return {
-    createTasks(options) {
-      registerVerificationMetrics(options.metrics, options.stores);
-      return [createVerificationController(options)];
-    },
-  };
+  return { createTasks: (options) => [createVerificationController(options)] };
 }

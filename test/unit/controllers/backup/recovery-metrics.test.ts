@@ -3,6 +3,7 @@
 import t from "tap";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { registerPointInTimeRecoveryMetrics } from "../../../../src/controllers/backup/recovery-metrics.ts";
+import { registerDataMetrics } from "../../../../src/controllers/cluster/data-metrics.ts";
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 const metadata = { namespace: "db", name: "main" };
@@ -19,6 +20,7 @@ function samples(spec: object, status: object, others: Record<string, object[]> 
   const stores = { of: ({ kind }: { kind: string }) => ({ list: () => objects[kind] ?? [] }) };
   const metrics = new MetricRegistry();
   registerPointInTimeRecoveryMetrics(metrics, stores as never);
+  registerDataMetrics(metrics, stores as never);
   return [
     ...metrics.render().matchAll(
       /^mysql_operator_(\w+?)(?:_seconds)?\{namespace="db",cluster="main"\} (\d+)$/gm,
