@@ -5,7 +5,7 @@ import t from "tap";
 import { parse } from "yaml";
 import { extractClusterFacts } from "../../src/agent/observe/cluster.ts";
 import { clusters } from "../../src/api/group.ts";
-import { services, statefulSets } from "../../src/api/kinds.ts";
+import { events, services, statefulSets } from "../../src/api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
 import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -113,4 +113,31 @@ t.test("deleted objects return although Kubernetes refuses those of the new spec
   }]);
   const ready = await world.untilCondition(namespace, "Ready", "False ReconcileFailed");
   t.match(ready.message, /bad key/);
+  const untilEvent = (reason: string, text: RegExp) =>
+    waitFor(`the Event ${reason}`, WAIT_MS, async () => {
+      const found = (await world.list(events, namespace)).filter((one) => one.reason === reason);
+      return found.some(({ message = "" }) => text.test(message)) || JSON.stringify(found);
+    });
+  await untilEvent("Recreated", /^Recreated Service main-primary from the last valid spec/);
+  await untilEvent("Recreated", /^Recreated StatefulSet main from the last valid spec/);
+
+  const quotas = world.client.of({
+    group: "",
+    version: "v1",
+    kind: "ResourceQuota",
+    plural: "resourcequotas",
+    namespaced: true,
+  });
+  const hard = { "count/statefulsets.apps": "0" };
+  const quota = { apiVersion: "v1", kind: "ResourceQuota", metadata: ref, spec: { hard } };
+  await quotas.create(quota, LIMIT);
+  await quotas.patch(ref, { body: { status: { hard, used: hard } }, subresource: "status" }, LIMIT);
+  await waitFor("the quota refuses the StatefulSet", WAIT_MS, async () => {
+    // Admission control learns of the quota through a watch, so a recreation may still succeed.
+    const [, statefulSet] = await readObjects();
+    if (statefulSet) await world.client.of(statefulSets).delete(ref, {}, LIMIT);
+    const { message } = await world.untilCondition(namespace, "Ready", "False ReconcileFailed");
+    return /cannot be recreated.*StatefulSet.*quota.*bad key/.test(message) || message;
+  });
+  await untilEvent("ReconcileFailed", /cannot be recreated.*StatefulSet.*quota/);
 });

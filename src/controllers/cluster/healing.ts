@@ -72,7 +72,13 @@ export function planRecreation(
   if (!spec) return [];
   const earlier: ClusterSnapshot = { ...snapshot, parsed: { ok: true, spec } };
   return planHealing(earlier, computeEffectiveSpec(earlier, spec, settings), passwords).actions
-    .filter((action) => isCreation(action) && missing.has(kindAndNameOf(action.object)));
+    .filter((action) => isCreation(action) && missing.has(kindAndNameOf(action.object)))
+    .map((action) => ({
+      ...action,
+      event: "Recreated",
+      reason: `Recreated ${kindAndNameOf(action.object)} from the last valid spec, because ` +
+        "Kubernetes refuses the current one. See the condition Ready",
+    }));
 }
 
 function planRepairs(

@@ -90,13 +90,11 @@ export async function reconcileCluster(
     ? await observeAndPlan(false)
     : first;
   const performed = await performWrites(plan.actions, { ...reconciler, log }, signal);
-  const failure = describeFailure(performed);
   const isRefused = isSpecRefused(performed);
-  if (isRefused) {
-    const failed = plan.actions.filter((action) => !performed.done.includes(action));
-    const writes = planRecreation(snapshot, failed, { ...options, passwords });
-    await performWrites(writes, { ...reconciler, log }, signal);
-  }
+  const failed = isRefused ? plan.actions.filter((action) => !performed.done.includes(action)) : [];
+  const recreation = planRecreation(snapshot, failed, { ...options, passwords });
+  const recreated = await performWrites(recreation, { ...reconciler, log }, signal);
+  const failure = describeFailures(performed, recreated);
   const status = deriveClusterStatus({
     snapshot,
     plan,
@@ -114,7 +112,7 @@ export async function reconcileCluster(
     before: cluster.status,
     after: status,
     verdict: plan.verdict,
-    performed,
+    performed: { ...performed, done: [...performed.done, ...recreated.done] },
     pending: findPendingChanges(snapshot),
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
@@ -125,6 +123,17 @@ export async function reconcileCluster(
     throw performed.failure.error;
   }
   return plan.recheckAfterMs === undefined ? {} : { requeueAfterMs: plan.recheckAfterMs };
+}
+
+/** A missing object comes first, because an Event shows only the start of a long message. */
+function describeFailures(
+  performed: KubeWriteResults,
+  recreated: KubeWriteResults,
+): string | undefined {
+  const [refusal, missing] = [performed, recreated].map(describeFailure);
+  if (missing === undefined || missing === refusal) return refusal;
+  return `A missing object cannot be recreated from the last valid spec: ${missing}. ` +
+    `The current spec is refused: ${refusal}`;
 }
 
 /**

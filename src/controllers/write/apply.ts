@@ -31,6 +31,7 @@ export type KubeWrite = {
   readonly reason: string;
   /** If the write succeeds, a Kubernetes Event with this `reason` is emitted. */
   readonly event?:
+    | "Recreated"
     | "PodReplaced"
     | "MemberRestarted"
     | "AgentReplaced"

@@ -36,6 +36,11 @@ export const CLUSTER_EVENT_DEFINITIONS = {
     when:
       "a change to a running Cluster or the choice of a member to keep is refused, or a preflight check fails",
   },
+  Recreated: {
+    type: "Normal",
+    when:
+      "a missing object is created from the last valid spec, because Kubernetes refuses the current one",
+  },
   PodReplaced: {
     type: "Normal",
     when: "a Pod that never started is recreated, because its template or configuration changed",
