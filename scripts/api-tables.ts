@@ -27,6 +27,7 @@ import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
 import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
 import { whySettingIsForbidden } from "../src/mysql/config/my-cnf.ts";
 import { auditRows } from "./audit-table.ts";
+import { AUDIT_GUIDE, exemptionRows, featureRows } from "./feature-table.ts";
 import { PERMISSIONS } from "./permissions.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
@@ -78,6 +79,13 @@ export function renderTables(): Map<string, Tables> {
     ["deploy/docs/reference/status.md", statusTables()],
     ["deploy/docs/security.md", { permissions: permissionTable() }],
     ["src/agent/AUDIT.md", auditTables()],
+    [AUDIT_GUIDE, {
+      features: table(
+        ["part", "lines", "paths", "imports", "permissions", "packages"],
+        featureRows(),
+      ),
+      boundary: table(["file", "may import", "why"], exemptionRows()),
+    }],
   ]);
 }
 

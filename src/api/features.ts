@@ -6,8 +6,9 @@ export type Feature = "backups" | "archive" | "applications" | "standby" | "veri
 export type OptionalCode = {
   readonly description: string;
   /**
-   * The code is in the folders with these names, in any layer. `NAME.ts` counts as a folder with
-   * one file. Where such folders are nested, the innermost one decides.
+   * The code is in the folders with these names, in any layer. Where they are nested, the
+   * innermost one decides. Outside them, `NAME.ts` counts as a folder with one file. The API
+   * schemas are all in the core.
    */
   readonly folders: readonly string[];
 };
@@ -31,7 +32,7 @@ export const FEATURES: Readonly<Record<Feature, FeatureDefinition>> = {
   },
   applications: {
     description: "Databases and Users",
-    folders: ["application", "applications"],
+    folders: ["applications"],
     requires: [],
   },
   standby: {

@@ -20,7 +20,10 @@ t.test("the full image", async (t) => {
     globSync(`${root}/var/cache/node/*/*`).map((file) => readFileSync(file)),
   );
   for (const file of globSync("src/{main,commands/{config,verify,*/*}}.ts")) {
-    const [firstLine = ""] = readFileSync(file, "utf8").split("\n");
+    const text = readFileSync(file, "utf8");
+    const hasOnlyTypes = !/^(import|export) (?!type|interface)/m.test(text);
+    if (hasOnlyTypes) continue;
+    const [firstLine = ""] = text.split("\n");
     t.ok(cache.includes(firstLine), `no start has to strip the types from ${file}`);
   }
 

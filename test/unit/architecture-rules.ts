@@ -64,6 +64,11 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
     files: /^src\/(kube\/(transport|dispatcher)|objectstore\/s3(-exchange|-keys)?)\.ts$/,
   },
   { name: "require(), which hides an import", what: /\bcreateRequire\b/, files: /^$/ },
+  {
+    name: "a computed path, which hides an import",
+    what: /\bimport\((?!\s*"[^"]+"\s*[,)])/,
+    files: /^$/,
+  },
   { name: "mysql2", what: /from "mysql2/, files: /^src\/mysql\/session\.ts$/ },
   {
     name: "child_process",
@@ -111,15 +116,15 @@ const NOT_ERASABLE =
 export type Source = { path: string; text: string };
 
 /** The targets of static and dynamic imports. */
-function imports(source: Source): string[] {
+export function imports(source: Source): string[] {
   const pattern =
-    /^\s*(?:import|export)\b[^;]*?from "([^"]+)"|^import "([^"]+)"|\bimport\("([^"]+)"\)/gms;
+    /^\s*(?:import|export)\b[^;]*?from "([^"]+)"|^import "([^"]+)"|\bimport\(\s*"([^"]+)"/gms;
   return [...code(source).matchAll(pattern)].map((match) => match[1] ?? match[2] ?? match[3] ?? "");
 }
 
 /** The source without its comments. */
 function code(source: Source): string {
-  return source.text.replace(/\/\*[\s\S]*?\*\//g, "").replace(/(^|\s)\/\/.*$/gm, "$1");
+  return source.text.replace(/(^|\s)(?:\/\*[\s\S]*?\*\/|\/\/.*$)/gm, "$1");
 }
 
 function mustBePure({ path, text }: Source): boolean {
@@ -221,12 +226,17 @@ function importViolations(source: Source, target: string): string[] {
   return [];
 }
 
-/** One message for each file in an import cycle. Type imports count too. */
-export function importCycles(sources: readonly Source[]): string[] {
-  const targets = new Map(sources.map((source) => [
+/** The project's files that each source imports. */
+export function importGraph(sources: readonly Source[]): Map<string, string[]> {
+  return new Map(sources.map((source) => [
     source.path,
     imports(source).filter((to) => to.startsWith(".")).map((to) => join(dirname(source.path), to)),
   ]));
+}
+
+/** One message for each file in an import cycle. Type imports count too. */
+export function importCycles(sources: readonly Source[]): string[] {
+  const targets = importGraph(sources);
   const reaches = (from: string, to: string): boolean => {
     const seen = new Set<string>();
     const open = [...targets.get(from) ?? []];

@@ -6,7 +6,20 @@ import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
-import { fileViolations, importCycles, type Source, violations } from "./architecture-rules.ts";
+import {
+  boundaryViolations,
+  classifySource,
+  CORE_BOUNDARY,
+  type CoreBoundary,
+  unusedFeatureFolders,
+} from "./architecture-features.ts";
+import {
+  fileViolations,
+  importCycles,
+  importGraph,
+  type Source,
+  violations,
+} from "./architecture-rules.ts";
 
 const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 
@@ -70,6 +83,7 @@ t.test("each rule catches a source that breaks it", async (t) => {
       path: "src/kube/x.ts",
       text: 'import { Agent } from "undici";\n',
     }, /undici/],
+    ["a computed import", { path: "src/x.ts", text: 'import("./" + a);\n' }, /hides an import/],
     ["a hidden import", { path: "src/x.ts", text: "createRequire();\n" }, /hides an import/],
     [
       "a clock outside base",
@@ -138,6 +152,69 @@ t.test("src follows the rules", async (t) => {
   t.strictSame(importCycles(sources), []);
   t.ok(sources.length > 30, `${sources.length} sources`);
   t.strictSame(sources.flatMap(violations), []);
+});
+
+t.test("a file belongs to the innermost folder that is named after a feature", async (t) => {
+  const rows = {
+    "src/backup/create/clone.ts": { part: "backups", root: "backup" },
+    "src/backup/archive/replay.ts": { part: "archive", root: "backup/archive" },
+    "src/plugin/verify.ts": { part: "verify", root: "plugin/verify.ts" },
+    "src/controllers/verify/schedule.ts": { part: "verify", root: "controllers/verify" },
+    "src/objectstore/s3.ts": { part: "shared", root: "objectstore" },
+    "src/agent/tasks/scheduled-events.ts": { part: "core" },
+    "src/api/backup/restore.ts": { part: "core" },
+  };
+  for (const [path, expected] of Object.entries(rows)) {
+    t.strictSame(classifySource(path), expected, path);
+  }
+});
+
+t.test("the core's boundary catches each way to reach a feature", async (t) => {
+  const crossing = 'import { a } from "./standby/a.ts";\n';
+  const check = (text: string, lists: Partial<CoreBoundary> = {}, path = "src/agent/x.ts") =>
+    boundaryViolations(
+      [{ path, text }, { path: "src/agent/list.ts", text: crossing }],
+      { wiring: ["agent/list.ts"], exceptions: [], ...lists },
+    ).join("\n");
+  const refused = [
+    crossing,
+    'import type {\n  A,\n} from "./standby/a.ts";\n',
+    'export * from "./standby/a.ts";\n',
+    'import "../objectstore/a.ts";\n',
+    'await import(\n  "./standby/a.ts"\n);\n',
+    'import { a } from "./list.ts";\n',
+    `// Reads logs/*.\n${crossing}/** A comment. */\n`,
+  ];
+  for (const text of refused) t.match(check(text), /^src\/agent\/x.ts imports .*: the core may/);
+  t.match(check('import "../../mysql/dump/a.ts";\n', {}, "src/api/backup/x.ts"), /the core may/);
+  t.equal(check('import { a } from "../api/backup/backup.ts";\n'), "", "a schema");
+  t.equal(check(crossing, {}, "src/backup/x.ts"), "", "an import between features");
+
+  const exception = { from: "agent/x.ts", to: "agent/standby/a.ts", reason: "Fencing needs it." };
+  const exceptions = [exception];
+  t.equal(check(crossing, { exceptions }), "", "a listed exception");
+  t.match(check(`${crossing}import "./standby/b.ts";\n`, { exceptions }), /b.ts: the core may/);
+  t.match(check("", { exceptions }), /^stale exception/);
+  t.match(check(crossing, { exceptions: [{ ...exception, reason: " " }] }), /has no reason/);
+  t.match(check(crossing, { exceptions: Array(6).fill(exception) }), /more than 5/);
+  for (const path of ["agent/x.ts", "gone.ts"]) {
+    t.equal(check("", { wiring: ["agent/list.ts", path] }), `stale wiring file: src/${path}`);
+  }
+});
+
+t.test("the core imports no feature", async (t) => {
+  const sources = sourcesUnder("src");
+  t.strictSame(boundaryViolations(sources, CORE_BOUNDARY), []);
+  t.strictSame(unusedFeatureFolders(sources), []);
+  const withoutVerify = sources.filter(({ path }) => !path.includes("/verify"));
+  t.strictSame(unusedFeatureFolders(withoutVerify), ["verify"]);
+
+  const actors = sources.filter(({ path }) => /^src\/agent\/(act|tasks)\//.test(path));
+  t.strictSame(
+    [...importGraph(actors).values()].flat().filter((to) => to.startsWith("src/agent/standby/")),
+    [],
+    "no exception lets an action or a task import agent/standby",
+  );
 });
 
 t.test("fixtures, scripts and tests follow the rules for names and sizes", async (t) => {

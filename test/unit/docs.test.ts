@@ -56,8 +56,8 @@ t.test("every relative link leads to an existing file and heading", async (t) =>
   }
 });
 
-t.test("every source file and folder that a page under src names exists", async (t) => {
-  for (const page of PAGES.filter((path) => path.startsWith("src/"))) {
+t.test("every path that a page under src or the audit guide names exists", async (t) => {
+  for (const page of [...PAGES.filter((path) => path.startsWith("src/")), "deploy/docs/audit.md"]) {
     const paths = captures(read(page), /`([\w./-]+(?:\.ts|\/))`/g);
     const exists = (path: string): boolean =>
       [dirname(page), "src", "."].some((base) => existsSync(join(ROOT, base, path)));
