@@ -1,0 +1,77 @@
+// Pure: times as people type them on a command line. It refuses whatever has two readings.
+
+import { parseTime } from "./clock.ts";
+
+/** `at` is in milliseconds since 1970. `problem` quotes the text and gives the remedy. */
+export type TypedTime = { readonly at: number } | { readonly problem: string };
+
+const UNITS: readonly (readonly [RegExp, number])[] = [
+  [/^(s|secs?|seconds?)$/i, 1_000],
+  // A capital M could mean months.
+  [/^m$/, 60_000],
+  [/^(mins?|minutes?)$/i, 60_000],
+  [/^(h|hrs?|hours?)$/i, 3_600_000],
+  [/^(d|days?)$/i, 86_400_000],
+  [/^(w|weeks?)$/i, 604_800_000],
+];
+const AGE_PART = /(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?/giy;
+const DATE = /^(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[T ]|(?=Z?$))/i;
+const TIME_OF_DAY = /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap])m)? ?/i;
+/** Go's programs print the zone's name after its offset. */
+const ZONE = /^(?:Z|UTC|GMT|(?:UTC|GMT)?([+-])(\d\d?)(?::?(\d\d))?(?: [a-z]{3,5})?)$/i;
+
+/**
+ * Accepts "now", an age, and a date with a time and a zone. A date alone is accepted only as a
+ * bound of a search, for which `dateAlone` selects the start or end of that day, by default in UTC.
+ */
+export function parseTypedTime(typed: string, now: number, dateAlone?: "start" | "end"): TypedTime {
+  const text = typed.trim().replace(/\s+/g, " ");
+  const age = parseAge(text);
+  const at = age === undefined ? parseTime(text) : Math.max(0, now - age);
+  if (at !== undefined) return { at };
+  const parsed = parseDateAndTime(text, now, dateAlone);
+  return typeof parsed === "number" ? { at: parsed } : { problem: `"${text}" ${parsed}` };
+}
+
+function parseAge(text: string): number | undefined {
+  if (/^now$/i.test(text)) return 0;
+  let ms = 0;
+  const parts = text.replace(/^-| ago$/i, "");
+  const rest = parts.replace(AGE_PART, (_, count: string, unit: string) => {
+    ms += Number(count) * (UNITS.find(([names]) => names.test(unit))?.[1] ?? NaN);
+    return "";
+  });
+  return parts === "" || rest !== "" || Number.isNaN(ms) ? undefined : Math.round(ms);
+}
+
+const pad = (digits: string | number = 0): string => String(digits).padStart(2, "0");
+
+/** Returns the time, or what is wrong with the text. */
+function parseDateAndTime(text: string, now: number, dateAlone?: "start" | "end"): number | string {
+  const [date = "", year, month, day] = DATE.exec(text) ?? [];
+  const [time = "", hour, minute, second, fraction = "0", half] =
+    TIME_OF_DAY.exec(text.slice(date.length)) ?? [];
+  const zone = text.slice(date.length + time.length);
+  if (!date) {
+    return time
+      ? `has no date: write it like "${new Date(now).toISOString().slice(0, 10)} ${text}${
+        zone ? "" : " UTC"
+      }"`
+      : 'is not a time such as "2026-01-02 03:04:05 UTC" or an age such as 1h30m';
+  }
+  const isoDate = `${year}-${pad(month)}-${pad(day)}`;
+  if (!time && !dateAlone) return `has no time of day: write it like "${isoDate} 14:30 UTC"`;
+  const [known, sign = "+", zoneHours, zoneMinutes] = ZONE.exec(time ? zone : zone || "Z") ?? [];
+  if (!known) {
+    const local = `${date}${time}`.trim();
+    return `has ${
+      zone ? "an unknown or ambiguous" : "no"
+    } time zone: write "${local} UTC", or give your offset, as in "${local} +01:00"`;
+  }
+  const hours = half ? Number(hour) % 12 + (/p/i.test(half) ? 12 : 0) : hour;
+  const isoTime = !time && dateAlone === "end"
+    ? "23:59:59.999"
+    : `${pad(hours)}:${pad(minute)}:${pad(second)}.${fraction}`;
+  const at = parseTime(`${isoDate}T${isoTime}${sign}${pad(zoneHours)}:${pad(zoneMinutes)}`);
+  return at === undefined || half && Number(hour) > 12 ? "is not a valid date and time" : at;
+}

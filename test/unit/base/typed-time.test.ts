@@ -1,0 +1,57 @@
+// Times as people type them.
+
+import t from "tap";
+import { formatExactTime } from "../../../src/base/clock.ts";
+import { parseTypedTime } from "../../../src/base/typed-time.ts";
+
+const NOW = Date.parse("2027-01-09T12:00:00Z");
+
+function read(text: string, dateAlone?: "start" | "end"): string {
+  const time = parseTypedTime(text, NOW, dateAlone);
+  return "at" in time ? formatExactTime(time.at) : time.problem;
+}
+
+const ACCEPTED: Record<string, string> = {
+  "2027-01-02T00:41:30.412Z": "2027-01-02T00:41:30.412Z",
+  "2027-01-02 00:41:30 UTC": "2027-01-02T00:41:30Z",
+  "2027-01-02 00:41:30 +01:00": "2027-01-01T23:41:30Z",
+  "2027-01-02 00:41:30.123456+01": "2027-01-01T23:41:30.123Z",
+  "2027-01-02 00:41:30 +0100 CET": "2027-01-01T23:41:30Z",
+  "2027-01-02T00:41Z": "2027-01-02T00:41:00Z",
+  " 2027/1/2  2:41 pm utc-5:30 ": "2027-01-02T20:11:00Z",
+  "2027-01-02 12:05am GMT": "2027-01-02T00:05:00Z",
+  "Sat, 02 Jan 2027 00:41:30 GMT": "2027-01-02T00:41:30Z",
+  "now": "2027-01-09T12:00:00Z",
+  "10m": "2027-01-09T11:50:00Z",
+  "1h30m": "2027-01-09T10:30:00Z",
+  "1.5h": "2027-01-09T10:30:00Z",
+  "1w": "2027-01-02T12:00:00Z",
+  "2 hours": "2027-01-09T10:00:00Z",
+  "1 day and 5 minutes ago": "2027-01-08T11:55:00Z",
+  "99999999999w": "1970-01-01T00:00:00Z",
+};
+
+const REFUSED: Record<string, RegExp> = {
+  "2027-01-02 00:41:30": /has no time zone: write "2027-01-02 00:41:30 UTC"/,
+  "2027-01-02 00:41 CST": /ambiguous time zone/,
+  "2027-01-02": /has no time of day/,
+  "14:30": /has no date: write it like "2027-01-09 14:30 UTC"/,
+  "2027-02-30 00:00 UTC": /not a valid date/,
+  "2027-01-02 13:00 am UTC": /not a valid date/,
+  "01/02/2027": /is not a time/,
+  "1M": /is not a time/,
+  "1h30": /is not a time/,
+  "10": /is not a time/,
+  "": /is not a time/,
+};
+
+t.test("unambiguous times are accepted, and the others get a remedy", async (t) => {
+  for (const [text, time] of Object.entries(ACCEPTED)) t.equal(read(text), time, text);
+  for (const [text, problem] of Object.entries(REFUSED)) t.match(read(text), problem, text);
+});
+
+t.test("a date alone bounds a search", async (t) => {
+  t.equal(read("2027-01-02", "start"), "2027-01-02T00:00:00Z");
+  t.equal(read("2027-01-02", "end"), "2027-01-02T23:59:59.999Z");
+  t.equal(read("2027-01-02 +01:00", "start"), "2027-01-01T23:00:00Z");
+});
