@@ -61,6 +61,14 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: "The last backup of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is {{ $value | humanizeDuration }} old."
+        - alert: MySQLBackupsTurnedOff
+          expr: >-
+            max by (namespace, cluster) (mysql_operator_cluster_feature_disabled{feature="backups"})
+            and on (namespace, cluster) last_over_time(mysql_operator_backup_complete_seconds[2d])
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} had backups, but the operator now runs without that feature."
         - alert: MySQLBackupNotVerified
           expr: time() - max by (namespace, cluster) (mysql_operator_backup_verified_seconds) > 15 * 86400
           for: 5m

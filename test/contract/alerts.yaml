@@ -155,3 +155,17 @@ tests:
       - eval_time: 20m
         alertname: MySQLClusterWarning
         exp_alerts: []
+  - name: backups are turned off
+    interval: 1m
+    input_series:
+      - { series: 'mysql_operator_backup_complete_seconds{namespace="db", cluster="had"}', values: "1x5 stale" }
+      - { series: 'mysql_operator_cluster_feature_disabled{namespace="db", cluster="had", feature="backups"}', values: "_x6 1x60" }
+      - { series: 'mysql_operator_cluster_feature_disabled{namespace="db", cluster="never", feature="backups"}', values: "1x60" }
+      - { series: 'mysql_operator_backup_complete_seconds{namespace="other", cluster="has"}', values: "1x60" }
+      - { series: 'mysql_operator_cluster_feature_disabled{namespace="other", cluster="has", feature="verify"}', values: "1x60" }
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: MySQLBackupsTurnedOff
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: db, cluster: had }
+            exp_annotations: { summary: "Cluster db/had had backups, but the operator now runs without that feature." }

@@ -1,4 +1,4 @@
-// Exports each Cluster's conditions and warnings as metrics, computed at scrape time.
+// Exports each Cluster's conditions, warnings and disabled features as metrics, computed at scrape time.
 
 import { clusters } from "../../api/group.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
@@ -34,4 +34,17 @@ export function registerConditionMetrics(
       }
     }
   }, warnings);
+  const disabled = metrics.gauge(
+    "mysql_operator_cluster_feature_disabled",
+    "1 for each feature in a Cluster's status.disabledFeatures.",
+    ["namespace", "cluster", "feature"],
+  );
+  metrics.beforeRender(() => {
+    for (const { metadata, status } of stores.of(clusters).list()) {
+      const { name: cluster, namespace = "" } = metadata;
+      for (const feature of status?.disabledFeatures ?? []) {
+        disabled.set({ namespace, cluster, feature }, 1);
+      }
+    }
+  }, disabled);
 }

@@ -38,5 +38,9 @@ t.test("condition and warning metrics show the state at the time of the scrape",
   t.strictSame(seen(), [
     'mysql_operator_cluster_warning{namespace="db",cluster="a",reason="OutOfMemory"} 1',
   ]);
+  stored = [{ metadata: { namespace: "db", name: "a" }, status: { disabledFeatures: ["dumps"] } }];
+  t.strictSame(seen(), [
+    'mysql_operator_cluster_feature_disabled{namespace="db",cluster="a",feature="dumps"} 1',
+  ]);
   t.end();
 });
