@@ -2,8 +2,10 @@
 
 import { withDistrustWarning } from "../../api/backup/distrust.ts";
 import { manifestObjectKey, storageRootOfBackup } from "../../api/backup/log-archive.ts";
+import { renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { describeChoice, readChoices } from "../../archive/choices.ts";
 import { admitBackup } from "../../archive/distrust.ts";
+import { formatExactTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import {
@@ -49,7 +51,10 @@ export async function checkRecoveryTarget(
   options: RecoveryTargetOptions,
   signal: AbortSignal,
 ): Promise<{ logBytes: number; batchBytes: number }> {
-  const { bytes, largestBytes } = await prepareRecovery(options, signal);
+  const { bytes, largestBytes, target, time, warning } = await prepareRecovery(options, signal);
+  // `kubectl mysql undo` shows this point before it asks.
+  const point = { time: formatExactTime(time), gtidExecuted: String(target), warning };
+  options.log.info("the recovery target can be reached", { point: renderRecoveryPoint(point) });
   return { logBytes: bytes, batchBytes: Math.min(bytes, MAX_BATCH_BYTES + largestBytes) };
 }
 

@@ -25,7 +25,7 @@ import {
   mysqldConfigInitContainer,
   mysqlImageScriptContainer,
 } from "../member-template.ts";
-import { temporaryServerContainer } from "./job-pod.ts";
+import { temporaryDataVolume, temporaryServerContainer } from "./job-pod.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
 import { renderRecoveryPointPatch } from "./restored-point.ts";
 import { containerWithBackupStorage, JOB_RESOURCES, renderJob } from "./storage-job.ts";
@@ -111,6 +111,28 @@ export function renderRestoreJob(
     ],
   });
   return withoutRetryOfPermanentFailure(job);
+}
+
+/** Renders a restore to a temporary volume, which is deleted with the Pod. */
+export function renderScratchRestoreJob(
+  metadata: ObjectMeta,
+  target: Omit<RestoreDestination, "claimName" | "inPlace" | "volume"> & {
+    readonly cluster: Cluster | undefined;
+  },
+  source: RestoreSource,
+): Job {
+  const { cluster, template } = target;
+  const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
+  const volume = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
+  const job = renderRestoreJob(metadata, { ...target, volume, claimName: "" }, source);
+  const [scratch = { name: volume, emptyDir: {} }] = cluster
+    ? temporaryDataVolume(template, cluster)
+    : [];
+  const pod = job.spec.template?.spec;
+  if (pod === undefined) throw new Error("the rendered restore Job has no Pod spec");
+  const volumes = (pod.volumes ?? []).map((one) => one.name === volume ? scratch : one);
+  const withScratch = { ...job.spec.template, spec: { ...pod, volumes } };
+  return { ...job, spec: { ...job.spec, template: withScratch } };
 }
 
 /**

@@ -77,11 +77,11 @@ export function planStartByTarget(snapshot: RestoreReconcileInput, spec: Restore
   return { ...step("Running", `The backup ${location} reaches the target`), location };
 }
 
-function renderChoiceJob(
+export function renderChoiceJob(
   metadata: Job["metadata"],
   { source, spec, statefulSet }: {
     readonly source: RestoreSource;
-    readonly spec: RestoreSpec;
+    readonly spec: Pick<RestoreSpec, "cluster" | "until">;
     readonly statefulSet: StatefulSet;
   },
 ): Job {

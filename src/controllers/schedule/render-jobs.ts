@@ -4,12 +4,11 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { restoreTestJobName } from "../../api/names.ts";
-import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
 import { SMALL_SERVER_RESOURCES, temporaryDataVolume } from "../jobs/job-pod.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
-import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
+import { renderScratchRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
 import {
   containerWithBackupStorage,
   JOB_RESOURCES,
@@ -75,22 +74,12 @@ function renderTestWithReplay(
   { cluster }: ScheduleReconcileInput,
   { backup, statefulSet: { spec: { template } } }: Subject,
 ): Job {
-  const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
-  const volume = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const until = { latest: true, encryptionKeySecret: cluster?.spec?.archive?.encryptionKeySecret };
-  const job = renderRestoreJob(
+  return renderScratchRestoreJob(
     metadata,
-    { clusterName: clusterOf(backup), template, volume, claimName: "", until },
+    { cluster, clusterName: clusterOf(backup), template, until },
     { ...storageOf(backup), path: backup.status?.outcome?.location ?? "" },
   );
-  const [scratch = { name: volume, emptyDir: {} }] = cluster
-    ? temporaryDataVolume(template, cluster)
-    : [];
-  const pod = job.spec.template?.spec;
-  if (pod === undefined) throw new Error("the rendered restore Job has no Pod spec");
-  const volumes = (pod.volumes ?? []).map((one) => one.name === volume ? scratch : one);
-  const withScratch = { ...job.spec.template, spec: { ...pod, volumes } };
-  return { ...job, spec: { ...job.spec, template: withScratch } };
 }
 
 function renderTestWithoutReplay(
