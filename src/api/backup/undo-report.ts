@@ -1,0 +1,46 @@
+// What `backup undo` tells the plugin. A report can quote primary keys, so it is written only to the
+// Pod's log. Its `message` quotes no row, and is also the termination message.
+
+import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
+
+const conflictSchema = z.object({
+  table: z.string(),
+  /** Such as `id = 7`. */
+  key: z.string(),
+  kind: z.enum(["RowChanged", "KeyReused", "ParentMissing", "LaterChild"]),
+  /** The unique index, the parent table or the child table. */
+  other: z.string().optional(),
+});
+
+const reportSchema = z.object({
+  /** Only Applied and Stopped follow a write. A run that has Stopped can be repeated. */
+  outcome: z.enum(["Planned", "Applied", "Conflicts", "Refused", "Stopped"]),
+  message: z.string(),
+  /** The rows to write. `done` counts those that are already as they were before the mistake. */
+  tables: z.array(z.object({
+    table: z.string(),
+    insert: z.number(),
+    update: z.number(),
+    delete: z.number(),
+    done: z.number(),
+    /** How many rows this run has committed. */
+    applied: z.number(),
+  })),
+  /** The objects to create and the counters to raise, such as "TRIGGER shop.order_new". */
+  objects: z.array(z.string()),
+  /** The first hundred of `conflictCount`. */
+  conflicts: z.array(conflictSchema),
+  conflictCount: z.number(),
+  warnings: z.array(z.string()),
+});
+
+export type UndoConflict = z.infer<typeof conflictSchema>;
+export type UndoReport = z.infer<typeof reportSchema>;
+
+export const renderUndoReport = (undo: UndoReport): string => `${JSON.stringify({ undo })}\n`;
+
+/** Returns undefined for any other line of the log. */
+export function parseUndoReport(line: string): UndoReport | undefined {
+  return z.object({ undo: reportSchema }).safeParse(parseJson(line)).data?.undo;
+}
