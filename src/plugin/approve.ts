@@ -1,10 +1,9 @@
 // `kubectl mysql plan approve`: shows what a recovery plan loses, and approves it.
 
-import process from "node:process";
-import { createInterface } from "node:readline";
 import { listUnprovenMembers, type RecoveryPlan } from "../api/agent/recovery-plan.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
+import { isYes } from "./cli/terminal.ts";
 import { describeRecoveryPlan, renderRecoveryPlan } from "./status-text.ts";
 
 export type ApprovalIo = {
@@ -34,7 +33,7 @@ export async function approvePlan(
   const summary = `Plan for ${cluster.metadata.namespace}/${name}: ${describeRecoveryPlan(plan)}`;
   if (ask !== undefined) {
     const lines = [summary, ...listCautions(plan, cluster), "Approve this plan? [y/N] "];
-    if (!/^y(es)?$/i.test((await ask(lines.join("\n"))).trim())) {
+    if (!isYes(await ask(lines.join("\n")))) {
       return { text: "not approved\n", code: 1 };
     }
     if (!read().status?.plans?.some((one) => one.hash === hash)) {
@@ -69,13 +68,4 @@ function listCautions({ action, members }: RecoveryPlan, { metadata, status }: C
     default:
       return [];
   }
-}
-
-/** Reads one line from the terminal. The end of the input counts as an empty answer. */
-export async function askInTerminal(question: string): Promise<string> {
-  process.stdout.write(question);
-  const lines = createInterface({ input: process.stdin });
-  const { value = "" } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  return value;
 }

@@ -4,7 +4,8 @@ import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import { describeDisabledFeature, featureOfBackup } from "../api/disabled-features.ts";
 import type { Feature } from "../api/features.ts";
-import { getCluster, type PluginCommandResult } from "./cluster-commands.ts";
+import type { PluginCommandResult } from "./cli/command.ts";
+import { getCluster } from "./cluster-commands.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 
 export function backUp(

@@ -7,18 +7,13 @@ import type { Event } from "../api/kinds.ts";
 import { CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
+import type { PluginCommandResult } from "./cli/command.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { type EventSummary, renderClusterStatus } from "./status-text.ts";
 import { renderTop, TOP_SQL } from "./top.ts";
 import { checkTrust } from "./trust.ts";
 
-export type PluginCommandResult = {
-  readonly text: string;
-  readonly code?: number;
-  /** Sends the text to the standard output, although the exit code is not 0. */
-  readonly isResult?: boolean;
-};
 type MemberFlags = { readonly member?: string | undefined; readonly replica?: boolean | undefined };
 
 export const getCluster = (kubectl: Kubectl, name: string): Cluster =>

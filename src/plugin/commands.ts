@@ -1,125 +1,52 @@
-// The list of the subcommands of `kubectl mysql`. Each runs with the user's own permissions.
+// The table of the subcommands of `kubectl mysql`. Each runs with the user's own permissions.
 
 import process from "node:process";
 import { systemClock } from "../base/clock.ts";
-import { approvePlan, askInTerminal } from "./approve.ts";
-import { listChanges, type SearchFlags } from "./archive/changes.ts";
+import { approvePlan } from "./approve.ts";
+import { CHANGES_COMMAND } from "./archive/changes-definition.ts";
+import { UNDO_COMMAND } from "./archive/undo-definition.ts";
 import { backUp } from "./backup.ts";
-import {
-  annotate,
-  connect,
-  getCluster,
-  type PluginCommandResult,
-  setPrimary,
-  status,
-  top,
-} from "./cluster-commands.ts";
-import type { Kubectl } from "./kubectl.ts";
-import type { TransferFlags } from "./dump/commands.ts";
-import { planUndo, type UndoFlags } from "./archive/undo.ts";
+import { type Commands, defineCommand, YES_FLAG } from "./cli/command.ts";
+import { askInTerminal, terminalConfirm } from "./cli/terminal.ts";
+import { annotate, connect, getCluster, setPrimary, status, top } from "./cluster-commands.ts";
+import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 
-export type PluginCommandOptions = TransferFlags & SearchFlags & UndoFlags & {
-  readonly replica?: boolean | undefined;
-  readonly yes?: boolean | undefined;
-  readonly follow?: boolean | undefined;
-  readonly schedule?: string | undefined;
-  readonly keep?: string | undefined;
-  readonly load?: string | undefined;
-};
-type Run = (
-  kubectl: Kubectl,
-  names: readonly string[],
-  options: PluginCommandOptions,
-) => PluginCommandResult | Promise<PluginCommandResult>;
-type Command = {
-  readonly names: string;
-  readonly summary: string;
-  readonly run: Run;
-  /** If given, the command refuses the plugin's other flags. */
-  readonly flags?: readonly string[];
-};
+const MEMBER_FLAGS = {
+  replica: { help: "Use a secondary instead of the primary" },
+  member: { value: "POD", help: "Use this member, even if it is outside the group" },
+} as const;
 
-/** The subcommands, keyed by their name on the command line. */
-export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
-  "status": {
-    names: "CLUSTER",
-    summary: "show each member's role and lag, the Cluster's problems and recent Events",
+export const PLUGIN_COMMANDS: Commands = {
+  "status": defineCommand({
+    args: ["CLUSTER"],
+    summary: "Show the members, problems and recent Events",
+    flags: {},
+    examples: { "Show the Cluster main in the namespace shop": "status main -n shop" },
     run: status,
-  },
-  "connect": {
-    names: "CLUSTER",
-    summary: "open a mysql prompt on the primary, a secondary (--replica) or --member POD",
+  }),
+  "connect": defineCommand({
+    args: ["CLUSTER"],
+    summary: "Run the mysql client as root",
+    flags: MEMBER_FLAGS,
+    examples: { "Open a prompt on the primary": "connect main" },
     run: connect,
-  },
-  "top": {
-    names: "CLUSTER",
-    summary: "show the costliest statements and the current lock waits",
+  }),
+  "top": defineCommand({
+    args: ["CLUSTER"],
+    summary: "Show the costliest statements and the lock waits",
+    flags: MEMBER_FLAGS,
+    examples: {
+      "Inspect the primary and any lagging members": "top main",
+      "Inspect one member": "top main --member main-2",
+    },
     run: top,
-  },
-  "import": {
-    names: "CLUSTER FILE",
-    summary: "load a dump into all members; FILE may be - for the standard input",
-    flags: ["database NAME", "rename OLD=NEW", "definer USER", "strict", "allow-incomplete"],
-    run: transfer("runImport"),
-  },
-  "export": {
-    names: "CLUSTER FILE",
-    summary: "dump databases to a new .sql, .gz or .zst file, or - for the standard output",
-    flags: ["database NAME", "member POD", "allow-inexact"],
-    run: transfer("runExport"),
-  },
-  "verify": {
-    names: "CLUSTER",
-    summary:
-      "compare the data of the members, and of a standby's source, or choose the data to keep",
-    flags: ["load PERCENT", "keep POD"],
-    run: (kubectl, [name = ""], { keep, load }) => {
-      const io: VerifyIo = {
-        read: () => getCluster(kubectl, name),
-        annotate: (...annotations) => annotate(kubectl, name, ...annotations),
-        progress: (line) => process.stderr.write(line),
-        clock: systemClock,
-      };
-      return keep === undefined ? verifyCluster(io, load) : keepMember(io, keep);
-    },
-  },
-  "primary": { names: "POD", summary: "make this Pod the primary (a switchover)", run: setPrimary },
-  "plan approve": {
-    names: "CLUSTER HASH",
-    summary: "approve a plan that the status command shows; --yes skips the question",
-    run: (kubectl, [name = "", hash = ""], { yes }) =>
-      approvePlan({
-        read: () => getCluster(kubectl, name),
-        annotate: (annotation) => annotate(kubectl, name, annotation),
-        ask: process.stdin.isTTY && process.stdout.isTTY && !yes ? askInTerminal : undefined,
-      }, hash),
-  },
-  "backup now": {
-    names: "CLUSTER",
-    summary: "create a Backup from a BackupSchedule; --schedule NAME selects the schedule",
-    run: backUp,
-  },
-  "changes": {
-    names: "CLUSTER",
-    summary: "list the archived statements that dropped, deleted or overwrote data",
-    flags: ["since TIME|AGE", "match TEXT"],
-    run: async (kubectl, [name = ""], flags) => ({
-      text: await listChanges(kubectl, getCluster(kubectl, name), flags),
-    }),
-  },
-  "undo": {
-    names: "CLUSTER GTID",
-    summary: "restore to just before that change, or to a time, into a new Cluster",
-    flags: ["into NAME", "in-place"],
-    run(kubectl, [name = "", target = ""], flags) {
-      const { object, steps } = planUndo(getCluster(kubectl, name), target, flags);
-      return { text: kubectl.run(["create", "--filename=-"], JSON.stringify(object)) + steps };
-    },
-  },
-  "logs": {
-    names: "POD",
-    summary: "print a member's server and agent logs; --follow streams them",
+  }),
+  "logs": defineCommand({
+    args: ["POD"],
+    summary: "Print the logs of mysqld and the agent",
+    flags: { follow: { short: "f", help: "Stream the logs" } },
+    examples: { "Stream a member's logs": "logs main-0 --follow" },
     run: (kubectl, [pod = ""], { follow = false }) => ({
       text: "",
       code: kubectl.runInteractive([
@@ -131,15 +58,59 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
         `--follow=${follow}`,
       ]),
     }),
-  },
+  }),
+  "primary": defineCommand({
+    args: ["POD"],
+    summary: "Make this Pod the primary (a switchover)",
+    flags: {},
+    examples: { "Request a switchover to main-1": "primary main-1" },
+    run: setPrimary,
+  }),
+  "plan approve": defineCommand({
+    args: ["CLUSTER", "HASH"],
+    summary: "Approve a recovery plan that status shows",
+    description: "In a terminal, the command shows what the plan loses, and asks first.",
+    flags: YES_FLAG,
+    examples: { "Approve the plan with this hash": "plan approve main 3f9a1c2b7d" },
+    run: (kubectl, [name = "", hash = ""], { yes }) =>
+      approvePlan({
+        read: () => getCluster(kubectl, name),
+        annotate: (annotation) => annotate(kubectl, name, annotation),
+        ask: terminalConfirm() && !yes ? askInTerminal : undefined,
+      }, hash),
+  }),
+  "verify": defineCommand({
+    args: ["CLUSTER"],
+    summary: "Compare the data of the members",
+    description: "A standby is also compared with its source. The exit code is 0 for Equal, " +
+      "1 for Different and 3 for Undecided.",
+    flags: {
+      load: { value: "PERCENT", help: "Limit the comparison's load, from 1 to 100" },
+      keep: { value: "POD", help: "After a difference, name the member whose data is right" },
+    },
+    examples: {
+      "Compare the members": "verify main",
+      "Get a plan that keeps the data of main-1": "verify main --keep main-1",
+    },
+    run: (kubectl, [name = ""], { keep, load }) => {
+      const io: VerifyIo = {
+        read: () => getCluster(kubectl, name),
+        annotate: (...annotations) => annotate(kubectl, name, ...annotations),
+        progress: (line) => process.stderr.write(line),
+        clock: systemClock,
+      };
+      return keep === undefined ? verifyCluster(io, load) : keepMember(io, keep);
+    },
+  }),
+  "backup now": defineCommand({
+    args: ["CLUSTER"],
+    summary: "Create a Backup",
+    flags: { schedule: { value: "NAME", help: "Use the template of this BackupSchedule" } },
+    examples: { "Back up now": "backup now main" },
+    run: backUp,
+  }),
+  "changes": CHANGES_COMMAND,
+  "undo": UNDO_COMMAND,
+  "import": IMPORT_COMMAND,
+  "export": EXPORT_COMMAND,
 };
-
-/** Only these commands load the MySQL driver. */
-function transfer(command: "runImport" | "runExport"): Run {
-  return async (kubectl, [name = "", file = ""], flags) => {
-    const run = (await import("./dump/commands.ts"))[command];
-    return {
-      text: await run(kubectl, { ...flags, file, getCluster: () => getCluster(kubectl, name) }),
-    };
-  };
-}

@@ -1,7 +1,7 @@
 // What `kubectl mysql` shows and refuses for a Cluster with spec.replica.
 
 import t from "tap";
-import { PLUGIN_COMMANDS, type PluginCommandOptions } from "../../../src/plugin/commands.ts";
+import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
 import type { Kubectl } from "../../../src/plugin/kubectl.ts";
 
 const replica = { role: "Standby", source: "old:3306", state: "Following", message: "m" };
@@ -12,7 +12,7 @@ async function run(command: string, cluster: object): Promise<string | undefined
   const result = await PLUGIN_COMMANDS[command]?.run({ get } as unknown as Kubectl, [
     "main",
     "dump.sql",
-  ], {} as PluginCommandOptions);
+  ], {});
   return result?.text;
 }
 

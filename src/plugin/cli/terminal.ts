@@ -1,0 +1,35 @@
+// Asks the user for confirmation, and formats results for `--output`.
+
+import process from "node:process";
+import { createInterface } from "node:readline";
+import type { PluginCommandResult } from "./command.ts";
+
+/** Shows the question, and resolves to true if the user agrees. */
+export type Confirm = (question: string) => Promise<boolean>;
+
+/** Returns undefined if nobody can be asked, because the input or the output is not a terminal. */
+export function terminalConfirm(): Confirm | undefined {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) return undefined;
+  return async (question) => isYes(await askInTerminal(`${question} [y/N] `));
+}
+
+export const isYes = (answer: string): boolean => /^y(es)?$/i.test(answer.trim());
+
+/** Reads one line from the terminal. The end of the input counts as an empty answer. */
+export async function askInTerminal(question: string): Promise<string> {
+  process.stdout.write(question);
+  const lines = createInterface({ input: process.stdin });
+  const { value = "" } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return value;
+}
+
+export async function formatResult(
+  { data, text }: PluginCommandResult,
+  output: unknown,
+): Promise<string> {
+  if (data === undefined || output === undefined) return text;
+  if (output === "json") return `${JSON.stringify(data, undefined, 2)}\n`;
+  // Kubernetes tools read YAML 1.1, in which a bare OFF is a boolean.
+  return (await import("yaml")).stringify(data, { version: "1.1", aliasDuplicateObjects: false });
+}

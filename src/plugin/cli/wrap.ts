@@ -1,0 +1,18 @@
+// Pure: breaks long lines at spaces.
+
+export const LINE_WIDTH = 100;
+
+/** Continuation lines are indented. A word that exceeds the width stays whole. */
+export function wrap(text: string, width = LINE_WIDTH, indent = 0): string {
+  return text.split("\n").flatMap((paragraph) => {
+    const lines: string[] = [];
+    let line = "";
+    for (const word of paragraph.match(/ *[^ ]+/g) ?? []) {
+      if (line.length > indent && line.length + word.length > width) {
+        lines.push(line);
+        line = " ".repeat(indent) + word.trimStart();
+      } else line += word;
+    }
+    return [...lines, line];
+  }).join("\n");
+}
