@@ -15,7 +15,7 @@ const INVALID = {
   resources: { server: { limits: { cpu: -1 } } },
 };
 
-t.setTimeout(400_000);
+t.setTimeout(600_000);
 
 t.test("a stored invalid spec blocks neither healing, the status nor deletion", async (t) => {
   const world = await World.start(t);

@@ -18,7 +18,7 @@ import {
   lookUpClusterAndStatefulSet,
 } from "../jobs/job-controller.ts";
 import { archiveSourceOf } from "../jobs/restore-job.ts";
-import { listMemberPods } from "../member-pods.ts";
+import { listMemberPods } from "../jobs/member-pods.ts";
 import type { ControllerOptions } from "../options.ts";
 import {
   archiveKeySecretReferences,

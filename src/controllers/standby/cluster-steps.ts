@@ -9,7 +9,7 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { FeatureSteps } from "../cluster/feature-steps.ts";
 import { fetchInitialDataJob } from "../jobs/initial-data/observe.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
-import { listMemberPods } from "../member-pods.ts";
+import { listMemberPods } from "../jobs/member-pods.ts";
 import { describeMissingReferences } from "../references.ts";
 import {
   awaitsInitialData,

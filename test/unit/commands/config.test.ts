@@ -219,6 +219,16 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
     says: /--workers has no value/,
   },
   {
+    name: "an unknown feature",
+    args: ["operator", IMAGE, "--features=backup"],
+    says: /--features is invalid: .* there is no feature "backup": use all, core, or/,
+  },
+  {
+    name: "a feature without the one that it requires",
+    args: ["operator", IMAGE, "--features=archive"],
+    says: /--features is invalid: .* archive requires backups/,
+  },
+  {
     name: "a number out of range",
     args: ["operator", IMAGE, "--workers=0"],
     says: /--workers.*from 1 to 100/,

@@ -1,10 +1,10 @@
 // Lists a Cluster's member Pods from the API server. Code that replaces the members' data must not
 // rely on the watch cache, which may be stale.
 
-import { type Pod, pods } from "../api/kinds.ts";
-import { formatSelector, selectorLabels } from "../api/labels.ts";
-import { ordinalOf, podName } from "../api/names.ts";
-import type { KubeClient } from "../kube/client.ts";
+import { type Pod, pods } from "../../api/kinds.ts";
+import { formatSelector, selectorLabels } from "../../api/labels.ts";
+import { ordinalOf, podName } from "../../api/names.ts";
+import type { KubeClient } from "../../kube/client.ts";
 
 export async function listMemberPods(
   client: KubeClient,
