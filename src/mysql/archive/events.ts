@@ -9,6 +9,7 @@ export const BINLOG_EVENT_TYPES = {
   formatDescription: 15,
   tableMap: 19,
   incident: 26,
+  writeRows: 30,
   updateRows: 31,
   deleteRows: 32,
   gtid: 33,
@@ -27,6 +28,9 @@ export type BinlogEventHeader = {
 export function readEventHeader(bytes: Buffer): BinlogEventHeader {
   return { type: bytes.readUInt8(4), length: bytes.readUInt32LE(9), end: bytes.readUInt32LE(13) };
 }
+
+export const isGtidEvent = (type: number): boolean =>
+  type === BINLOG_EVENT_TYPES.gtid || type === BINLOG_EVENT_TYPES.taggedGtid;
 
 export type GtidEvent = {
   readonly gtid: Gtid;
@@ -55,14 +59,17 @@ function readPlainGtid(body: Buffer): GtidEvent {
   return {
     gtid: { source: formatUuid(body.subarray(1, 17)), number: body.readBigInt64LE(17) },
     committedAt: micros / 1000,
-    bytes: readPackedInteger(body.subarray(timeAt + 7)),
+    bytes: readPackedInteger(body, timeAt + 7).value,
   };
 }
 
-function readPackedInteger(bytes: Buffer): number {
-  const first = bytes.readUInt8(0);
-  if (first < 251) return first;
-  return first === 254 ? Number(bytes.readBigUInt64LE(1)) : bytes.readUIntLE(1, first - 250);
+/** `end` is the offset after the integer. */
+export function readPackedInteger(bytes: Buffer, at: number): { value: number; end: number } {
+  const first = bytes.readUInt8(at);
+  if (first < 251) return { value: first, end: at + 1 };
+  return first === 254
+    ? { value: Number(bytes.readBigUInt64LE(at + 1)), end: at + 9 }
+    : { value: bytes.readUIntLE(at + 1, first - 250), end: at + first - 249 };
 }
 
 const TAGGED_GTID_FIELD_IDS = {
@@ -182,3 +189,7 @@ export function decodeQueryEvent(event: Buffer): QueryEvent {
       { usesSystemZone: true },
   };
 }
+
+/** The server ID and connection ID of a Query event. An applier logs those of the origin. */
+export const readSession = (event: Buffer): string =>
+  `${event.readUInt32LE(5)}/${event.readUInt32LE(EVENT_HEADER_BYTES)}`;
