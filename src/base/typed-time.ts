@@ -1,6 +1,6 @@
 // Pure: times as people type them on a command line. It refuses whatever has two readings.
 
-import { parseTime } from "./clock.ts";
+import { formatExactTime, parseTime } from "./clock.ts";
 
 /** `at` is in milliseconds since 1970. `problem` quotes the text and gives the remedy. */
 export type TypedTime = { readonly at: number } | { readonly problem: string };
@@ -31,6 +31,23 @@ export function parseTypedTime(typed: string, now: number, dateAlone?: "start" |
   if (at !== undefined) return { at };
   const parsed = parseDateAndTime(text, now, dateAlone);
   return typeof parsed === "number" ? { at: parsed } : { problem: `"${text}" ${parsed}` };
+}
+
+/** Reads the flags --since and --until. Without `until`, `to` is Infinity. */
+export function parseTypedPeriod(
+  since: string,
+  until: string | undefined,
+  now: number,
+): { readonly from: number; readonly to: number } | { readonly problem: string } {
+  const to = until ? parseTypedTime(until, now, "end") : { at: Infinity };
+  if ("problem" in to) return { problem: `--until: ${to.problem}` };
+  const from = parseTypedTime(since, now, "start");
+  if ("problem" in from) return { problem: `--since: ${from.problem}` };
+  if (from.at <= Math.min(now, to.at)) return { from: from.at, to: to.at };
+  const limit = from.at > now
+    ? `in the future: it is now ${formatExactTime(now)}. Check the time zone`
+    : `after --until, ${formatExactTime(to.at)}. Give an earlier --since`;
+  return { problem: `--since is ${formatExactTime(from.at)}, which is ${limit}` };
 }
 
 function parseAge(text: string): number | undefined {

@@ -7,7 +7,8 @@ import t from "tap";
 import { type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { ForeignKeyObserver } from "../../src/agent/tasks/settings/foreign-keys.ts";
-import { findChanges, formatChanges } from "../../src/backup/archive/changes.ts";
+import { formatChanges } from "../../src/backup/archive/change-table.ts";
+import { findChanges } from "../../src/backup/archive/changes.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { openCatchUpChannel } from "../../src/mysql/replication/catch-up-channel.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
@@ -168,5 +169,8 @@ t.test("a history with logs of both kinds", { timeout }, async (t) => {
     ["family.children,family.parents false", "family.parents true"],
     "a search for the child table finds the deletions of both kinds",
   );
-  t.match(formatChanges(found), /family.parents +DELETE, \d+ bytes of rows, plus any cascades/);
+  t.match(
+    formatChanges(found),
+    /family.parents +DELETE, \d+ rows in \d+ transactions .*, plus any cascades/,
+  );
 });

@@ -64,10 +64,17 @@ t.test("a mistake is found and undone", LIMIT, async (t) => {
   const dropped = await write(member, "DROP DATABASE shop");
   await recovery.archive(member);
 
-  await t.test("the search lists the statements and the largest transactions", async (t) => {
+  await t.test("the search lists the statements, transactions and runs", async (t) => {
     const { changes, omitted, problems } = await search();
-    t.strictSame([changes.length, omitted, problems], [13, 45, []]);
-    t.match(changes.slice(10), [{ kind: "DELETE", gtid: deleted.gtid, tables: ["shop.wide"] }, {
+    t.strictSame(problems, []);
+    const updates = changes.slice(0, -3).reduce((sum, { rows }) => sum + rows, 0);
+    t.equal(updates, (55 - omitted) * 500);
+    t.match(changes.slice(-3), [{
+      kind: "DELETE",
+      rows: 500,
+      gtids: deleted.gtid,
+      tables: ["shop.wide"],
+    }, {
       tables: ["shop.wide", "shop.größe"],
     }, { gtid: dropped.gtid, statement: "DROP DATABASE shop" }]);
     t.equal((await search("SHOP.größe")).changes.length, 2);

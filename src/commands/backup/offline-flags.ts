@@ -163,6 +163,21 @@ export const searchFlagDefinitions = {
     description: "Find only changes whose tables or statement contain this text.",
     schema: anyStringSchema,
   },
+  all: {
+    name: "all",
+    type: "true|false",
+    default: "false",
+    description: "List every change that the search finds, including small ones and inserts.",
+    schema: booleanFlagSchema,
+  },
+  each: {
+    name: "each",
+    type: "true|false",
+    default: "false",
+    description: "Like --all, but list each transaction of a run on its own line.",
+    schema: booleanFlagSchema,
+  },
+  json: { ...storageFlagDefinitions.json, description: "Print the search's result as JSON." },
 } as const;
 
 export const backupChangesFlagDefinitions = {
@@ -171,6 +186,13 @@ export const backupChangesFlagDefinitions = {
     description: "The Cluster's folder, or the location of any of its backups.",
   },
   ...searchFlagDefinitions,
+  until: {
+    name: "until",
+    type: "time|age",
+    default: "",
+    description: "Search the archive up to this time.",
+    schema: anyStringSchema,
+  },
   ...storageFlagDefinitions,
 } as const;
 

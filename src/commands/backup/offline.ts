@@ -3,7 +3,8 @@
 
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { openCliBackupStorage } from "../../backup/offline/access.ts";
-import { findChanges, formatChanges } from "../../backup/archive/changes.ts";
+import { formatChanges } from "../../backup/archive/change-table.ts";
+import { findChanges } from "../../backup/archive/changes.ts";
 import { extractBackup } from "../../backup/offline/extract.ts";
 import { renderExtractionSummary } from "../../backup/offline/instructions.ts";
 import { readBackupInventory } from "../../backup/offline/inventory.ts";

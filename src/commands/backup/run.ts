@@ -23,7 +23,8 @@ import { withHold } from "../../backup/holds.ts";
 import { loadDump } from "../../backup/dump/load-dump.ts";
 import type { GroupConnectionOptions } from "../../backup/group.ts";
 import { markBackup } from "../../backup/mark.ts";
-import { findChanges, formatChanges } from "../../backup/archive/changes.ts";
+import { formatChangesForPodLog } from "../../backup/archive/change-table.ts";
+import { findChanges } from "../../backup/archive/changes.ts";
 import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/archive/replay.ts";
@@ -154,7 +155,8 @@ async function search(options: BackupOptions & Deps, signal: AbortSignal): Promi
   const found = await findChanges({ ...options, keys, store, root: options.path }, signal).finally(
     () => store.close(),
   );
-  await new Promise((written) => process.stdout.write(`${formatChanges(found)}\n`, written));
+  const text = formatChangesForPodLog(found, options.json);
+  await new Promise((written) => process.stdout.write(text, written));
 }
 
 /** Reads the server version and options from the same configuration files that the members use. */

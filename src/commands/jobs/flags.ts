@@ -158,7 +158,7 @@ export const backupFlagDefinitions = {
     default: "",
     description:
       "For `restore` and `replay`: the point in time to recover to, or the GTID of the first " +
-      "transaction to leave out.",
+      "transaction to leave out. For `search`: the time at which the search ends.",
     schema: anyStringSchema,
   },
   beside: {

@@ -1,77 +1,169 @@
-// Pure: finds the transactions of a binary log that can have destroyed data. It reads no row values,
-// and no statement about accounts or servers, which can hold passwords.
+// Summarises what each transaction of a binary log has changed. It returns no row values, and no
+// statement about accounts or servers, which can hold passwords.
 
+import { forEachEvent } from "./event-stream.ts";
 import {
   BINLOG_EVENT_TYPES,
   cascadesInInnodb,
+  decodeQueryEvent,
+  type GtidEvent,
+  isGtidEvent,
   mapsParentTable,
   type QueryEvent,
-  readMappedTable,
+  readEventHeader,
+  readGtidEvent,
+  readSession,
   readTableId,
 } from "./events.ts";
-import { BinlogScanner, type BinlogTransaction, type EventListener } from "./file.ts";
 import { tokenize } from "../dump/lexer.ts";
 import { consumeQualifiedName, consumeStatementHead, consumeWords } from "./logged-statements.ts";
+import {
+  countRows,
+  decodeTableMap,
+  type RowChange,
+  rowChangeOf,
+  type TableMap,
+  walkRows,
+} from "./rows.ts";
+
+export type RowCount = { readonly table: string; readonly kind: RowChange; readonly rows: number };
 
 export type LoggedChange = {
-  /** "COMPRESSED" is a transaction whose tables and kind are unknown. */
-  readonly kind: "DDL" | "DELETE" | "UPDATE" | "COMPRESSED";
+  /** If rows have changed in several ways, the first of `ROW_CHANGES` among them. */
+  readonly kind: "DDL" | RowChange;
   readonly tables: readonly string[];
-  /** The size of the changed rows in the log; 0 for DDL. */
+  /** The uncompressed size of the changed rows in the log; 0 for DDL. */
   readonly bytes: number;
+  readonly rows: number;
+  readonly counts: readonly RowCount[];
   readonly statement?: string;
-  /** Set if foreign keys may have changed further rows, which `tables` and `bytes` leave out. */
+  /** Set if foreign keys may have changed further rows, which the other fields leave out. */
   readonly mayCascade?: true;
 };
 
-const KIND_OF_EVENT: Readonly<Record<number, LoggedChange["kind"]>> = {
-  [BINLOG_EVENT_TYPES.deleteRows]: "DELETE",
-  [BINLOG_EVENT_TYPES.updateRows]: "UPDATE",
-  [BINLOG_EVENT_TYPES.partialUpdateRows]: "UPDATE",
-  [BINLOG_EVENT_TYPES.compressedTransaction]: "COMPRESSED",
+export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
+  readonly session: string;
+  /** Equal for similar transactions, however many rows their triggers and cascades have changed. */
+  readonly shape: string;
+  readonly change: LoggedChange;
 };
+
+export const ROW_CHANGES: readonly RowChange[] = ["DELETE", "UPDATE", "INSERT"];
 const OBJECTS = /^(TABLES?|DATABASE|SCHEMA|VIEW|INDEX|TRIGGER|PROCEDURE|FUNCTION|EVENT)$/;
 const INTERNAL_TABLE = /^mysql(_innodb_cluster_metadata\w*)?(\.|$)/;
 const MAX_TOKENS = 2_000;
+const MAX_STATEMENT_BYTES = 128 * 1024;
+/** An event above binlog_row_event_max_size, by default 8 KiB, has only one row. */
+const MAX_EVENT_BYTES = 16 << 20;
 
-export function createChangeScanner(
-  onTransaction: (transaction: BinlogTransaction, changes: readonly LoggedChange[]) => void,
-): BinlogScanner {
-  const names = new Map<number, string>();
-  const parents = new Set<number>();
-  const rows = new Map<
-    LoggedChange["kind"],
-    { tables: Set<string>; bytes: number; mayCascade?: true }
-  >();
-  const onEvent: EventListener = ({ length, type }, start) => {
-    if (type === BINLOG_EVENT_TYPES.tableMap) {
-      names.set(readTableId(start), readMappedTable(start));
-      if (mapsParentTable(start)) parents.add(readTableId(start));
+/** Adds up the row changes of events or of transactions. */
+export class RowTotals {
+  readonly #counts = new Map<string, RowCount>();
+  #bytes = 0;
+  #mayCascade = false;
+
+  add(counts: readonly RowCount[], bytes: number, mayCascade = false): void {
+    for (const { kind, rows, table } of counts) {
+      const key = kind + table;
+      this.#counts.set(key, { table, kind, rows: rows + (this.#counts.get(key)?.rows ?? 0) });
     }
-    const kind = KIND_OF_EVENT[type];
-    const table = kind && (names.get(readTableId(start)) ?? "?");
-    if (!kind || !table || INTERNAL_TABLE.test(table)) return;
-    const { bytes = 0, tables = new Set<string>() } = rows.get(kind) ?? {};
-    const mayCascade = parents.has(readTableId(start)) && cascadesInInnodb(start);
-    rows.set(kind, {
-      ...rows.get(kind),
-      tables: tables.add(table),
-      bytes: bytes + length,
-      ...mayCascade && { mayCascade },
-    });
-  };
-  return new BinlogScanner((transaction) => {
-    const ddl = transaction.statement && classifyDestructiveStatement(transaction.statement);
-    onTransaction(
-      transaction,
-      ddl
-        ? [ddl]
-        : [...rows].map(([kind, change]) => ({ kind, ...change, tables: [...change.tables] })),
+    this.#bytes += bytes;
+    this.#mayCascade ||= mayCascade;
+  }
+
+  get change(): LoggedChange | undefined {
+    const counts = [...this.#counts.values()];
+    const kind = ROW_CHANGES.find((one) => counts.some(({ kind }) => kind === one));
+    return kind && {
+      kind,
+      tables: [...new Set(counts.map(({ table }) => table))],
+      bytes: this.#bytes,
+      rows: counts.reduce((sum, { rows }) => sum + rows, 0),
+      counts,
+      ...this.#mayCascade && { mayCascade: true },
+    };
+  }
+}
+
+class TransactionSummary {
+  readonly start: GtidEvent;
+  /** Every table that a statement could have changed is mapped, its own table first. */
+  readonly #maps = new Map<number, { name: string; map: TableMap; isParent: boolean }>();
+  readonly #totals = new RowTotals();
+  #session = "";
+  #ddl: LoggedChange | undefined;
+
+  constructor(start: GtidEvent) {
+    this.start = start;
+  }
+
+  add(event: Buffer, type: number): void {
+    const kind = rowChangeOf(type);
+    if (kind) this.#addRows(event, kind);
+    else if (type === BINLOG_EVENT_TYPES.tableMap) {
+      const map = decodeTableMap(event);
+      const name = `${map.schema}.${map.table}`;
+      this.#maps.set(map.id, { name, map, isParent: mapsParentTable(event) });
+    } else if (type === BINLOG_EVENT_TYPES.query && this.#session === "") {
+      this.#session = readSession(event);
+      this.#ddl = classifyDestructiveStatement(
+        decodeQueryEvent(event.subarray(0, MAX_STATEMENT_BYTES)),
+      );
+    }
+  }
+
+  get transaction(): ChangeTransaction | undefined {
+    const change = this.#ddl ?? this.#totals.change;
+    if (change === undefined) return undefined;
+    const names = [...new Set(Array.from(this.#maps.values(), ({ name }) => name))];
+    const own = change.counts.filter(({ table }) => table === names[0]);
+    const kinds = new Set((own.length > 0 ? own : change.counts).map(({ kind }) => kind));
+    const shape = [...[...kinds].sort(), ...names.sort()].join("\0");
+    const { committedAt, gtid } = this.start;
+    return { gtid, committedAt, session: this.#session, shape, change };
+  }
+
+  #addRows(event: Buffer, kind: RowChange): void {
+    const table = this.#maps.get(readTableId(event));
+    if (table === undefined) throw new RangeError("a row event names no table");
+    if (INTERNAL_TABLE.test(table.name)) return;
+    const rows = (event.length < MAX_EVENT_BYTES ? countRows : countRowsUpToCut)(event, table.map);
+    this.#totals.add(
+      [{ table: table.name, kind, rows }],
+      readEventHeader(event).length,
+      kind !== "INSERT" && table.isParent && cascadesInInnodb(event),
     );
-    names.clear();
-    parents.clear();
-    rows.clear();
-  }, onEvent);
+  }
+}
+
+function countRowsUpToCut(event: Buffer, map: TableMap): number {
+  let rows = 0;
+  try {
+    return walkRows(event, map, (row) => rows = row + 1);
+  } catch {
+    return rows;
+  }
+}
+
+/**
+ * Calls `visit` for each complete transaction of a log. `transaction` is set if it has changed user
+ * data and `isWanted` accepts it. @throws like forEachEvent
+ */
+export function scanChanges(
+  chunks: AsyncIterable<Buffer>,
+  visit: (start: GtidEvent, transaction: ChangeTransaction | undefined) => void,
+  isWanted: (start: GtidEvent) => boolean = () => true,
+): Promise<void> {
+  let summary: TransactionSummary | undefined;
+  let isSkipped = false;
+  const onEvent = (event: Buffer, type: number): void => {
+    if (isGtidEvent(type)) {
+      summary = new TransactionSummary(readGtidEvent(event));
+      isSkipped = !isWanted(summary.start);
+    } else if (!isSkipped) summary?.add(event, type);
+  };
+  const onEnd = (): void => summary && visit(summary.start, summary.transaction);
+  return forEachEvent(chunks, onEvent, MAX_EVENT_BYTES, onEnd);
 }
 
 export function classifyDestructiveStatement(
@@ -98,6 +190,8 @@ export function classifyDestructiveStatement(
     kind: "DDL",
     tables,
     bytes: 0,
+    rows: 0,
+    counts: [],
     statement: text.replace(" /* generated by server */", ""),
   };
 }

@@ -157,13 +157,6 @@ export const mapsParentTable = (event: Buffer): boolean =>
 export const cascadesInInnodb = (event: Buffer): boolean =>
   (readTableFlags(event) & (NO_FOREIGN_KEY_CHECKS_F | USE_SQL_FOREIGN_KEY_F)) === 0;
 
-/** Returns SCHEMA.TABLE. Each name has its length before it and a zero after it. */
-export function readMappedTable(event: Buffer): string {
-  const nameAt = (at: number): Buffer => event.subarray(at + 1, at + 1 + event.readUInt8(at));
-  const schema = nameAt(EVENT_HEADER_BYTES + 8);
-  return `${schema}.${nameAt(EVENT_HEADER_BYTES + 10 + schema.length)}`;
-}
-
 export type QueryEvent = {
   /** The session's default schema; "" if it had none. */
   readonly schema: string;

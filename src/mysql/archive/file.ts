@@ -7,6 +7,7 @@ import {
   decodeQueryEvent,
   EVENT_HEADER_BYTES,
   type GtidEvent,
+  isGtidEvent,
   mapsSystemTable,
   type QueryEvent,
   readChecksumLength,
@@ -162,6 +163,3 @@ const RECOVERY_ACCOUNT_PREFIX = "mysql_innodb_cluster_";
 
 const changesExistingRows = (type: number): boolean =>
   type === BINLOG_EVENT_TYPES.updateRows || type === BINLOG_EVENT_TYPES.deleteRows;
-
-const isGtidEvent = (type: number): boolean =>
-  type === BINLOG_EVENT_TYPES.gtid || type === BINLOG_EVENT_TYPES.taggedGtid;

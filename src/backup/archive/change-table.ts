@@ -1,0 +1,98 @@
+// Pure: the result of a search as text. GTID sets and lists of tables are never shortened.
+
+import { TerminalError } from "../../base/errors.ts";
+import { ROW_CHANGES } from "../../mysql/archive/changes.ts";
+import { durationOf, LIST_TOO_LONG } from "./change-ranking.ts";
+import type { ArchivedChange } from "./change-runs.ts";
+import type { ChangeSearch } from "./changes.ts";
+
+const MAX_STATEMENT_LENGTH = 120;
+/** A longer cell shifts only its own line. */
+const MAX_COLUMN_WIDTH = 60;
+const MAX_OMITTED_TABLES = 5;
+/** By default, the kubelet rotates a log at 10 MiB, including a prefix for each line. */
+const MAX_POD_LOG_BYTES = 6 << 20;
+/** The archive's checkpoints have whole seconds. */
+const RECENT_MS = 2_000;
+const NO_SET = "(too scattered)";
+
+/** Names and statements are user text, which must not control the terminal. */
+const printable = (text: string): string => text.replace(/[\s\p{Cc}]+/gu, " ");
+
+function formatSpan(ms: number): string {
+  const seconds = Math.max(1, Math.round(ms / 1000));
+  if (seconds < 120) return `${seconds}s`;
+  return seconds < 7200 ? `${Math.round(seconds / 60)}m` : `${Math.round(seconds / 3600)}h`;
+}
+
+function describeChange(change: ArchivedChange): string {
+  const { counts, statement, transactions } = change;
+  if (statement !== undefined) return printable(statement).slice(0, MAX_STATEMENT_LENGTH);
+  const kinds = ROW_CHANGES.flatMap((kind) => {
+    const rows = counts.reduce((sum, one) => one.kind === kind ? sum + one.rows : sum, 0);
+    return rows === 0 ? [] : `${kind}, ${rows} ${rows === 1 ? "row" : "rows"}`;
+  });
+  return [
+    kinds.join("; "),
+    transactions > 1 && ` in ${transactions} transactions over ${formatSpan(durationOf(change))}`,
+    change.hasSeveralSessions && " from several sessions",
+    change.mayCascade && ", plus any cascades",
+    change.isPartial && " (partial)",
+  ].filter(Boolean).join("");
+}
+
+function listNotes(search: ChangeSearch): string[] {
+  const { beginsLater, changes, omitted, omittedTables, problems, since, until } = search;
+  const more = omittedTables.length - MAX_OMITTED_TABLES;
+  const tables = printable(omittedTables.slice(0, MAX_OMITTED_TABLES).join(", ")) +
+    (more > 0 ? ` and ${more} more` : "");
+  const reachesEnd = ({ endTime, isPartial, transactions }: ArchivedChange): boolean =>
+    transactions > 1 && !isPartial && Date.parse(endTime) > Date.parse(until ?? "") - RECENT_MS;
+  return [
+    `Searched from ${since} to ${until ?? "the end of the archive"}.`,
+    beginsLater &&
+    "The archive begins later than that. An earlier Cluster of this name has its own folder:\nfind it with backup list, and search it with backup changes.",
+    "The log may omit rows that a foreign key's CASCADE or SET NULL changed; look for the parent table.",
+    omitted > 0 &&
+    `${omitted} smaller or older changes are left out, in ${tables}. --all lists them.`,
+    changes.some(reachesEnd) &&
+    "A run reaches the end of that period. If it was still going on, search again for its full set.",
+    changes.some(({ isPartial }) => isPartial) &&
+    "(partial): the run continues outside that period. Widen --since or --until for its full set.",
+    changes.some(({ gtids }) => gtids === undefined) &&
+    `${NO_SET}: the GTID set is too long. Add --all, with --match or a shorter period.`,
+    changes.some(({ hasSeveralSessions }) => hasSeveralSessions) &&
+    "A run from several sessions may include other clients' writes. --each lists its transactions.",
+    ...problems.map((problem) => `Warning: the list is incomplete, because ${problem}.`),
+  ].flatMap((note) => note || []);
+}
+
+export function formatChanges(search: ChangeSearch): string {
+  const rows = [
+    ["TIME", "GTIDS", "TABLES", "CHANGE"],
+    ...search.changes.map((change) => [
+      change.time,
+      change.gtids ?? NO_SET,
+      printable(change.tables.join()),
+      describeChange(change),
+    ]),
+  ];
+  const widths = [0, 1, 2].map((column) =>
+    rows.map((row) => row[column]?.length ?? 0)
+      .reduce((widest, width) => width > MAX_COLUMN_WIDTH ? widest : Math.max(widest, width))
+  );
+  return [
+    ...search.changes.length === 0
+      ? ["No change was found."]
+      : rows.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")),
+    "",
+    ...listNotes(search),
+  ].join("\n");
+}
+
+/** JSON takes one line. @throws TerminalError if a rotation could cut off the list's beginning */
+export function formatChangesForPodLog(search: ChangeSearch, asJson: boolean): string {
+  const text = asJson ? JSON.stringify(search) : formatChanges(search);
+  if (Buffer.byteLength(text) > MAX_POD_LOG_BYTES) throw new TerminalError(LIST_TOO_LONG);
+  return `${text}\n`;
+}
