@@ -158,6 +158,10 @@ export const JOB_PROGRESS_ANNOTATION = "mysql.oracle.com/progress";
 export const JOB_OBSTACLE_ANNOTATION = "mysql.oracle.com/obstacle";
 /** The end of a Job's own container, if the operator had to stop an injected one. */
 export const JOB_RESULT_ANNOTATION = "mysql.oracle.com/result";
+/** On the Job of `kubectl mysql undo --apply`: the hash of its GTID set. */
+export const UNDO_REQUEST_ANNOTATION = "mysql.oracle.com/undo-request";
+/** On that Job: its own UID, set before it is told to write. */
+export const UNDO_CONFIRMED_ANNOTATION = "mysql.oracle.com/undo-confirmed";
 /** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 

@@ -43,6 +43,15 @@ export type RestoreDestination = {
   readonly until?: RecoveryTargetSpec | undefined;
   /** Set if a Restore or reclone replaces the data of an existing, stopped Cluster. */
   readonly inPlace?: { readonly uid: string; readonly previousData: PreviousDataPolicy };
+  /**
+   * A command in place of `backup replay`. The download gets its arguments too, so that an image
+   * without the command fails at once.
+   */
+  readonly last?: {
+    readonly verb: string;
+    readonly args: readonly string[];
+    readonly serverOptions: readonly string[];
+  };
 };
 
 /** The container that reports the result in its termination message. */
@@ -72,7 +81,7 @@ export function renderRestoreJob(
   target: RestoreDestination,
   source: RestoreSource,
 ): Job {
-  const { claimName, clusterName, inPlace, template, until, volume } = target;
+  const { claimName, clusterName, inPlace, last, template, until, volume } = target;
   const inPlaceArgs = inPlace === undefined
     ? []
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
@@ -80,7 +89,7 @@ export function renderRestoreJob(
   const program = (name: string, command: readonly string[]) =>
     containerWithBackupStorage(template, {
       name,
-      args: ["backup", ...command],
+      args: ["backup", ...command, ...last?.args ?? []],
       mounts: containerInTemplate(template, "config").volumeMounts ?? [],
     }, { ...source, archiveKeySecret: source.archiveKeySecret ?? until?.encryptionKeySecret });
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
@@ -90,6 +99,7 @@ export function renderRestoreJob(
     `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_MYSQLD_OPTIONS,
+    ...last?.serverOptions ?? [],
   ], resources);
   const job = renderJob(metadata, template, source, {
     // Kubernetes provisions a new volume where its first Pod runs. A Job that creates a member's
@@ -103,7 +113,7 @@ export function renderRestoreJob(
       unpack.container,
       server,
     ],
-    containers: [program(RESTORE_CONTAINER, ["replay", ...args]).container],
+    containers: [program(RESTORE_CONTAINER, [last?.verb ?? "replay", ...args]).container],
     volumes: [
       ...template.spec.volumes ?? [],
       ...unpack.volumes,

@@ -19,18 +19,24 @@ export function renderSearchJob(
 ): Job | undefined {
   const storage = archiveSourceOf(cluster);
   if (storage === undefined) return undefined;
-  const { name } = cluster.metadata;
+  const metadata = { ...pluginJobMetadata(cluster), generateName: `${cluster.metadata.name}-find-` };
+  const args = ["backup", "search", "--path", storage.path, "--log-level", "error", ...flags];
+  return finishPluginJob(
+    renderSingleContainerJob(metadata, spec.template, { name: "search", args, storage }),
+    cluster,
+  );
+}
+
+/** The metadata, without a name, of a Job that the plugin creates. */
+export function pluginJobMetadata(cluster: Cluster): Job["metadata"] {
   // Setting a blocking owner reference would need a further permission.
   const ownerReferences = [{ ...controllerRef(cluster), blockOwnerDeletion: false }];
-  const metadata = {
-    ...jobMetadata("", cluster, name),
-    generateName: `${name}-find-`,
-    ownerReferences,
-  };
-  const args = ["backup", "search", "--path", storage.path, "--log-level", "error", ...flags];
-  const job = withSingleAttempt(
-    renderSingleContainerJob(metadata, spec.template, { name: "search", args, storage }),
-  );
+  return { ...jobMetadata("", cluster, cluster.metadata.name), ownerReferences };
+}
+
+/** A user waits for the Job, so it has one attempt, and expires if the plugin does not delete it. */
+export function finishPluginJob(rendered: Job, cluster: Cluster): Job {
+  const job = withSingleAttempt(rendered);
   return withJobResources(
     { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: TTL_SECONDS } },
     cluster,

@@ -1,9 +1,244 @@
-import t from "tap";
-import { planUndo } from "../../../../src/plugin/archive/undo.ts";
+// `kubectl mysql undo` against a scripted kubectl, with the real renderers of its Jobs.
 
-t.test("the copy has one member, so it inherits no schedule of comparisons", async (t) => {
-  const cluster = { metadata: { name: "main" }, spec: { archive: {}, verifySchedule: "@daily" } };
-  const { object } = planUndo(cluster as never, "2026-01-02T03:04:05Z", {});
-  t.match(object, { spec: { members: 1 } });
-  t.notMatch(JSON.stringify(object), "verifySchedule");
+import t from "tap";
+import { renderUndoReport, type UndoReport } from "../../../../src/api/backup/undo-report.ts";
+import type { Job } from "../../../../src/api/kinds.ts";
+import type { Clock } from "../../../../src/base/clock.ts";
+import * as jobs from "../../../../src/controllers/archive/undo-jobs.ts";
+import { undo } from "../../../../src/plugin/archive/undo-definition.ts";
+import { parseUndoTarget, type UndoFlags } from "../../../../src/plugin/archive/undo/request.ts";
+import { Kubectl, KubectlError } from "../../../../src/plugin/kubectl.ts";
+import { aCluster, bootstrapped, DATA_VOLUME } from "../../controllers/cluster/builders.ts";
+import { backupTemplate, NOW, statefulSet } from "../../controllers/schedule/builders.ts";
+
+const UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
+const IN_WINDOW = "2026-01-10T10:00:00Z";
+const APPLY = { apply: true, yes: true };
+const ORDERS = { table: "shop.orders", insert: 200, update: 0, delete: 0, done: 0, applied: 0 };
+
+/** A container's log and, once it has ended, its exit code. */
+type Step = { readonly log?: string; readonly exitCode?: number; readonly message?: string };
+
+const report = (outcome: UndoReport["outcome"], more: Partial<UndoReport> = {}): string =>
+  renderUndoReport({ outcome, message: outcome, tables: [ORDERS], objects: [], conflicts: [], conflictCount: 0, warnings: [], ...more });
+
+class World extends Kubectl {
+  readonly cluster = aCluster(
+    { ...DATA_VOLUME, archive: { storageProvider: backupTemplate.storageProvider }, verifySchedule: "@daily" },
+    bootstrapped({
+      primary: "main-0",
+      instances: [{ name: "main-0", ordinal: 0, state: "Online" }],
+      recoveryWindow: { epoch: "e", earliest: "2026-01-09T00:00:00Z", latest: "2026-01-10T11:59:00Z" },
+    }),
+  );
+  readonly created: Job[] = [];
+  job: Job | undefined;
+  /** One for each Job, until it is answered. */
+  steps: Step[] = [{ log: report("Planned") }];
+  afterAnswer: Step = { log: report("Applied", { tables: [{ ...ORDERS, applied: 200 }] }), exitCode: 0 };
+  isAnswered = false;
+  restoreStatus = {};
+  output = "";
+  before = (_command: string): void => {};
+  interrupt = (): void => {};
+
+  constructor() {
+    super([]);
+    this.cluster.metadata.creationTimestamp = "2026-01-01T00:00:00Z";
+  }
+
+  get kinds(): unknown[] {
+    return this.created.map(({ kind }) => kind);
+  }
+
+  override run(args: readonly string[], input = ""): string {
+    const command = args.join(" ");
+    this.before(command);
+    const step = this.isAnswered ? this.afterAnswer : this.steps[this.created.length - 1] ?? {};
+    if (args[0] === "get") return JSON.stringify(this.#read(args, step)) ?? "";
+    if (args[0] === "logs") return step.log ?? "";
+    if (args[0] === "create") return this.#create(JSON.parse(input));
+    if (args[0] === "delete") this.job = undefined;
+    if (args[0] === "annotate") {
+      Object.assign(this.job!.metadata.annotations!, Object.fromEntries([args.at(-1)!.split("=")]));
+    }
+    if (command.includes("echo yes")) this.isAnswered = true;
+    return input.includes("gtid_executed") ? `${UUID}:1-100\n` : "newer.things\n";
+  }
+
+  #create(object: Job): string {
+    this.created.push(object);
+    if (object.kind !== "Job") return "kind/main-undo created\n";
+    object.metadata.uid = `uid-${this.created.length}`;
+    return JSON.stringify(this.job = object);
+  }
+
+  #read([, kind = "", name]: readonly string[], step: Step): object | undefined {
+    if (kind.endsWith("/main-undo")) return { status: this.restoreStatus };
+    if (kind.startsWith("mysqlclusters")) {
+      if (name === "main") return this.cluster;
+      throw new KubectlError("(NotFound)");
+    }
+    const state = step.exitCode === undefined ? { running: {} } : { terminated: step };
+    const spec = this.job?.spec.template.spec;
+    const status = { containerStatuses: [{ name: spec?.containers[0]?.name, state }] };
+    const pod = { metadata: { name: "pod" }, spec, status };
+    return { job: this.job, pod, pods: { items: [pod] }, secret: { data: { password: "eA==" } }, statefulset: statefulSet }[kind];
+  }
+
+  undo(flags: UndoFlags, target = `${UUID}:5-9`, answer?: () => boolean): ReturnType<typeof undo> {
+    let now = NOW;
+    const sleep = async (ms: number): Promise<void> => {
+      if ((now += ms) > NOW + 3_600_000) throw new Error("the command hangs");
+    };
+    const print = (text: string): string => this.output += text;
+    const clock = { now: () => now, monotonic: () => now, sleep } as unknown as Clock;
+    const onInterrupt = (cleanUp: () => void): unknown => this.interrupt = cleanUp;
+    const confirm = answer && (async () => answer());
+    const io = { kubectl: this, jobs, clock, print, progress: print, confirm, onInterrupt };
+    return undo(io, ["main", target], flags);
+  }
+}
+
+const failOn = (start: string, message: string) => (command: string): void => {
+  if (command.startsWith(start)) throw new KubectlError(message);
+};
+
+t.test("a target is a GTID set or a time as people type it", async (t) => {
+  for (
+    const [text, until] of [
+      [`${UUID.toUpperCase()}:9-12:7\n${UUID}:20\n`, { gtid: `${UUID}:7` }],
+      [`${UUID}:tag:3-4`, { gtid: `${UUID}:tag:3` }],
+      ["10m", { time: "2026-01-10T11:50:00Z" }],
+      ["2026-01-10 11:00:00 +01:00", { time: IN_WINDOW }],
+      ["2026-01-10T10:00:00.123456Z", { time: "2026-01-10T10:00:00.123456Z" }],
+    ] as const
+  ) t.strictSame(parseUndoTarget(text, NOW).until, until, text);
+  for (const text of ["", UUID, `${UUID}:0`, `${UUID}:9-5`, `${UUID}:5:x`, `${UUID.slice(1)}:5`]) {
+    t.throws(() => parseUndoTarget(text, NOW), /not a GTID set/, text);
+  }
+});
+
+t.test("an impossible request creates nothing", async (t) => {
+  const world = new World();
+  await t.rejects(world.undo({}, "2026-01-10T13:00:00Z"), /in the future/);
+  await t.rejects(world.undo({}, "2025-01-10T13:00:00Z"), /before the creation/);
+  await t.rejects(world.undo({ into: "main" }), /already exists.*--into/);
+  await t.rejects(world.undo({ ...APPLY, "in-place": true }), /only one of/);
+  await t.rejects(world.undo(APPLY, IN_WINDOW), /needs GTIDs/);
+  await t.rejects(world.undo({ apply: true }), /needs --yes/);
+  await t.rejects(world.undo(APPLY, `${UUID}:99-101`), /has not executed \S+:101/);
+  t.strictSame(world.kinds, []);
+});
+
+t.test("--apply checks the Cluster before the Job, and again before it writes", async (t) => {
+  for (
+    const [part, change, text] of [
+      ["spec", { replica: { enabled: true } }, /is a standby/],
+      ["spec", { multiPrimary: true }, /is multi-primary/],
+      ["spec", { paused: true }, /is paused/],
+      ["spec", { stopped: true }, /is stopped/],
+      ["metadata", { annotations: { "mysql.oracle.com/restore": "r" } }, /A Restore/],
+      ["status", { primary: undefined }, /no primary/],
+      ["status", { warnings: [{ reason: "SchemasDiffer" }] }, /in doubt/],
+    ] as const
+  ) {
+    const world = new World();
+    const agree = (): boolean => Boolean(Object.assign(world.cluster[part]!, change));
+    t.match(await world.undo({ apply: true }, undefined, agree), { code: 1, text });
+    await t.rejects(world.undo(APPLY), text);
+    t.strictSame([world.kinds, world.isAnswered, world.job], [["Job"], false, undefined]);
+  }
+});
+
+t.test("--apply shows the rows, confirms, and deletes a Job that mounts no member's data", async (t) => {
+  const world = new World();
+  t.match(await world.undo(APPLY), { code: 0, text: /shop.orders +200\nApplied/ });
+  t.match(world.output, /shop.orders +200 +0 +0 +0/);
+  t.strictSame([world.kinds, world.job], [["Job"], undefined]);
+  const { metadata, spec } = world.created[0]!.spec.template;
+  t.equal(metadata?.labels?.["mysql.oracle.com/client-of"], "main");
+  t.match(spec?.containers[0]?.args?.join(" "), RegExp(`^backup undo .* --until ${UUID}:5 --gtids=${UUID}:5-9 `));
+  t.strictSame(spec?.volumes?.filter((one) => one.persistentVolumeClaim), []);
+});
+
+t.test("a dry run, a no and Ctrl-C at the question never answer the Job", async (t) => {
+  const [dry, declined, interrupted] = [new World(), new World(), new World()];
+  t.equal((await dry.undo({ ...APPLY, "dry-run": true })).code, undefined);
+  t.equal((await declined.undo({ apply: true }, undefined, () => false)).code, 1);
+  await t.rejects(interrupted.undo({ apply: true }, undefined, () => {
+    interrupted.interrupt();
+    throw new Error("exit");
+  }));
+  for (const { isAnswered, job } of [dry, declined, interrupted]) t.strictSame([isAnswered, job], [false, undefined]);
+});
+
+t.test("each way to fail has its exit code", async (t) => {
+  const conflicts = [{ table: "shop.orders", key: "id = 7\x1b", kind: "KeyReused" as const }];
+  const planned = { log: report("Planned") };
+  for (
+    const [first, second, code, text] of [
+      [{ log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 }, {}, 3, /id = 7 +the key is in use again\nand 2 more/],
+      [{ log: report("Refused"), exitCode: 3 }, {}, 1, /For a copy/],
+      [{ exitCode: 2, message: "unknown flag" }, {}, 1, /upgrade the operator/],
+      [{ ...planned, exitCode: 137 }, {}, 1, /Nothing was written/],
+      [planned, { ...planned, exitCode: 137 }, 4, /Some rows may be written/],
+      [planned, { log: report("Stopped"), exitCode: 3 }, 4, /Repeat the command/],
+    ] as const
+  ) {
+    const world = Object.assign(new World(), { steps: [first], afterAnswer: second });
+    t.match(await world.undo(APPLY), { code, text });
+    t.equal(world.job, undefined);
+  }
+});
+
+t.test("a confirmed Job outlives the command, and only the same request joins it", async (t) => {
+  const world = new World();
+  world.before = (command) => void (world.isAnswered && failOn("get", "no route")(command));
+  t.match(await world.undo(APPLY), { code: 4, text: /may still be writing/ });
+  world.before = () => {};
+  world.interrupt();
+  await t.rejects(world.undo(APPLY, `${UUID}:4`), /another undo is running/);
+  await t.rejects(world.undo({ ...APPLY, "dry-run": true }), /another undo is running/);
+  t.equal((await world.undo(APPLY)).code, 0);
+  t.strictSame(world.kinds, ["Job"]);
+});
+
+t.test("a fresh GTID is awaited, and a mistyped one is refused", async (t) => {
+  const [fresh, mistyped] = [new World(), new World()];
+  for (const { steps } of [fresh, mistyped]) steps.unshift({ exitCode: 3, message: "the archive has no transaction" });
+  t.equal((await fresh.undo(APPLY)).code, 0);
+  await t.rejects(mistyped.undo({}, `${UUID}:555`), /has no transaction/);
+  t.strictSame([fresh.kinds, mistyped.kinds, mistyped.job], [["Job", "Job"], ["Job"], undefined]);
+});
+
+t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
+  const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:1-4` });
+  for (const answer of [false, true]) {
+    const world = Object.assign(new World(), { steps: [{ log: JSON.stringify({ point }), exitCode: 0 }] });
+    await world.undo({ "in-place": true }, undefined, () => answer);
+    t.match(world.output, RegExp(`/main gets.*as of ${IN_WINDOW}.*so far: 96\n.*newer.things`, "s"));
+    t.equal(world.kinds.includes("Restore"), answer);
+  }
+});
+
+t.test("a script needs no answer, and no permission for Jobs", async (t) => {
+  const world = Object.assign(new World(), { before: failOn("get statefulset", "(Forbidden)") });
+  await world.undo({ "in-place": true, "dry-run": true });
+  await world.undo({ "dry-run": true });
+  await world.undo({ "in-place": true });
+  await world.undo({}, "2026-01-05T00:00:00Z");
+  t.strictSame(world.kinds, ["Restore", "Cluster"]);
+  t.match(world.created[1], { spec: { members: 1 } });
+  t.notMatch(JSON.stringify(world.created[1]), "verifySchedule");
+});
+
+t.test("--follow exits with the restore's result", async (t) => {
+  const follow = (type: string): ReturnType<typeof undo> => {
+    const conditions = [{ type, status: "True", reason: "RestoreFailed", message: "no space" }];
+    const restoreStatus = { conditions, restoredTo: { time: IN_WINDOW, warning: "doubtful" } };
+    return Object.assign(new World(), { restoreStatus }).undo({ follow: true }, IN_WINDOW);
+  };
+  t.match(await follow("Stalled"), { code: 1, text: "RestoreFailed: no space" });
+  t.match(await follow("Ready"), { code: undefined, text: "Warning: doubtful" });
 });

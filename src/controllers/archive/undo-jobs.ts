@@ -1,0 +1,70 @@
+// The Jobs behind `kubectl mysql undo`. Pure. The plugin creates them with the user's permissions,
+// so no operator or CRD, of any release, has to interpret the request.
+
+import { PERMANENT_FAILURE_EXIT_CODE } from "../../api/agent/pod-paths.ts";
+import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
+import { UNDO_REQUEST_ANNOTATION } from "../../api/labels.ts";
+import { shortHash } from "../../base/hash.ts";
+import { withServerImageOf } from "../jobs/job-pod.ts";
+import { archiveSourceOf, renderScratchRestoreJob } from "../jobs/restore-job.ts";
+import { finishPluginJob, pluginJobMetadata } from "../jobs/search-job.ts";
+import { type JobOutcome, jobOutcome } from "../jobs/storage-job.ts";
+import { containerStatusOf, describePodProblem } from "../pod-problem.ts";
+import { renderChoiceJob } from "../restore/choice.ts";
+
+/** The temporary server logs the reverse changes, but not the replay. */
+export const UNDO_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
+
+/** Undefined if the Cluster has no archive. */
+export function renderTargetCheckJob(cluster: Cluster, statefulSet: StatefulSet, until: RecoveryTargetSpec): Job | undefined {
+  const source = archiveSourceOf(cluster);
+  const { name } = cluster.metadata;
+  const metadata = { ...pluginJobMetadata(cluster), generateName: `${name}-check-` };
+  const spec = { cluster: { name }, until };
+  return source && finishPluginJob(renderChoiceJob(metadata, { source, spec, statefulSet }), cluster);
+}
+
+/** Undefined if the Cluster has no archive. */
+export function renderUndoJob(
+  cluster: Cluster,
+  statefulSet: StatefulSet,
+  { gtids, primary, until }: { readonly gtids: string; readonly until: RecoveryTargetSpec; readonly primary: Pod },
+): Job | undefined {
+  const source = archiveSourceOf(cluster);
+  const clusterName = cluster.metadata.name;
+  const metadata = {
+    ...pluginJobMetadata(cluster),
+    name: `${clusterName}-undo-apply`,
+    annotations: { [UNDO_REQUEST_ANNOTATION]: shortHash(gtids) },
+  };
+  // The primary must understand the temporary server's row events, also during an upgrade.
+  const { template } = withServerImageOf(primary, statefulSet).spec;
+  const last = { verb: "undo", args: [`--gtids=${gtids}`, "--undo-mode=Ask"], serverOptions: UNDO_MYSQLD_OPTIONS };
+  return source && finishPluginJob(renderScratchRestoreJob(metadata, { cluster, clusterName, template, until, last }, source), cluster);
+}
+
+type WorkingContainer = {
+  readonly pod?: string | undefined;
+  readonly container?: string | undefined;
+  readonly exitCode?: number | undefined;
+};
+
+/** The Job has one attempt, so its program's exit decides, even while a sidecar still runs. */
+export function deriveJobState(job: Job, pods: readonly Pod[]): JobOutcome & WorkingContainer {
+  const { containers = [], initContainers = [] } = job.spec.template.spec ?? {};
+  const main = containers[0]?.name ?? "";
+  const [pod] = pods;
+  const status = [...initContainers, ...containers].filter(({ args }) => args?.[0] === "backup")
+    .map(({ name }) => pod && containerStatusOf(pod, name))
+    .findLast((one) => one?.state?.running ?? one?.state?.terminated);
+  const { exitCode, message } = status?.state?.terminated ?? {};
+  const working = { pod: pod?.metadata.name, container: status?.name, exitCode };
+  if (pod && exitCode) {
+    const failure = exitCode === PERMANENT_FAILURE_EXIT_CODE && message || describePodProblem(pod);
+    return { ...working, state: "failed", failure: (failure ?? "its Pod has failed").trim().replace(/\.$/, "") };
+  }
+  if (exitCode === 0 && status?.name === main) return { ...working, state: "succeeded", message };
+  return { ...working, ...jobOutcome(job, pods, main) };
+}

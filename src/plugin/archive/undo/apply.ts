@@ -1,0 +1,169 @@
+// `kubectl mysql undo --apply`: runs the Job that reverts transactions in the live Cluster.
+//
+// The Job prints its plan and waits for an answer, even with --yes. Its restore can take hours, so
+// the Cluster is checked again before the answer. A confirmed Job finishes without this process.
+
+import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
+import { parseUndoReport, type UndoReport } from "../../../api/backup/undo-report.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
+import type { Job } from "../../../api/kinds.ts";
+import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../../api/labels.ts";
+import { parseProgress } from "../../../base/progress.ts";
+import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
+import { getCluster, type PluginCommandResult } from "../../cluster-commands.ts";
+import { KubectlError } from "../../kubectl.ts";
+import { createJob, deleteJob, findJob, isBeyondArchive, observeJob, optional, poll, readExecutedGtids, type UndoIo, waitForNextUpload } from "./io.ts";
+import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
+import { describeApplyRefusal, type GtidTarget, type UndoFlags } from "./request.ts";
+
+type Request = { readonly cluster: Cluster; readonly target: GtidTarget; readonly flags: UndoFlags };
+
+/** Only Applied and Stopped may follow a write. */
+const EXIT_CODES = { Planned: 0, Applied: 0, Refused: 1, Conflicts: 3, Stopped: 4 } as const;
+const USAGE_EXIT_CODE = 2;
+/** Linux limits an argument to 128 KiB. */
+const MAX_SET_LENGTH = 130_000;
+const START_TIMEOUT_MS = 600_000;
+const REPEAT = "Repeat the command to finish; rows that are already undone are skipped.";
+
+/** @throws KubectlError, but only while nothing is written */
+export async function applyUndo(io: UndoIo, request: Request): Promise<PluginCommandResult> {
+  const result = await runJob(io, request);
+  if (result.code !== EXIT_CODES.Refused || !isBeyondArchive(result.text)) return result;
+  await waitForNextUpload(io, request.cluster);
+  return await runJob(io, request);
+}
+
+async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult> {
+  const job = startJob(io, request);
+  const { name, namespace } = job.metadata;
+  let mayHaveWritten = isConfirmed(job);
+  /** Deletes the Job unless any run of the command has confirmed it. */
+  const leave = (cause: string): PluginCommandResult => {
+    optional(() => {
+      mayHaveWritten ||= isConfirmed(findJob(io, job));
+      if (!mayHaveWritten) deleteJob(io, job);
+    });
+    if (!mayHaveWritten) return { text: `${cause}\nNothing was written.\n`, code: EXIT_CODES.Refused };
+    const text = `${cause}\nJob ${name} may still be writing. Repeat the command to follow it.\n` +
+      `To stop it partway: kubectl delete -n ${namespace} job ${name}\n`;
+    return { text, code: EXIT_CODES.Stopped };
+  };
+  io.onInterrupt(() => io.progress(leave("Interrupted.").text.trimEnd()));
+  try {
+    let { pod = "", report } = await waitForReport(io, job, { acceptsPlan: true });
+    const plan = report.outcome === "Planned" ? report : undefined;
+    if (plan !== undefined) {
+      io.print(renderUndoPlan(plan));
+      if (request.flags["dry-run"]) return { text: leave("Dry run: there is no conflict.").text };
+      const question = `Apply this to Cluster ${namespace}/${request.cluster.metadata.name}?`;
+      if (!mayHaveWritten && !request.flags.yes && !await io.confirm?.(question)) return leave("Cancelled.");
+      checkCluster(io, request);
+      io.kubectl.run(["annotate", "--overwrite", "job", name, `${UNDO_CONFIRMED_ANNOTATION}=${job.metadata.uid}`]);
+      mayHaveWritten = true;
+      await sendAnswer(io, job, pod);
+      ({ report } = await waitForReport(io, job, { acceptsPlan: false }));
+    }
+    // The Pod's volume holds a copy of all data.
+    optional(() => deleteJob(io, job));
+    const { outcome } = report;
+    const advice = outcome === "Applied" ? "" : outcome === "Stopped" ? `${REPEAT}\n` : `${offerCopy(request)}\n`;
+    return { text: renderUndoResult(report, plan) + advice, code: EXIT_CODES[outcome], isResult: outcome !== "Refused" };
+  } catch (error) {
+    if (!(error instanceof KubectlError)) throw error;
+    const result = leave(error.message);
+    if (!(error instanceof JobFailure) || !mayHaveWritten) return result;
+    optional(() => deleteJob(io, job));
+    return { ...result, text: `${error.message}\nSome rows may be written. ${REPEAT}\n` };
+  }
+}
+
+/** The Job has ended without a result. */
+class JobFailure extends KubectlError {}
+
+const isConfirmed = (job: Job | undefined): boolean =>
+  job !== undefined && job.metadata.annotations?.[UNDO_CONFIRMED_ANNOTATION] === job.metadata.uid;
+
+function offerCopy({ cluster: { metadata: { name, namespace } }, target }: Request): string {
+  return `For a copy of the data from before the mistake, run:\n  kubectl mysql -n ${namespace} undo ${name} ${target.until.gtid} --follow`;
+}
+
+/** Reads the Cluster again. @throws KubectlError if it must not be written to */
+function checkCluster(io: UndoIo, request: Request): Cluster {
+  const { name } = request.cluster.metadata;
+  const cluster = getCluster(io.kubectl, name);
+  const refusal = describeApplyRefusal(cluster);
+  if (refusal !== undefined) throw new KubectlError(`${refusal}.\n${offerCopy(request)}`);
+  const unknown = request.target.gtids.minus(readExecutedGtids(io, cluster));
+  if (unknown.size === 0) return cluster;
+  throw new KubectlError(
+    `Cluster ${name} has not executed ${describeGtidSet(String(unknown))}; copy the GTIDs from kubectl mysql changes`,
+  );
+}
+
+/** The Job's fixed name admits one run for each Cluster. The same request joins a running Job. */
+function startJob(io: UndoIo, request: Request): Job {
+  const { jobs, kubectl, progress } = io;
+  const gtids = String(request.target.gtids);
+  if (gtids.length > MAX_SET_LENGTH) {
+    throw new KubectlError(`the GTID set has over ${MAX_SET_LENGTH} characters: split it, and undo the newest part first`);
+  }
+  const cluster = checkCluster(io, request);
+  const job = jobs.renderUndoJob(cluster, kubectl.get("statefulset", cluster.metadata.name), {
+    gtids,
+    until: request.target.until,
+    primary: kubectl.get("pod", cluster.status?.primary ?? ""),
+  });
+  if (job === undefined) throw new KubectlError("the Cluster's spec is invalid; see its conditions");
+  const { annotations, name, namespace } = job.metadata;
+  const existing = findJob(io, job);
+  if (existing !== undefined) {
+    const other = existing.metadata.annotations?.[UNDO_REQUEST_ANNOTATION];
+    if (other === undefined) throw new KubectlError(`an unrelated Job has the name ${name}, which undo needs`);
+    if (jobs.deriveJobState(existing, []).state !== "running") deleteJob(io, existing);
+    else if (other === annotations?.[UNDO_REQUEST_ANNOTATION] && !request.flags["dry-run"]) {
+      progress(`Following Job ${name}, which is already running`);
+      return existing;
+    } else {
+      throw new KubectlError(`another undo is running. Wait for it, or stop it: kubectl delete -n ${namespace} job ${name}`);
+    }
+  }
+  const created = createJob(io, job);
+  progress(`Job ${name} is restoring a backup to a temporary server`);
+  return created;
+}
+
+async function sendAnswer(io: UndoIo, job: Job, pod: string): Promise<void> {
+  const command = ["exec", pod, "--container=mysql", "--", "sh", "-c", `echo yes >${POD_PATHS.run}/answer`];
+  await poll(io, () => observeJob(io, job).state === "running" ? io.kubectl.run(command) : "");
+}
+
+/** Shows the progress meanwhile. @throws JobFailure, KubectlError */
+async function waitForReport(
+  io: UndoIo,
+  job: Job,
+  { acceptsPlan }: { readonly acceptsPlan: boolean },
+): Promise<{ readonly report: UndoReport; readonly pod: string | undefined }> {
+  const { clock, progress } = io;
+  const { name } = job.metadata;
+  const deadline = clock.monotonic() + START_TIMEOUT_MS;
+  const result = await poll(io, () => {
+    const { container, exitCode, failure, log, obstacle, pod, state } = observeJob(io, job);
+    const report = log.split("\n").map(parseUndoReport).findLast(Boolean);
+    const isFinal = report?.outcome !== "Planned";
+    // The Job still removes its hold on the backup after it has printed its result.
+    if (report && (state === "running" ? !isFinal && acceptsPlan : isFinal)) return { report, pod };
+    if (exitCode === USAGE_EXIT_CODE) {
+      return `The operator's image does not support --apply: upgrade the operator. Its error: ${failure}`;
+    }
+    if (state !== "running") return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;
+    if (container === undefined && clock.monotonic() > deadline) {
+      return `Job ${name} has not started in ten minutes: ${obstacle ?? "see its Events"}`;
+    }
+    const line = obstacle ? `Job ${name} waits: ${obstacle}` : parseProgress(log)?.text;
+    if (line !== undefined) progress(line);
+    return undefined;
+  });
+  if (typeof result === "string") throw new JobFailure(result);
+  return result;
+}

@@ -1,0 +1,125 @@
+// What the kinds of `kubectl mysql undo` share: their inputs and outputs, and polling.
+
+import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
+import type { Job, Pod, StatefulSet } from "../../../api/kinds.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
+import { type Kubectl, KubectlError } from "../../kubectl.ts";
+import { prepareMysqlClient } from "../../mysql-client.ts";
+
+/** The operator's code for Jobs, which the plugin's entry point supplies. */
+export type UndoJobs = {
+  readonly renderTargetCheckJob: (cluster: Cluster, statefulSet: StatefulSet, until: RecoveryTargetSpec) => Job | undefined;
+  readonly renderUndoJob: (
+    cluster: Cluster,
+    statefulSet: StatefulSet,
+    request: { readonly until: RecoveryTargetSpec; readonly gtids: string; readonly primary: Pod },
+  ) => Job | undefined;
+  readonly deriveJobState: (job: Job, pods: readonly Pod[]) => JobState;
+};
+
+export type JobState = {
+  readonly state: "running" | "succeeded" | "failed";
+  readonly failure?: string | undefined;
+  readonly obstacle?: string | undefined;
+  /** The Pod, and the last of its containers that has started to run the operator's program. */
+  readonly pod?: string | undefined;
+  readonly container?: string | undefined;
+  readonly exitCode?: number | undefined;
+};
+
+export type UndoIo = {
+  readonly kubectl: Kubectl;
+  readonly clock: Clock;
+  readonly jobs: UndoJobs;
+  readonly print: (text: string) => void;
+  /** Writes a line to the standard error, unless it repeats the last one. */
+  readonly progress: (line: string) => void;
+  /** Undefined without a terminal. */
+  readonly confirm: ((question: string) => Promise<boolean>) | undefined;
+  /** Sets what the process does before it exits on a signal. */
+  readonly onInterrupt: (cleanUp: () => void) => void;
+};
+
+const POLL_INTERVAL_MS = 1_000;
+const OUTAGE_TIMEOUT_MS = 120_000;
+const UPLOAD_MARGIN_SECONDS = 5;
+const NEVER = new AbortController().signal;
+
+/** Repeats `read` until it returns a value, also through a short outage of the API server. */
+export async function poll<T>({ clock, progress }: UndoIo, read: () => T | undefined): Promise<T> {
+  for (let answeredAt = clock.monotonic();; await clock.sleep(POLL_INTERVAL_MS, NEVER)) {
+    try {
+      const result = read();
+      if (result !== undefined) return result;
+      answeredAt = clock.monotonic();
+    } catch (error) {
+      const isTransient = error instanceof KubectlError && !/\((NotFound|Forbidden)\)/.test(error.message);
+      if (!isTransient || clock.monotonic() - answeredAt > OUTAGE_TIMEOUT_MS) throw error;
+      progress(`Retrying: ${error.message}`);
+    }
+  }
+}
+
+/** Returns undefined if kubectl fails, for example because the user lacks a permission. */
+export function optional<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof KubectlError) return undefined;
+    throw error;
+  }
+}
+
+export function createJob({ kubectl }: UndoIo, job: Job): Job {
+  return JSON.parse(kubectl.run(["create", "--filename=-", "--output=json"], JSON.stringify(job)));
+}
+
+/** Undefined if the Job is deleted, even if another one has its name now. */
+export function findJob({ kubectl }: UndoIo, { metadata: { name, uid } }: Job): Job | undefined {
+  const text = kubectl.run(["get", "job", name, "--ignore-not-found", "--output=json"]);
+  const job: Job | undefined = text.trim() === "" ? undefined : JSON.parse(text);
+  return uid === undefined || job?.metadata.uid === uid ? job : undefined;
+}
+
+export function deleteJob(io: UndoIo, job: Job): void {
+  if (!findJob(io, job)) return;
+  io.kubectl.run(["delete", "job", job.metadata.name, "--wait=false", "--ignore-not-found"]);
+}
+
+/** `log` is the end of the working container's log. */
+export function observeJob(io: UndoIo, created: Job): JobState & { readonly log: string } {
+  const { jobs, kubectl } = io;
+  const { name, uid } = created.metadata;
+  const job = findJob(io, created);
+  if (job === undefined) return { state: "failed", failure: `Job ${name} was deleted`, log: "" };
+  const selector = `--selector=batch.kubernetes.io/controller-uid=${uid}`;
+  const state = jobs.deriveJobState(job, kubectl.get<{ items: Pod[] }>("pods", selector).items);
+  const { container, pod } = state;
+  const read = (): string => pod && container ? kubectl.run(["logs", pod, `--container=${container}`, "--tail=100"]) : "";
+  // An evicted Pod has no log.
+  return { ...state, log: state.state === "failed" ? optional(read) ?? "" : read() };
+}
+
+/** Runs a query with one column on the primary. @throws KubectlError */
+export function queryPrimary({ kubectl }: UndoIo, cluster: Cluster, sql: string): string[] {
+  const args = prepareMysqlClient(kubectl, cluster, {});
+  if (args === undefined) throw new KubectlError(`no member of ${cluster.metadata.name} is ONLINE`);
+  return kubectl.run([...args, "--skip-column-names", "--connect-timeout=10"], sql).split("\n").filter(Boolean);
+}
+
+export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
+  const [text = ""] = queryPrimary(io, cluster, "SELECT @@GLOBAL.gtid_executed");
+  return new GtidSet(text.replaceAll("\\n", ""));
+}
+
+/** True if a Job's error may only mean that the target is newer than the last upload. */
+export const isBeyondArchive = (failure: string): boolean =>
+  /the archive (has no (such )?transaction|ends before that time\.)/.test(failure);
+
+export async function waitForNextUpload({ clock, progress }: UndoIo, { spec }: Cluster): Promise<void> {
+  const seconds = (spec?.archive?.intervalSeconds ?? 0) + UPLOAD_MARGIN_SECONDS;
+  progress(`The target is not archived yet. Waiting ${seconds} s for the next upload`);
+  await clock.sleep(seconds * 1000, NEVER);
+}

@@ -1,0 +1,63 @@
+// Pure: the Cluster or Restore that `kubectl mysql undo` creates without --apply.
+
+import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
+import { canonicalVariableName } from "../../../mysql/config/enforced-settings.ts";
+
+/** The copy must neither act in the original's place nor receive its clients. */
+const OMITTED_FIELDS = [
+  "archive",
+  "backupVolumeClaimTemplate",
+  "certificateNames",
+  "metrics",
+  "paused",
+  "replica",
+  "services",
+  "sidecars",
+  "stopped",
+  "topologySpreadConstraints",
+  "verifySchedule",
+];
+
+export function renderInPlaceRestore(cluster: Cluster, until: RecoveryTargetSpec): object {
+  const { apiVersion, metadata: { name, namespace } } = cluster;
+  const metadata = { generateName: `${name}-undo-`, namespace };
+  return { apiVersion, kind: "Restore", metadata, spec: { cluster: { name }, until } };
+}
+
+export function renderCopy(cluster: Cluster, until: RecoveryTargetSpec, copy: string): object {
+  const { apiVersion, metadata: { name, namespace } } = cluster;
+  return {
+    apiVersion,
+    kind: "Cluster",
+    metadata: { name: copy, namespace },
+    spec: { ...specOfCopy(cluster), initFrom: { cluster: { name }, until } },
+  };
+}
+
+function specOfCopy({ spec = {}, status }: Cluster): object {
+  const { affinity, mysqld = {}, podMetadata, volumeClaimTemplate: claim } = spec;
+  const storage = status?.volumeSize;
+  const settings = Object.entries(mysqld).filter(([key]) =>
+    canonicalVariableName(key) !== "event_scheduler"
+  );
+  return {
+    ...Object.fromEntries(
+      Object.entries(spec).filter(([field]) => !OMITTED_FIELDS.includes(field)),
+    ),
+    members: 1,
+    deletionPolicy: "Delete",
+    affinity: affinity?.nodeAffinity && { nodeAffinity: affinity.nodeAffinity },
+    podMetadata: podMetadata?.annotations && { annotations: podMetadata.annotations },
+    // A scheduled event may be what deleted the rows.
+    mysqld: { ...Object.fromEntries(settings), event_scheduler: "OFF" },
+    ...(claim && storage &&
+      {
+        volumeClaimTemplate: {
+          ...claim,
+          spec: { ...claim.spec, resources: { requests: { storage } } },
+        },
+      }),
+  };
+}
+
