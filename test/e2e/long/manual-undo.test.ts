@@ -85,6 +85,7 @@ await t.test(
 );
 
 let before = "";
+let gtid = "";
 
 await t.test(
   "a dropped table and deleted rows come back, and later writes stay",
@@ -102,18 +103,22 @@ await t.test(
       ]]
     ) {
       await query(`USE shop; ${mistake}; INSERT later SELECT COUNT(*) FROM later`);
-      let gtid = "";
       await waitFor("the archived mistake", STEP_MS, async () => {
         const list = await type(scriptOf("deploy/docs/restore.md#i-dropped-a-table"));
         gtid = RegExp(`(\\S+) +shop.orders +${verb}`).exec(list)?.[1] ?? "";
         return gtid !== "" || list;
       });
-      await type(scriptOf("deploy/docs/restore.md#get-it-back").replace("GTID", gtid));
+      await type(scriptOf("deploy/docs/restore.md#get-it-back").replace("GTIDS", `${gtid} --yes`));
       t.equal(await query("SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.orders"), expected);
     }
     t.equal(await query("SELECT COUNT(*) FROM shop.later"), "2");
   },
 );
+
+await t.test("a copy has the rows from before the mistake", LIMIT, async (t) => {
+  const script = scriptOf("deploy/docs/restore.md#restore-a-copy").replace("GTIDS", gtid);
+  t.match(await type(script), /Restored to .*^2$/ms);
+});
 
 await t.test("a restore test passes", LIMIT, async (t) => {
   await apply(often(main, { storageProvider, schedule: "@daily" }));

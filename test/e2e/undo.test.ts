@@ -1,0 +1,78 @@
+// `kubectl mysql changes` and `undo` on a live Cluster, while a client writes to another table.
+
+import { readFileSync } from "node:fs";
+import t from "tap";
+import { safety } from "../safety.ts";
+import { backup, waitUntilComplete } from "./backups.ts";
+import { manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
+import { apply, type Result, ROOT } from "./kubectl.ts";
+import { restrictedNamespace } from "./namespace.ts";
+import { runPlugin } from "./run-plugin.ts";
+import { createSharedClaim } from "./shared-volume.ts";
+import { waitFor } from "./wait.ts";
+import { everyRowIsEverywhere, startWriter } from "./writer.ts";
+
+const STEP_MS = 300_000;
+const LIMIT = { timeout: 1_200_000 };
+t.setTimeout(LIMIT.timeout);
+const storageProvider = { persistentVolumeClaim: { claimName: "backups" } };
+const script = (name: string): string => readFileSync(`${ROOT}/test/contract/undo-apply/${name}.sql`, "utf8");
+const CHECKS = [
+  script("shop-check"),
+  "CHECKSUM TABLE shop.orders, shop.payments, shop.invoices, shop.customers",
+  "SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'shop' ORDER BY 1",
+];
+
+t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
+  const database = { namespace: await restrictedNamespace(t, "undo"), name: "main" };
+  const plugin = (words: string, input = ""): Promise<Result> =>
+    runPlugin(database.namespace, words.split(" "), { input, limitMs: STEP_MS });
+  const succeed = async (words: string, input = ""): Promise<string> => {
+    const { status, stderr, stdout } = await plugin(words, input);
+    if (status !== 0) throw new Error(`${words} exited with ${status}: ${stderr}${stdout}`);
+    return stdout;
+  };
+  const readShop = async (pod: string): Promise<string> =>
+    (await Promise.all(CHECKS.map((check) => sql(database, pod, check)))).join("\n");
+  const makeMistake = async (statement: string, table: string): Promise<string> => {
+    await succeed("connect main", `${statement} shop.${table}`);
+    const line = RegExp(`([\\da-f-]{36}:[\\d:-]+) .*shop\\.${table}.* ${statement.split(" ")[0]}`);
+    let list = "";
+    await waitFor("the archived mistake", STEP_MS, async () => {
+      list = await succeed(`changes main --match ${table}`);
+      return line.test(list) || list;
+    });
+    return line.exec(list)?.[1] ?? "";
+  };
+
+  await createSharedClaim(t, database.namespace, "backups");
+  await apply(manifest(database, { members: 2, archive: { storageProvider, intervalSeconds: 1 } }));
+  await waitUntilRight(database, 2, STEP_MS);
+  await apply(backup(database, "first", { storageProvider }));
+  await waitUntilComplete(database, ["mysqlbackups", "first"], STEP_MS);
+  await succeed("connect main", script("shop"));
+  const before = await readShop(await primaryOf(database));
+  const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 1 });
+  const { failed } = await writer.report();
+  const untilAsBefore = (): Promise<unknown> =>
+    Promise.all(["main-0", "main-1"].map((pod) =>
+      waitFor(`the original shop on ${pod}`, 60_000, async () => {
+        const now = await readShop(pod);
+        return now === before || `${now} instead of ${before}`;
+      })
+    ));
+
+  const deleted = await makeMistake("DELETE FROM", "orders");
+  t.match(await plugin(`undo main ${deleted}99999`), { status: 1, stderr: /has\s+no\s+transaction/ });
+  t.match(await succeed(`undo main ${deleted} --in-place --dry-run`), /Transactions to discard/);
+  t.match(await succeed(`undo main ${deleted} --apply --yes`), /payments\S* +0 +200 +0/);
+  await t.resolves(untilAsBefore(), safety("the rows and links are back, and no trigger fired"));
+
+  await succeed(`undo main ${await makeMistake("DROP TABLE", "invoices")} --apply --yes`);
+  await t.resolves(untilAsBefore(), safety("the table is back, with its trigger"));
+  t.match(await succeed("connect main", "SHOW CREATE TABLE shop.invoices"), /FOREIGN KEY.*AUTO_INCREMENT=201/);
+
+  const report = await writer.stop();
+  t.equal(report.failed, failed, "the writer saw no error", { lastError: report.lastError });
+  await everyRowIsEverywhere(t, database, report);
+});
