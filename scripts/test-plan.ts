@@ -257,6 +257,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "chaos",
         "recovery-plans",
         "plugin",
+        "undo",
         "pools",
         "verify",
         "verify-tie",

@@ -3,6 +3,7 @@
 import process from "node:process";
 import { DumpError } from "../mysql/dump/error.ts";
 import type { SearchJobs } from "../plugin/archive/changes.ts";
+import type { UndoJobs } from "../plugin/archive/undo/io.ts";
 import { CommandLineError } from "../plugin/cli/command.ts";
 import { parseCommandLine } from "../plugin/cli/parse.ts";
 import { formatResult } from "../plugin/cli/terminal.ts";
@@ -15,8 +16,10 @@ async function loadJobs(): Promise<SearchJobs> {
   return { render: renderSearchJob, outcomeOf: (job, pods) => jobOutcome(job, pods, "search") };
 }
 
+const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/archive/undo-jobs.ts");
+
 /** The code of other layers that commands receive with their flags. */
-const WIRING = { loadJobs };
+const WIRING = { loadJobs, loadUndoJobs };
 
 async function main(argv: readonly string[]): Promise<number> {
   const parsed = parseCommandLine(PLUGIN_COMMANDS, argv);

@@ -16,7 +16,8 @@ const STEP_MS = 300_000;
 const LIMIT = { timeout: 1_200_000 };
 t.setTimeout(LIMIT.timeout);
 const storageProvider = { persistentVolumeClaim: { claimName: "backups" } };
-const script = (name: string): string => readFileSync(`${ROOT}/test/contract/undo-apply/${name}.sql`, "utf8");
+const script = (name: string): string =>
+  readFileSync(`${ROOT}/test/contract/undo-apply/${name}.sql`, "utf8");
 const CHECKS = [
   script("shop-check"),
   "CHECKSUM TABLE shop.orders, shop.payments, shop.invoices, shop.customers",
@@ -55,22 +56,30 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 1 });
   const { failed } = await writer.report();
   const untilAsBefore = (): Promise<unknown> =>
-    Promise.all(["main-0", "main-1"].map((pod) =>
-      waitFor(`the original shop on ${pod}`, 60_000, async () => {
-        const now = await readShop(pod);
-        return now === before || `${now} instead of ${before}`;
-      })
-    ));
+    Promise.all(
+      ["main-0", "main-1"].map((pod) =>
+        waitFor(`the original shop on ${pod}`, 60_000, async () => {
+          const now = await readShop(pod);
+          return now === before || `${now} instead of ${before}`;
+        })
+      ),
+    );
 
   const deleted = await makeMistake("DELETE FROM", "orders");
-  t.match(await plugin(`undo main ${deleted}99999`), { status: 1, stderr: /has\s+no\s+transaction/ });
+  t.match(await plugin(`undo main ${deleted}99999`), {
+    status: 1,
+    stderr: /has\s+no\s+transaction/,
+  });
   t.match(await succeed(`undo main ${deleted} --in-place --dry-run`), /Transactions to discard/);
   t.match(await succeed(`undo main ${deleted} --apply --yes`), /payments\S* +0 +200 +0/);
   await t.resolves(untilAsBefore(), safety("the rows and links are back, and no trigger fired"));
 
   await succeed(`undo main ${await makeMistake("DROP TABLE", "invoices")} --apply --yes`);
   await t.resolves(untilAsBefore(), safety("the table is back, with its trigger"));
-  t.match(await succeed("connect main", "SHOW CREATE TABLE shop.invoices"), /FOREIGN KEY.*AUTO_INCREMENT=201/);
+  t.match(
+    await succeed("connect main", "SHOW CREATE TABLE shop.invoices"),
+    /FOREIGN KEY.*AUTO_INCREMENT=201/,
+  );
 
   const report = await writer.stop();
   t.equal(report.failed, failed, "the writer saw no error", { lastError: report.lastError });

@@ -18,19 +18,28 @@ import { renderChoiceJob } from "../restore/choice.ts";
 export const UNDO_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
 
 /** Undefined if the Cluster has no archive. */
-export function renderTargetCheckJob(cluster: Cluster, statefulSet: StatefulSet, until: RecoveryTargetSpec): Job | undefined {
+export function renderTargetCheckJob(
+  cluster: Cluster,
+  statefulSet: StatefulSet,
+  until: RecoveryTargetSpec,
+): Job | undefined {
   const source = archiveSourceOf(cluster);
   const { name } = cluster.metadata;
   const metadata = { ...pluginJobMetadata(cluster), generateName: `${name}-check-` };
   const spec = { cluster: { name }, until };
-  return source && finishPluginJob(renderChoiceJob(metadata, { source, spec, statefulSet }), cluster);
+  return source &&
+    finishPluginJob(renderChoiceJob(metadata, { source, spec, statefulSet }), cluster);
 }
 
 /** Undefined if the Cluster has no archive. */
 export function renderUndoJob(
   cluster: Cluster,
   statefulSet: StatefulSet,
-  { gtids, primary, until }: { readonly gtids: string; readonly until: RecoveryTargetSpec; readonly primary: Pod },
+  { gtids, primary, until }: {
+    readonly gtids: string;
+    readonly until: RecoveryTargetSpec;
+    readonly primary: Pod;
+  },
 ): Job | undefined {
   const source = archiveSourceOf(cluster);
   const clusterName = cluster.metadata.name;
@@ -41,8 +50,16 @@ export function renderUndoJob(
   };
   // The primary must understand the temporary server's row events, also during an upgrade.
   const { template } = withServerImageOf(primary, statefulSet).spec;
-  const last = { verb: "undo", args: [`--gtids=${gtids}`, "--undo-mode=Ask"], serverOptions: UNDO_MYSQLD_OPTIONS };
-  return source && finishPluginJob(renderScratchRestoreJob(metadata, { cluster, clusterName, template, until, last }, source), cluster);
+  const last = {
+    verb: "undo",
+    args: [`--gtids=${gtids}`, "--undo-mode=Ask"],
+    serverOptions: UNDO_MYSQLD_OPTIONS,
+  };
+  return source &&
+    finishPluginJob(
+      renderScratchRestoreJob(metadata, { cluster, clusterName, template, until, last }, source),
+      cluster,
+    );
 }
 
 type WorkingContainer = {
@@ -63,7 +80,11 @@ export function deriveJobState(job: Job, pods: readonly Pod[]): JobOutcome & Wor
   const working = { pod: pod?.metadata.name, container: status?.name, exitCode };
   if (pod && exitCode) {
     const failure = exitCode === PERMANENT_FAILURE_EXIT_CODE && message || describePodProblem(pod);
-    return { ...working, state: "failed", failure: (failure ?? "its Pod has failed").trim().replace(/\.$/, "") };
+    return {
+      ...working,
+      state: "failed",
+      failure: (failure ?? "its Pod has failed").trim().replace(/\.$/, ""),
+    };
   }
   if (exitCode === 0 && status?.name === main) return { ...working, state: "succeeded", message };
   return { ...working, ...jobOutcome(job, pods, main) };

@@ -19,7 +19,10 @@ export function renderSearchJob(
 ): Job | undefined {
   const storage = archiveSourceOf(cluster);
   if (storage === undefined) return undefined;
-  const metadata = { ...pluginJobMetadata(cluster), generateName: `${cluster.metadata.name}-find-` };
+  const metadata = {
+    ...pluginJobMetadata(cluster),
+    generateName: `${cluster.metadata.name}-find-`,
+  };
   const args = ["backup", "search", "--path", storage.path, "--log-level", "error", ...flags];
   return finishPluginJob(
     renderSingleContainerJob(metadata, spec.template, { name: "search", args, storage }),

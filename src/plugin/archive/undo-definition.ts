@@ -1,19 +1,101 @@
 // The command line of `kubectl mysql undo`.
 
-import { defineCommand } from "../cli/command.ts";
+import process from "node:process";
+import { text as readText } from "node:stream/consumers";
+import { systemClock as clock } from "../../base/clock.ts";
+import {
+  CommandLineError,
+  defineCommand,
+  type PluginCommandResult,
+  YES_FLAG,
+} from "../cli/command.ts";
+import { terminalConfirm } from "../cli/terminal.ts";
 import { getCluster } from "../cluster-commands.ts";
-import { planUndo } from "./undo.ts";
+import { type Kubectl, KubectlError } from "../kubectl.ts";
+import { applyUndo } from "./undo/apply.ts";
+import type { UndoIo, UndoJobs } from "./undo/io.ts";
+import { describeImpossibleTarget, parseUndoTarget, type UndoFlags } from "./undo/request.ts";
+import { restoreCopy, restoreInPlace } from "./undo/restore.ts";
+
+const SIGNAL_EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
+const GTIDS = "3e11fa47-71ca-11e1-9e33-c80aa9429562:4711";
 
 export const UNDO_COMMAND = defineCommand({
-  args: ["CLUSTER", "GTID"],
-  summary: "Restore to just before a change, or to a time",
+  args: ["CLUSTER", "GTIDS|TIME"],
+  summary: "Revert a mistake, or restore the data from before it",
+  description:
+    "With --apply, a Job reverts the transactions in the running Cluster, and keeps all other " +
+    "writes. It exits with 3 if conflicts prevent that, and with 4 if it stopped partway and " +
+    "must be repeated. Without --apply or --in-place, a new Cluster gets the data from just " +
+    "before the first GTID, or as of the time. Take GTIDS from kubectl mysql changes; - reads " +
+    "them from the standard input.",
   flags: {
+    "apply": { help: "Revert these transactions in the running Cluster" },
     "into": { value: "NAME", help: "The name of the new Cluster (default: CLUSTER-undo)" },
     "in-place": { help: "Restore the Cluster itself, and discard all later writes" },
+    "dry-run": { help: "Check and show what would happen, but change nothing" },
+    "follow": { short: "f", help: "Wait for the restore, and exit with its result" },
+    ...YES_FLAG,
   },
-  examples: { "Restore a copy as of a time": "undo main 2026-01-02T03:04:05Z" },
-  run(kubectl, [name = "", target = ""], flags) {
-    const { object, steps } = planUndo(getCluster(kubectl, name), target, flags);
-    return { text: kubectl.run(["create", "--filename=-"], JSON.stringify(object)) + steps };
+  examples: {
+    "Revert a transaction": `undo main ${GTIDS} --apply`,
+    "Count the rows of a run of transactions": `undo main ${GTIDS}-4910 --apply --dry-run`,
+    "Restore a copy as of ten minutes ago": "undo main 10m --follow",
+    "Discard all writes since a time": "undo main 2026-01-02T03:04:05Z --in-place",
+  },
+  async run(kubectl, [name = "", target = ""], flags) {
+    const { loadUndoJobs } = flags as UndoFlags & { loadUndoJobs: () => Promise<UndoJobs> };
+    const text = target === "-" ? await readText(process.stdin) : target;
+    return await undo(createIo(kubectl, await loadUndoJobs()), [name, text], flags);
   },
 });
+
+/** @throws CommandLineError, KubectlError */
+export async function undo(
+  io: UndoIo,
+  [name, text]: readonly [string, string],
+  flags: UndoFlags,
+): Promise<PluginCommandResult> {
+  if ([flags.apply, flags.into, flags["in-place"]].filter(Boolean).length > 1) {
+    throw new CommandLineError("give only one of --apply, --into and --in-place");
+  }
+  const target = parseUndoTarget(text, io.clock.now());
+  if (flags.apply && target.gtids === undefined) {
+    throw new CommandLineError(
+      `--apply needs GTIDs: kubectl mysql changes ${name} --since ${target.until.time} lists them`,
+    );
+  }
+  if (flags.apply && !(flags.yes || flags["dry-run"] || io.confirm)) {
+    throw new CommandLineError("without a terminal, --apply needs --yes or --dry-run");
+  }
+  const cluster = getCluster(io.kubectl, name);
+  const refusal = describeImpossibleTarget(cluster, target, io.clock.now());
+  if (refusal !== undefined) throw new KubectlError(refusal);
+  if (flags.apply && target.gtids !== undefined) {
+    return await applyUndo(io, { cluster, flags, target });
+  }
+  return await (flags["in-place"] ? restoreInPlace : restoreCopy)(io, { cluster, flags, target });
+}
+
+function createIo(kubectl: Kubectl, jobs: UndoJobs): UndoIo {
+  let shown = "";
+  let cleanUp = (): void => {};
+  for (const [signal, code] of Object.entries(SIGNAL_EXIT_CODES)) {
+    process.once(signal, () => {
+      cleanUp();
+      process.exit(code);
+    });
+  }
+  return {
+    kubectl,
+    jobs,
+    clock,
+    confirm: terminalConfirm(),
+    print: (text) => process.stdout.write(text),
+    progress(line) {
+      if (line !== shown) process.stderr.write(`${line}\n`);
+      shown = line;
+    },
+    onInterrupt: (next) => cleanUp = next,
+  };
+}

@@ -4,6 +4,7 @@ import t from "tap";
 import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
 import { type Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
 
+const loadUndoJobs = () => import("../../../src/controllers/archive/undo-jobs.ts");
 const metadata = { name: "main" };
 const backupTemplate = { cluster: metadata, executor: { mysqldump: {} } };
 
@@ -19,7 +20,7 @@ async function run(command: string, disabledFeatures?: string[], options = {}) {
     run: () => JSON.stringify({ metadata }),
   } as unknown as Kubectl;
   const names = ["main", "2026-01-02T03:04:05Z"];
-  return await PLUGIN_COMMANDS[command]?.run(kubectl, names, options);
+  return await PLUGIN_COMMANDS[command]?.run(kubectl, names, { ...options, loadUndoJobs });
 }
 
 t.test("undo and backup now name the features to add", async (t) => {

@@ -10,13 +10,29 @@ import type { Job } from "../../../api/kinds.ts";
 import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../../api/labels.ts";
 import { parseProgress } from "../../../base/progress.ts";
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
-import { getCluster, type PluginCommandResult } from "../../cluster-commands.ts";
+import type { PluginCommandResult } from "../../cli/command.ts";
+import { getCluster } from "../../cluster-commands.ts";
 import { KubectlError } from "../../kubectl.ts";
-import { createJob, deleteJob, findJob, isBeyondArchive, observeJob, optional, poll, readExecutedGtids, type UndoIo, waitForNextUpload } from "./io.ts";
+import {
+  createJob,
+  deleteJob,
+  findJob,
+  isBeyondArchive,
+  observeJob,
+  optional,
+  poll,
+  readExecutedGtids,
+  type UndoIo,
+  waitForNextUpload,
+} from "./io.ts";
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
 import { describeApplyRefusal, type GtidTarget, type UndoFlags } from "./request.ts";
 
-type Request = { readonly cluster: Cluster; readonly target: GtidTarget; readonly flags: UndoFlags };
+type Request = {
+  readonly cluster: Cluster;
+  readonly target: GtidTarget;
+  readonly flags: UndoFlags;
+};
 
 /** Only Applied and Stopped may follow a write. */
 const EXIT_CODES = { Planned: 0, Applied: 0, Refused: 1, Conflicts: 3, Stopped: 4 } as const;
@@ -44,7 +60,9 @@ async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult
       mayHaveWritten ||= isConfirmed(findJob(io, job));
       if (!mayHaveWritten) deleteJob(io, job);
     });
-    if (!mayHaveWritten) return { text: `${cause}\nNothing was written.\n`, code: EXIT_CODES.Refused };
+    if (!mayHaveWritten) {
+      return { text: `${cause}\nNothing was written.\n`, code: EXIT_CODES.Refused };
+    }
     const text = `${cause}\nJob ${name} may still be writing. Repeat the command to follow it.\n` +
       `To stop it partway: kubectl delete -n ${namespace} job ${name}\n`;
     return { text, code: EXIT_CODES.Stopped };
@@ -57,9 +75,17 @@ async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult
       io.print(renderUndoPlan(plan));
       if (request.flags["dry-run"]) return { text: leave("Dry run: there is no conflict.").text };
       const question = `Apply this to Cluster ${namespace}/${request.cluster.metadata.name}?`;
-      if (!mayHaveWritten && !request.flags.yes && !await io.confirm?.(question)) return leave("Cancelled.");
+      if (!mayHaveWritten && !request.flags.yes && !await io.confirm?.(question)) {
+        return leave("Cancelled.");
+      }
       checkCluster(io, request);
-      io.kubectl.run(["annotate", "--overwrite", "job", name, `${UNDO_CONFIRMED_ANNOTATION}=${job.metadata.uid}`]);
+      io.kubectl.run([
+        "annotate",
+        "--overwrite",
+        "job",
+        name,
+        `${UNDO_CONFIRMED_ANNOTATION}=${job.metadata.uid}`,
+      ]);
       mayHaveWritten = true;
       await sendAnswer(io, job, pod);
       ({ report } = await waitForReport(io, job, { acceptsPlan: false }));
@@ -67,8 +93,16 @@ async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult
     // The Pod's volume holds a copy of all data.
     optional(() => deleteJob(io, job));
     const { outcome } = report;
-    const advice = outcome === "Applied" ? "" : outcome === "Stopped" ? `${REPEAT}\n` : `${offerCopy(request)}\n`;
-    return { text: renderUndoResult(report, plan) + advice, code: EXIT_CODES[outcome], isResult: outcome !== "Refused" };
+    const advice = outcome === "Applied"
+      ? ""
+      : outcome === "Stopped"
+      ? `${REPEAT}\n`
+      : `${offerCopy(request)}\n`;
+    return {
+      text: renderUndoResult(report, plan) + advice,
+      code: EXIT_CODES[outcome],
+      isResult: outcome !== "Refused",
+    };
   } catch (error) {
     if (!(error instanceof KubectlError)) throw error;
     const result = leave(error.message);
@@ -97,7 +131,9 @@ function checkCluster(io: UndoIo, request: Request): Cluster {
   const unknown = request.target.gtids.minus(readExecutedGtids(io, cluster));
   if (unknown.size === 0) return cluster;
   throw new KubectlError(
-    `Cluster ${name} has not executed ${describeGtidSet(String(unknown))}; copy the GTIDs from kubectl mysql changes`,
+    `Cluster ${name} has not executed ${
+      describeGtidSet(String(unknown))
+    }; copy the GTIDs from kubectl mysql changes`,
   );
 }
 
@@ -106,7 +142,9 @@ function startJob(io: UndoIo, request: Request): Job {
   const { jobs, kubectl, progress } = io;
   const gtids = String(request.target.gtids);
   if (gtids.length > MAX_SET_LENGTH) {
-    throw new KubectlError(`the GTID set has over ${MAX_SET_LENGTH} characters: split it, and undo the newest part first`);
+    throw new KubectlError(
+      `the GTID set has over ${MAX_SET_LENGTH} characters: split it, and undo the newest part first`,
+    );
   }
   const cluster = checkCluster(io, request);
   const job = jobs.renderUndoJob(cluster, kubectl.get("statefulset", cluster.metadata.name), {
@@ -114,18 +152,24 @@ function startJob(io: UndoIo, request: Request): Job {
     until: request.target.until,
     primary: kubectl.get("pod", cluster.status?.primary ?? ""),
   });
-  if (job === undefined) throw new KubectlError("the Cluster's spec is invalid; see its conditions");
+  if (job === undefined) {
+    throw new KubectlError("the Cluster's spec is invalid; see its conditions");
+  }
   const { annotations, name, namespace } = job.metadata;
   const existing = findJob(io, job);
   if (existing !== undefined) {
     const other = existing.metadata.annotations?.[UNDO_REQUEST_ANNOTATION];
-    if (other === undefined) throw new KubectlError(`an unrelated Job has the name ${name}, which undo needs`);
+    if (other === undefined) {
+      throw new KubectlError(`an unrelated Job has the name ${name}, which undo needs`);
+    }
     if (jobs.deriveJobState(existing, []).state !== "running") deleteJob(io, existing);
     else if (other === annotations?.[UNDO_REQUEST_ANNOTATION] && !request.flags["dry-run"]) {
       progress(`Following Job ${name}, which is already running`);
       return existing;
     } else {
-      throw new KubectlError(`another undo is running. Wait for it, or stop it: kubectl delete -n ${namespace} job ${name}`);
+      throw new KubectlError(
+        `another undo is running. Wait for it, or stop it: kubectl delete -n ${namespace} job ${name}`,
+      );
     }
   }
   const created = createJob(io, job);
@@ -134,7 +178,15 @@ function startJob(io: UndoIo, request: Request): Job {
 }
 
 async function sendAnswer(io: UndoIo, job: Job, pod: string): Promise<void> {
-  const command = ["exec", pod, "--container=mysql", "--", "sh", "-c", `echo yes >${POD_PATHS.run}/answer`];
+  const command = [
+    "exec",
+    pod,
+    "--container=mysql",
+    "--",
+    "sh",
+    "-c",
+    `echo yes >${POD_PATHS.run}/answer`,
+  ];
   await poll(io, () => observeJob(io, job).state === "running" ? io.kubectl.run(command) : "");
 }
 
@@ -156,7 +208,9 @@ async function waitForReport(
     if (exitCode === USAGE_EXIT_CODE) {
       return `The operator's image does not support --apply: upgrade the operator. Its error: ${failure}`;
     }
-    if (state !== "running") return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;
+    if (state !== "running") {
+      return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;
+    }
     if (container === undefined && clock.monotonic() > deadline) {
       return `Job ${name} has not started in ten minutes: ${obstacle ?? "see its Events"}`;
     }

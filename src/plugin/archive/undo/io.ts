@@ -10,7 +10,11 @@ import { prepareMysqlClient } from "../../mysql-client.ts";
 
 /** The operator's code for Jobs, which the plugin's entry point supplies. */
 export type UndoJobs = {
-  readonly renderTargetCheckJob: (cluster: Cluster, statefulSet: StatefulSet, until: RecoveryTargetSpec) => Job | undefined;
+  readonly renderTargetCheckJob: (
+    cluster: Cluster,
+    statefulSet: StatefulSet,
+    until: RecoveryTargetSpec,
+  ) => Job | undefined;
   readonly renderUndoJob: (
     cluster: Cluster,
     statefulSet: StatefulSet,
@@ -55,7 +59,8 @@ export async function poll<T>({ clock, progress }: UndoIo, read: () => T | undef
       if (result !== undefined) return result;
       answeredAt = clock.monotonic();
     } catch (error) {
-      const isTransient = error instanceof KubectlError && !/\((NotFound|Forbidden)\)/.test(error.message);
+      const isTransient = error instanceof KubectlError &&
+        !/\((NotFound|Forbidden)\)/.test(error.message);
       if (!isTransient || clock.monotonic() - answeredAt > OUTAGE_TIMEOUT_MS) throw error;
       progress(`Retrying: ${error.message}`);
     }
@@ -97,7 +102,8 @@ export function observeJob(io: UndoIo, created: Job): JobState & { readonly log:
   const selector = `--selector=batch.kubernetes.io/controller-uid=${uid}`;
   const state = jobs.deriveJobState(job, kubectl.get<{ items: Pod[] }>("pods", selector).items);
   const { container, pod } = state;
-  const read = (): string => pod && container ? kubectl.run(["logs", pod, `--container=${container}`, "--tail=100"]) : "";
+  const read = (): string =>
+    pod && container ? kubectl.run(["logs", pod, `--container=${container}`, "--tail=100"]) : "";
   // An evicted Pod has no log.
   return { ...state, log: state.state === "failed" ? optional(read) ?? "" : read() };
 }
@@ -106,7 +112,8 @@ export function observeJob(io: UndoIo, created: Job): JobState & { readonly log:
 export function queryPrimary({ kubectl }: UndoIo, cluster: Cluster, sql: string): string[] {
   const args = prepareMysqlClient(kubectl, cluster, {});
   if (args === undefined) throw new KubectlError(`no member of ${cluster.metadata.name} is ONLINE`);
-  return kubectl.run([...args, "--skip-column-names", "--connect-timeout=10"], sql).split("\n").filter(Boolean);
+  return kubectl.run([...args, "--skip-column-names", "--connect-timeout=10"], sql).split("\n")
+    .filter(Boolean);
 }
 
 export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
@@ -118,7 +125,10 @@ export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
 export const isBeyondArchive = (failure: string): boolean =>
   /the archive (has no (such )?transaction|ends before that time\.)/.test(failure);
 
-export async function waitForNextUpload({ clock, progress }: UndoIo, { spec }: Cluster): Promise<void> {
+export async function waitForNextUpload(
+  { clock, progress }: UndoIo,
+  { spec }: Cluster,
+): Promise<void> {
   const seconds = (spec?.archive?.intervalSeconds ?? 0) + UPLOAD_MARGIN_SECONDS;
   progress(`The target is not archived yet. Waiting ${seconds} s for the next upload`);
   await clock.sleep(seconds * 1000, NEVER);

@@ -60,4 +60,3 @@ function specOfCopy({ spec = {}, status }: Cluster): object {
       }),
   };
 }
-

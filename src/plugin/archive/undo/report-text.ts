@@ -23,8 +23,16 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
   const { conflictCount, conflicts, message, tables, warnings } = report;
   const unlisted = conflictCount - conflicts.length;
   return renderLines([
-    ...align(["TABLE", "ROWS WRITTEN"], tables.filter(({ applied }) => applied > 0).map((one) => [one.table, one.applied])),
-    ...align(["TABLE", "KEY", "CONFLICT"], conflicts.map(({ key, kind, other, table }) => [table, key, CONFLICTS[kind] + (other ? ` (${other})` : "")])),
+    ...align(
+      ["TABLE", "ROWS WRITTEN"],
+      tables.filter(({ applied }) => applied > 0).map((one) => [one.table, one.applied]),
+    ),
+    ...align(
+      ["TABLE", "KEY", "CONFLICT"],
+      conflicts.map((
+        { key, kind, other, table },
+      ) => [table, key, CONFLICTS[kind] + (other ? ` (${other})` : "")]),
+    ),
     ...unlisted > 0 ? [`and ${unlisted} more`] : [],
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
     message,
@@ -35,9 +43,14 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
 const renderLines = (lines: readonly string[]): string =>
   lines.map((line) => `${line.replace(/\p{Cc}/gu, " ")}\n`).join("");
 
-function align(header: readonly string[], rows: readonly (readonly (string | number)[])[]): string[] {
+function align(
+  header: readonly string[],
+  rows: readonly (readonly (string | number)[])[],
+): string[] {
   if (rows.length === 0) return [];
   const all = [header, ...rows].map((row) => row.map(String));
-  const widths = header.map((_, at) => all.reduce((width, row) => Math.max(width, row[at]?.length ?? 0), 0));
+  const widths = header.map((_, at) =>
+    all.reduce((width, row) => Math.max(width, row[at]?.length ?? 0), 0)
+  );
   return all.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ").trimEnd());
 }

@@ -46,19 +46,29 @@ export function parseUndoTarget(text: string, now: number): UndoTarget {
 }
 
 function parseGtids(text: string): GtidTarget {
-  const parts = text.trim().split(/[\s,]+/).map((part) => /:[\d-]+$/.test(part) ? parseGtidSet(part) : undefined);
+  const parts = text.trim().split(/[\s,]+/).map((part) =>
+    /:[\d-]+$/.test(part) ? parseGtidSet(part) : undefined
+  );
   const intervals = parts.flatMap((part) => part ?? []);
   const [written] = intervals;
-  const isValid = !parts.includes(undefined) && intervals.every(({ first, last }) => 0n < first && first <= last);
+  const isValid = !parts.includes(undefined) &&
+    intervals.every(({ first, last }) => 0n < first && first <= last);
   if (written === undefined || !isValid) {
     throw new KubectlError(
-      `"${text.slice(0, 100)}" is not a GTID set such as UUID:5 or UUID:5-9:12; copy it from kubectl mysql changes`,
+      `"${
+        text.slice(0, 100)
+      }" is not a GTID set such as UUID:5 or UUID:5-9:12; copy it from kubectl mysql changes`,
     );
   }
   const { first, source, tag } = intervals.reduce((lowest, one) =>
-    one.source === lowest.source && one.tag === lowest.tag && one.first < lowest.first ? one : lowest
+    one.source === lowest.source && one.tag === lowest.tag && one.first < lowest.first
+      ? one
+      : lowest
   );
-  return { until: { gtid: [source, tag, first].filter(Boolean).join(":") }, gtids: new GtidSet(intervals) };
+  return {
+    until: { gtid: [source, tag, first].filter(Boolean).join(":") },
+    gtids: new GtidSet(intervals),
+  };
 }
 
 /**
@@ -103,7 +113,9 @@ export function describeApplyRefusal(cluster: Cluster): string | undefined {
   }
   if (spec?.paused) return `Cluster ${name} is paused: remove spec.paused`;
   if (spec?.stopped) return `Cluster ${name} is stopped: remove spec.stopped`;
-  if (annotations?.[RESTORE_ANNOTATION]) return `A Restore is replacing the data of Cluster ${name}`;
+  if (annotations?.[RESTORE_ANNOTATION]) {
+    return `A Restore is replacing the data of Cluster ${name}`;
+  }
   if (!status?.primary) return `Cluster ${name} has no primary: run kubectl mysql status ${name}`;
   const [distrust] = listDistrust(status.primary, trustEvidenceOf(status));
   return distrust && `The primary's data is in doubt: ${distrust.message}`;

@@ -9,13 +9,29 @@ import { SYSTEM_SCHEMAS } from "../../../api/cluster/source-scope.ts";
 import { formatExactTime } from "../../../base/clock.ts";
 import { parseJson } from "../../../base/json.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import { getCluster, type PluginCommandResult } from "../../cluster-commands.ts";
+import type { PluginCommandResult } from "../../cli/command.ts";
+import { getCluster } from "../../cluster-commands.ts";
 import { KubectlError } from "../../kubectl.ts";
-import { createJob, deleteJob, isBeyondArchive, observeJob, optional, poll, queryPrimary, readExecutedGtids, type UndoIo, waitForNextUpload } from "./io.ts";
+import {
+  createJob,
+  deleteJob,
+  isBeyondArchive,
+  observeJob,
+  optional,
+  poll,
+  queryPrimary,
+  readExecutedGtids,
+  type UndoIo,
+  waitForNextUpload,
+} from "./io.ts";
 import { renderCopy, renderInPlaceRestore } from "./plan.ts";
 import { isInRecoveryWindow, type UndoFlags, type UndoTarget } from "./request.ts";
 
-type Request = { readonly cluster: Cluster; readonly target: UndoTarget; readonly flags: UndoFlags };
+type Request = {
+  readonly cluster: Cluster;
+  readonly target: UndoTarget;
+  readonly flags: UndoFlags;
+};
 
 /** An impossible target fails early, whereas a possible one makes the Job read all of its logs. */
 const CHECK_TIMEOUT_MS = 60_000;
@@ -30,10 +46,14 @@ export async function restoreCopy(io: UndoIo, request: Request): Promise<PluginC
   const copy = flags.into ?? `${name}-undo`;
   const scope = `-n ${namespace}`;
   if (optional(() => getCluster(io.kubectl, copy))) {
-    throw new KubectlError(`Cluster ${copy} already exists: give the copy another name with --into NAME`);
+    throw new KubectlError(
+      `Cluster ${copy} already exists: give the copy another name with --into NAME`,
+    );
   }
   const point = isInRecoveryWindow(cluster, target) ? undefined : await checkTarget(io, request);
-  io.progress(`${name} keeps running. The new Cluster ${copy} gets ${describeTarget(target, point)}`);
+  io.progress(
+    `${name} keeps running. The new Cluster ${copy} gets ${describeTarget(target, point)}`,
+  );
   if (flags["dry-run"]) return DRY_RUN;
   const created = create(io, renderCopy(cluster, target.until, copy));
   const steps = [
@@ -44,7 +64,10 @@ export async function restoreCopy(io: UndoIo, request: Request): Promise<PluginC
   ].join("\n");
   const result = flags.follow ? await follow(io, created) : { text: "" };
   return result.code
-    ? { ...result, text: `${result.text}Delete the copy: kubectl delete ${scope} mysqlcluster ${copy}\n` }
+    ? {
+      ...result,
+      text: `${result.text}Delete the copy: kubectl delete ${scope} mysqlcluster ${copy}\n`,
+    }
     : { text: result.text + steps };
 }
 
@@ -54,7 +77,9 @@ export async function restoreInPlace(io: UndoIo, request: Request): Promise<Plug
   const { name, namespace } = cluster.metadata;
   const confirm = flags.yes ? undefined : io.confirm;
   const isPreviewed = confirm !== undefined || flags["dry-run"];
-  const point = isPreviewed || !isInRecoveryWindow(cluster, target) ? await checkTarget(io, request) : undefined;
+  const point = isPreviewed || !isInRecoveryWindow(cluster, target)
+    ? await checkTarget(io, request)
+    : undefined;
   const summary = [
     `Cluster ${namespace}/${name} gets ${describeTarget(target, point)}`,
     "All members stop, and all later writes to all databases are discarded.",
@@ -91,17 +116,31 @@ const describeWarning = (point: RecoveryPoint | undefined): string =>
   point?.warning ? `\nWarning: ${point.warning}.` : "";
 
 /** MySQL knows a table's update time only to the second, and forgets it at a restart. */
-function describeLaterWrites(io: UndoIo, cluster: Cluster, { gtidExecuted, time }: RecoveryPoint): string[] {
+function describeLaterWrites(
+  io: UndoIo,
+  cluster: Cluster,
+  { gtidExecuted, time }: RecoveryPoint,
+): string[] {
   const since = `FROM_UNIXTIME(${Math.floor(Date.parse(time) / 1000)})`;
-  const tables = queryPrimary(io, cluster, `SET information_schema_stats_expiry = 0, max_execution_time = 10000;
+  const tables = queryPrimary(
+    io,
+    cluster,
+    `SET information_schema_stats_expiry = 0, max_execution_time = 10000;
     SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES
       WHERE TABLE_SCHEMA NOT IN ('${SYSTEM_SCHEMAS.join("', '")}')
         AND TABLE_SCHEMA NOT LIKE 'mysql_innodb_cluster_metadata%'
         AND (CREATE_TIME > ${since} OR UPDATE_TIME > ${since})
-      ORDER BY CREATE_TIME DESC`);
+      ORDER BY CREATE_TIME DESC`,
+  );
   const more = tables.length - MAX_LISTED_TABLES;
   return [
-    ...gtidExecuted ? [`Transactions to discard so far: ${readExecutedGtids(io, cluster).minus(new GtidSet(gtidExecuted)).size}`] : [],
+    ...gtidExecuted
+      ? [
+        `Transactions to discard so far: ${
+          readExecutedGtids(io, cluster).minus(new GtidSet(gtidExecuted)).size
+        }`,
+      ]
+      : [],
     ...tables.length > 0 ? ["The tables that were created or changed since then include:"] : [],
     ...tables.slice(0, MAX_LISTED_TABLES).map((table) => `  ${table}`),
     ...more > 0 ? [`  and ${more} more`] : [],
@@ -112,7 +151,8 @@ function describeLaterWrites(io: UndoIo, cluster: Cluster, { gtidExecuted, time 
 async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint | undefined> {
   const { cluster, target: { until: { gtid } } } = request;
   const mayArrive = (): boolean =>
-    gtid === undefined || optional(() => readExecutedGtids(io, cluster).contains(new GtidSet(gtid))) !== false;
+    gtid === undefined ||
+    optional(() => readExecutedGtids(io, cluster).contains(new GtidSet(gtid))) !== false;
   let result = await runCheck(io, request);
   if (typeof result === "string" && isBeyondArchive(result) && mayArrive()) {
     await waitForNextUpload(io, cluster);
@@ -126,12 +166,20 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
  * Returns the point, or why it cannot be reached. A check that cannot run refuses nothing, because
  * the restore repeats it, and needs no permission for Jobs.
  */
-async function runCheck(io: UndoIo, { cluster, target }: Request): Promise<RecoveryPoint | string | undefined> {
+async function runCheck(
+  io: UndoIo,
+  { cluster, target }: Request,
+): Promise<RecoveryPoint | string | undefined> {
   const { clock, jobs, kubectl, progress } = io;
-  const skip = (cause: string): undefined => void progress(`The target is not checked until the restore starts: ${cause}`);
+  const skip = (cause: string): undefined =>
+    void progress(`The target is not checked until the restore starts: ${cause}`);
   let cleanUp = (): void => {};
   try {
-    const rendered = jobs.renderTargetCheckJob(cluster, kubectl.get("statefulset", cluster.metadata.name), target.until);
+    const rendered = jobs.renderTargetCheckJob(
+      cluster,
+      kubectl.get("statefulset", cluster.metadata.name),
+      target.until,
+    );
     if (rendered === undefined) return skip("the Cluster's spec is invalid");
     const job = createJob(io, rendered);
     io.onInterrupt(cleanUp = () => optional(() => deleteJob(io, job)));
@@ -143,7 +191,10 @@ async function runCheck(io: UndoIo, { cluster, target }: Request): Promise<Recov
     });
     if (exitCode === PERMANENT_FAILURE_EXIT_CODE) return failure;
     if (state !== "succeeded") return skip(failure ?? obstacle ?? "the check takes over a minute");
-    return parseRecoveryPoint(log.split("\n").map((line) => pointLineSchema.safeParse(parseJson(line)).data?.point).findLast(Boolean));
+    return parseRecoveryPoint(
+      log.split("\n").map((line) => pointLineSchema.safeParse(parseJson(line)).data?.point)
+        .findLast(Boolean),
+    );
   } catch (error) {
     if (error instanceof KubectlError) return skip(error.message);
     throw error;
@@ -157,11 +208,14 @@ function follow(io: UndoIo, object: string): Promise<PluginCommandResult> {
   io.onInterrupt(() => io.progress(`The restore continues. To cancel it, delete ${object}`));
   return poll(io, () => {
     const { conditions = [], restoredTo } = io.kubectl.get<Cluster | Restore>(object).status ?? {};
-    const findTrue = (...types: string[]) => conditions.find(({ status, type }) => status === "True" && types.includes(type));
+    const findTrue = (...types: string[]) =>
+      conditions.find(({ status, type }) => status === "True" && types.includes(type));
     const failed = findTrue("Failed", "Stalled");
     if (failed) return { text: `${failed.reason}: ${failed.message}\n`, code: 1 };
     if (findTrue("Ready", "Complete")) {
-      return { text: `Restored to ${restoredTo?.time ?? "the target"}.${describeWarning(restoredTo)}\n` };
+      return {
+        text: `Restored to ${restoredTo?.time ?? "the target"}.${describeWarning(restoredTo)}\n`,
+      };
     }
     const current = conditions.find(({ type }) => type === "Ready" || type === "Running");
     io.progress(current?.message ?? "Waiting for the operator");

@@ -20,22 +20,42 @@ const ORDERS = { table: "shop.orders", insert: 200, update: 0, delete: 0, done: 
 type Step = { readonly log?: string; readonly exitCode?: number; readonly message?: string };
 
 const report = (outcome: UndoReport["outcome"], more: Partial<UndoReport> = {}): string =>
-  renderUndoReport({ outcome, message: outcome, tables: [ORDERS], objects: [], conflicts: [], conflictCount: 0, warnings: [], ...more });
+  renderUndoReport({
+    outcome,
+    message: outcome,
+    tables: [ORDERS],
+    objects: [],
+    conflicts: [],
+    conflictCount: 0,
+    warnings: [],
+    ...more,
+  });
 
 class World extends Kubectl {
   readonly cluster = aCluster(
-    { ...DATA_VOLUME, archive: { storageProvider: backupTemplate.storageProvider }, verifySchedule: "@daily" },
+    {
+      ...DATA_VOLUME,
+      archive: { storageProvider: backupTemplate.storageProvider },
+      verifySchedule: "@daily",
+    },
     bootstrapped({
       primary: "main-0",
       instances: [{ name: "main-0", ordinal: 0, state: "Online" }],
-      recoveryWindow: { epoch: "e", earliest: "2026-01-09T00:00:00Z", latest: "2026-01-10T11:59:00Z" },
+      recoveryWindow: {
+        epoch: "e",
+        earliest: "2026-01-09T00:00:00Z",
+        latest: "2026-01-10T11:59:00Z",
+      },
     }),
   );
   readonly created: Job[] = [];
   job: Job | undefined;
   /** One for each Job, until it is answered. */
   steps: Step[] = [{ log: report("Planned") }];
-  afterAnswer: Step = { log: report("Applied", { tables: [{ ...ORDERS, applied: 200 }] }), exitCode: 0 };
+  afterAnswer: Step = {
+    log: report("Applied", { tables: [{ ...ORDERS, applied: 200 }] }),
+    exitCode: 0,
+  };
   isAnswered = false;
   restoreStatus = {};
   output = "";
@@ -83,7 +103,13 @@ class World extends Kubectl {
     const spec = this.job?.spec.template.spec;
     const status = { containerStatuses: [{ name: spec?.containers[0]?.name, state }] };
     const pod = { metadata: { name: "pod" }, spec, status };
-    return { job: this.job, pod, pods: { items: [pod] }, secret: { data: { password: "eA==" } }, statefulset: statefulSet }[kind];
+    return {
+      job: this.job,
+      pod,
+      pods: { items: [pod] },
+      secret: { data: { password: "eA==" } },
+      statefulset: statefulSet,
+    }[kind];
   }
 
   undo(flags: UndoFlags, target = `${UUID}:5-9`, answer?: () => boolean): ReturnType<typeof undo> {
@@ -158,7 +184,10 @@ t.test("--apply shows the rows, confirms, and deletes a Job that mounts no membe
   t.strictSame([world.kinds, world.job], [["Job"], undefined]);
   const { metadata, spec } = world.created[0]!.spec.template;
   t.equal(metadata?.labels?.["mysql.oracle.com/client-of"], "main");
-  t.match(spec?.containers[0]?.args?.join(" "), RegExp(`^backup undo .* --until ${UUID}:5 --gtids=${UUID}:5-9 `));
+  t.match(
+    spec?.containers[0]?.args?.join(" "),
+    RegExp(`^backup undo .* --until ${UUID}:5 --gtids=${UUID}:5-9 `),
+  );
   t.strictSame(spec?.volumes?.filter((one) => one.persistentVolumeClaim), []);
 });
 
@@ -170,7 +199,9 @@ t.test("a dry run, a no and Ctrl-C at the question never answer the Job", async 
     interrupted.interrupt();
     throw new Error("exit");
   }));
-  for (const { isAnswered, job } of [dry, declined, interrupted]) t.strictSame([isAnswered, job], [false, undefined]);
+  for (const { isAnswered, job } of [dry, declined, interrupted]) {
+    t.strictSame([isAnswered, job], [false, undefined]);
+  }
 });
 
 t.test("each way to fail has its exit code", async (t) => {
@@ -178,7 +209,12 @@ t.test("each way to fail has its exit code", async (t) => {
   const planned = { log: report("Planned") };
   for (
     const [first, second, code, text] of [
-      [{ log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 }, {}, 3, /id = 7 +the key is in use again\nand 2 more/],
+      [
+        { log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 },
+        {},
+        3,
+        /id = 7 +the key is in use again\nand 2 more/,
+      ],
       [{ log: report("Refused"), exitCode: 3 }, {}, 1, /For a copy/],
       [{ exitCode: 2, message: "unknown flag" }, {}, 1, /upgrade the operator/],
       [{ ...planned, exitCode: 137 }, {}, 1, /Nothing was written/],
@@ -206,7 +242,9 @@ t.test("a confirmed Job outlives the command, and only the same request joins it
 
 t.test("a fresh GTID is awaited, and a mistyped one is refused", async (t) => {
   const [fresh, mistyped] = [new World(), new World()];
-  for (const { steps } of [fresh, mistyped]) steps.unshift({ exitCode: 3, message: "the archive has no transaction" });
+  for (const { steps } of [fresh, mistyped]) {
+    steps.unshift({ exitCode: 3, message: "the archive has no transaction" });
+  }
   t.equal((await fresh.undo(APPLY)).code, 0);
   await t.rejects(mistyped.undo({}, `${UUID}:555`), /has no transaction/);
   t.strictSame([fresh.kinds, mistyped.kinds, mistyped.job], [["Job", "Job"], ["Job"], undefined]);
@@ -215,9 +253,14 @@ t.test("a fresh GTID is awaited, and a mistyped one is refused", async (t) => {
 t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
   const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:1-4` });
   for (const answer of [false, true]) {
-    const world = Object.assign(new World(), { steps: [{ log: JSON.stringify({ point }), exitCode: 0 }] });
+    const world = Object.assign(new World(), {
+      steps: [{ log: JSON.stringify({ point }), exitCode: 0 }],
+    });
     await world.undo({ "in-place": true }, undefined, () => answer);
-    t.match(world.output, RegExp(`/main gets.*as of ${IN_WINDOW}.*so far: 96\n.*newer.things`, "s"));
+    t.match(
+      world.output,
+      RegExp(`/main gets.*as of ${IN_WINDOW}.*so far: 96\n.*newer.things`, "s"),
+    );
     t.equal(world.kinds.includes("Restore"), answer);
   }
 });
