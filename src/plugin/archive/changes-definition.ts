@@ -1,18 +1,28 @@
 // The command line of `kubectl mysql changes`.
 
-import { defineCommand } from "../cli/command.ts";
+import { defineCommand, OUTPUT_FLAG } from "../cli/command.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { listChanges } from "./changes.ts";
 
 export const CHANGES_COMMAND = defineCommand({
   args: ["CLUSTER"],
   summary: "List what dropped, deleted or overwrote data",
+  description:
+    "Searches the binary log archive. A run of similar transactions is one line, whose " +
+    'GTID set you can pass to undo. A time is an age such as 1h30m, a date, or "2026-01-02 14:30 UTC".',
   flags: {
     since: { value: "TIME|AGE", help: "Where the search starts (default: 24h)" },
-    match: { value: "TEXT", help: "List only the changes that contain this text" },
+    until: { value: "TIME|AGE", help: "Where the search ends (default: the end of the archive)" },
+    match: { value: "TEXT", help: "Find tables and statements with this text; includes inserts" },
+    all: { help: "List every change, including small ones and inserts" },
+    each: { help: "Like --all, but with a line for each transaction of a run" },
+    ...OUTPUT_FLAG,
   },
-  examples: { "Find recent changes to a table": "changes main --since 2h --match orders" },
-  run: async (kubectl, [name = ""], flags) => ({
-    text: await listChanges(kubectl, getCluster(kubectl, name), flags),
-  }),
+  examples: {
+    "Find recent changes to a table": "changes main --since 2h --match orders",
+    "List everything in a period":
+      "changes main --since 2026-01-02T14:00Z --until 2026-01-02T14:30Z --all",
+    "Get the GTID sets for a script": "changes main --match orders -o json",
+  },
+  run: (kubectl, [name = ""], flags) => listChanges(kubectl, getCluster(kubectl, name), flags),
 });

@@ -3,6 +3,7 @@
 import t from "tap";
 import { formatExactTime } from "../../../src/base/clock.ts";
 import { parseTypedTime } from "../../../src/base/typed-time.ts";
+import { Chance } from "../../model/random.ts";
 
 const NOW = Date.parse("2027-01-09T12:00:00Z");
 
@@ -54,4 +55,18 @@ t.test("a date alone bounds a search", async (t) => {
   t.equal(read("2027-01-02", "start"), "2027-01-02T00:00:00Z");
   t.equal(read("2027-01-02", "end"), "2027-01-02T23:59:59.999Z");
   t.equal(read("2027-01-02 +01:00", "start"), "2027-01-01T23:00:00Z");
+});
+
+t.test("a time reads the same in every zone and spelling", async (t) => {
+  const chance = new Chance(1);
+  const wrong = [];
+  for (let n = 0; n < 1_000; n++) {
+    const [at, offset] = [chance.below(60_000_000) * 60_000, (chance.below(105) - 48) * 900_000];
+    const local = new Date(at + offset).toISOString().slice(0, chance.of([16, 19, 23]));
+    const zone = new Date(Math.abs(offset)).toISOString().slice(11, 16);
+    const text = local.replace("T", chance.is(0.5) ? " " : "T") + chance.of(["", " ", " UTC"]) +
+      (offset < 0 ? "-" : "+") + zone.replace(":", chance.is(0.5) ? "" : ":");
+    if (read(text) !== formatExactTime(at)) wrong.push(text);
+  }
+  t.strictSame(wrong, []);
 });
