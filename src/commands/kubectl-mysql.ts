@@ -6,8 +6,9 @@ import type { SearchJobs } from "../plugin/archive/changes.ts";
 import type { UndoJobs } from "../plugin/archive/undo/io.ts";
 import { CommandLineError } from "../plugin/cli/command.ts";
 import { parseCommandLine } from "../plugin/cli/parse.ts";
-import { formatResult } from "../plugin/cli/terminal.ts";
+import { formatResult, print } from "../plugin/cli/terminal.ts";
 import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
+import { complete, COMPLETE_ARGUMENT } from "../plugin/completion.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
 
 async function loadJobs(): Promise<SearchJobs> {
@@ -22,16 +23,20 @@ const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/archive/und
 const WIRING = { loadJobs, loadUndoJobs };
 
 async function main(argv: readonly string[]): Promise<number> {
+  if (argv[0] === COMPLETE_ARGUMENT) {
+    process.stdout.write(complete(PLUGIN_COMMANDS, argv.slice(1), (flags) => new Kubectl(flags)));
+    return 0;
+  }
   const parsed = parseCommandLine(PLUGIN_COMMANDS, argv);
   if ("help" in parsed) {
-    process.stdout.write(parsed.help);
+    await print(process.stdout, parsed.help);
     return 0;
   }
   const { args, command, flags, kubectlFlags, warnings } = parsed;
   process.stderr.write(warnings);
   const result = await command.run(new Kubectl(kubectlFlags), args, { ...flags, ...WIRING });
   const stream = result.code && !result.isResult ? process.stderr : process.stdout;
-  stream.write(await formatResult(result, flags["output"]));
+  await print(stream, await formatResult(result, flags["output"]));
   return result.code ?? 0;
 }
 

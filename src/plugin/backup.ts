@@ -1,4 +1,5 @@
-// `kubectl mysql backup now`: creates a Backup from the template of a BackupSchedule.
+// `kubectl mysql backup now`: creates a Backup from the template of a BackupSchedule, or else in
+// the storage of the archive.
 
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
@@ -6,16 +7,18 @@ import { describeDisabledFeature, featureOfBackup } from "../api/disabled-featur
 import type { Feature } from "../api/features.ts";
 import type { PluginCommandResult } from "./cli/command.ts";
 import { getCluster } from "./cluster-commands.ts";
-import { type Kubectl, KubectlError } from "./kubectl.ts";
+import { createOptionalReader, type Kubectl, KubectlError } from "./kubectl.ts";
 
 export function backUp(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
   options: { readonly schedule?: string | undefined },
 ): PluginCommandResult {
-  const disabled = readDisabledFeatures(kubectl, name);
+  // A user may be allowed to create Backups, but not to read the Cluster.
+  const { notShown, optional } = createOptionalReader();
+  const cluster = optional("Cluster", () => getCluster(kubectl, name));
   const requireFeature = (feature: Feature): void => {
-    const refusal = describeDisabledFeature(feature, disabled);
+    const refusal = describeDisabledFeature(feature, cluster?.status?.disabledFeatures);
     if (refusal !== undefined) throw new KubectlError(refusal);
   };
   requireFeature("backups");
@@ -25,36 +28,36 @@ export function backUp(
     spec?.backupTemplate.cluster.name === name &&
     metadata.name === (options.schedule ?? metadata.name)
   );
-  const [schedule] = matching;
-  if (schedule === undefined || matching.length > 1) {
+  if (matching.length > 1) {
     const names = matching.map(({ metadata }) => metadata.name).join(", ");
-    const why = schedule === undefined
-      ? `Cluster ${name} has no BackupSchedule: create one, or create a Backup ` +
-        "(deploy/docs/backup-restore.md)"
-      : `Cluster ${name} has several BackupSchedules: use --schedule with one of ${names}`;
-    return { text: `${why}\n`, code: 1 };
+    const text =
+      `Cluster ${name} has several BackupSchedules: use --schedule with one of ${names}\n`;
+    return { text, code: 1 };
   }
-  requireFeature(featureOfBackup(schedule.spec?.backupTemplate));
-  const { apiVersion, metadata: { namespace } } = schedule;
+  const [schedule] = matching;
+  if (schedule === undefined && options.schedule !== undefined) {
+    return { text: `Cluster ${name} has no BackupSchedule "${options.schedule}"\n`, code: 1 };
+  }
+  const { encryptionKeySecret, storageProvider } = cluster?.spec?.archive ?? {};
+  const spec: Backup["spec"] = schedule?.spec?.backupTemplate ??
+    (storageProvider && { cluster: { name }, storageProvider, encryptionKeySecret });
+  if (spec === undefined) {
+    const why = `Cluster ${name} has no BackupSchedule: create one, or create a Backup ` +
+      "(deploy/docs/backup-restore.md)";
+    return { text: [why, ...notShown, ""].join("\n"), code: 1 };
+  }
+  requireFeature(featureOfBackup(spec));
+  const { apiVersion, metadata } = schedule ?? cluster ?? {};
   const backup = {
     apiVersion,
     kind: "Backup",
-    metadata: { generateName: `${name}-`, namespace },
-    spec: schedule.spec?.backupTemplate,
+    metadata: { generateName: `${name}-`, namespace: metadata?.namespace },
+    spec,
   };
   const args = ["create", "--filename=-", "--output=json"];
   const created: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
   return {
     text: `Backup created; follow it with kubectl get mysqlbackup ${created.metadata.name}\n`,
+    data: created,
   };
-}
-
-/** A user may be allowed to create Backups, but not to read the Cluster. */
-function readDisabledFeatures(kubectl: Kubectl, name: string): string[] | undefined {
-  try {
-    return getCluster(kubectl, name).status?.disabledFeatures;
-  } catch (error) {
-    if (error instanceof KubectlError) return undefined;
-    throw error;
-  }
 }

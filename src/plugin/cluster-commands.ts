@@ -3,68 +3,41 @@
 import { listLaggingPods } from "../api/agent/lag.ts";
 import process from "node:process";
 import type { Cluster } from "../api/cluster/cluster.ts";
-import type { Event } from "../api/kinds.ts";
 import { CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
-import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { PluginCommandResult } from "./cli/command.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
-import { type EventSummary, renderClusterStatus } from "./status-text.ts";
-import { renderTop, TOP_SQL } from "./top.ts";
+import { parseTop, renderTop, TOP_SQL } from "./top.ts";
 import { checkTrust } from "./trust.ts";
 
 type MemberFlags = { readonly member?: string | undefined; readonly replica?: boolean | undefined };
 
+export const CLUSTER_RESOURCE = "mysqlclusters.mysql.oracle.com";
+
 export const getCluster = (kubectl: Kubectl, name: string): Cluster =>
-  kubectl.get<Cluster>("mysqlclusters.mysql.oracle.com", name);
-
-const MAX_EVENTS = 10;
-
-export function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommandResult {
-  const cluster = getCluster(kubectl, name);
-  const missing: string[] = [];
-  const optional = <T>(what: string, otherwise: T, read: () => T): T => {
-    try {
-      return read();
-    } catch (error) {
-      if (!(error instanceof KubectlError)) throw error;
-      missing.push(`${what} not shown: ${error.message}`);
-      return otherwise;
-    }
-  };
-  const { namespace = "" } = cluster.metadata;
-  const pods = (cluster.status?.instances ?? []).filter(({ state }) => state === "Online");
-  const lag = optional("Lag", new Map<string, number>(), () =>
-    new Map(pods.map(({ name }) => {
-      const path = `/api/v1/namespaces/${namespace}/pods/${name}:${AGENT_PORT}/proxy/metrics`;
-      const text = kubectl.run(["get", "--raw", path]);
-      return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
-    })));
-  const events = optional<EventSummary[]>("Events", [], () => {
-    const selector = `--field-selector=involvedObject.kind=Cluster,involvedObject.name=${name}`;
-    return kubectl.get<{ items: Event[] }>("events", selector).items
-      .map(({ eventTime, lastTimestamp, message, reason }) => ({
-        message,
-        reason,
-        at: lastTimestamp ?? eventTime ?? "",
-      }))
-      .toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MAX_EVENTS);
-  });
-  return { text: renderClusterStatus(cluster, { lag, events, missing }) };
-}
+  kubectl.get<Cluster>(CLUSTER_RESOURCE, name);
 
 export function connect(
   kubectl: Kubectl,
-  [name = ""]: readonly string[],
-  { member, replica = false }: MemberFlags,
+  [name = "", ...clientArgs]: readonly string[],
+  { execute, member, replica = false }: MemberFlags & {
+    readonly execute?: readonly string[] | undefined;
+  },
 ): PluginCommandResult {
-  const options = { member, replica, isTerminal: process.stdin.isTTY };
+  const { stdin, stdout } = process;
+  // The arguments of kubectl exec reach the audit log, so the statements are sent as input.
+  const input = execute && `${execute.join("\n")}\n`;
+  // A remote terminal would add carriage returns to redirected output.
+  const isTerminal = stdin.isTTY && !execute && (stdout.isTTY || clientArgs.length === 0);
+  const options = { member, replica, isTerminal };
   const cluster = getCluster(kubectl, name);
   process.stderr.write(checkTrust("connect", cluster, options));
   const args = prepareMysqlClient(kubectl, cluster, options);
   if (args === undefined) return noMemberOnline(name);
-  return { text: "", code: kubectl.runInteractive(args) };
+  const hasOptions = clientArgs.some((arg) => arg.startsWith("-"));
+  const format = execute && stdout.isTTY && !hasOptions ? ["--table"] : [];
+  return { text: "", code: kubectl.runInteractive([...args, ...format, ...clientArgs], input) };
 }
 
 export function top(
@@ -78,18 +51,23 @@ export function top(
   }
   const args = prepareMysqlClient(kubectl, cluster, { member, replica });
   if (args === undefined) return noMemberOnline(name);
-  const reports = [renderTop(kubectl.run(args, TOP_SQL))];
+  const first = kubectl.run(args, TOP_SQL);
+  const reports = [renderTop(first)];
+  const members: object[] = [parseTop(first)];
   // The locks that block replication are on the lagging member, and not on the primary.
   for (const pod of member || replica ? [] : listLaggingPods(cluster.status?.warnings)) {
     try {
       const client = prepareMysqlClient(kubectl, cluster, { member: pod }) ?? [];
-      reports.push(`${pod} lags behind the group.\n`, renderTop(kubectl.run(client, TOP_SQL)));
+      const output = kubectl.run(client, TOP_SQL);
+      reports.push(`${pod} lags behind the group.\n`, renderTop(output));
+      members.push(parseTop(output));
     } catch (error) {
       if (!(error instanceof KubectlError)) throw error;
+      members.push({ name: pod, error: error.message });
       reports.push(`${pod} lags behind the group, and cannot be queried: ${error.message}\n`);
     }
   }
-  return { text: reports.join("\n") };
+  return { text: reports.join("\n"), data: { members } };
 }
 
 function noMemberOnline(name: string): PluginCommandResult {
@@ -104,5 +82,5 @@ export function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): Plu
 }
 
 export function annotate(kubectl: Kubectl, cluster: string, ...pairs: string[]): void {
-  kubectl.run(["annotate", "--overwrite", "mysqlclusters.mysql.oracle.com", cluster, ...pairs]);
+  kubectl.run(["annotate", "--overwrite", CLUSTER_RESOURCE, cluster, ...pairs]);
 }

@@ -6,11 +6,16 @@ import { approvePlan } from "./approve.ts";
 import { CHANGES_COMMAND } from "./archive/changes-definition.ts";
 import { UNDO_COMMAND } from "./archive/undo-definition.ts";
 import { backUp } from "./backup.ts";
-import { type Commands, defineCommand, YES_FLAG } from "./cli/command.ts";
+import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
 import { askInTerminal, terminalConfirm } from "./cli/terminal.ts";
-import { annotate, connect, getCluster, setPrimary, status, top } from "./cluster-commands.ts";
+import { annotate, connect, getCluster, setPrimary, top } from "./cluster-commands.ts";
+import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
+import { defineLifecycleCommand } from "./lifecycle.ts";
+import { LOGS_COMMAND } from "./logs.ts";
+import { STATUS_COMMAND } from "./status.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
+import { VERSION_COMMAND } from "./version.ts";
 
 const MEMBER_FLAGS = {
   replica: { help: "Use a secondary instead of the primary" },
@@ -18,47 +23,37 @@ const MEMBER_FLAGS = {
 } as const;
 
 export const PLUGIN_COMMANDS: Commands = {
-  "status": defineCommand({
-    args: ["CLUSTER"],
-    summary: "Show the members, problems and recent Events",
-    flags: {},
-    examples: { "Show the Cluster main in the namespace shop": "status main -n shop" },
-    run: status,
-  }),
+  "status": STATUS_COMMAND,
   "connect": defineCommand({
-    args: ["CLUSTER"],
+    args: ["CLUSTER", "[DATABASE]", "[-- CLIENT_OPTION...]"],
     summary: "Run the mysql client as root",
-    flags: MEMBER_FLAGS,
-    examples: { "Open a prompt on the primary": "connect main" },
+    description: "Options after -- are passed to the client. They appear in the API server's " +
+      "audit log, so they must not contain a password.",
+    flags: {
+      ...MEMBER_FLAGS,
+      execute: { short: "e", value: "SQL", multiple: true, help: "Run the statements, and exit" },
+    },
+    examples: {
+      "Open a prompt on the primary, in the database shop": "connect main shop",
+      "Query a secondary": "connect main --replica -e 'SHOW DATABASES'",
+      "Run a file, and print the results as tables": "connect main shop -- --table < report.sql",
+    },
     run: connect,
   }),
   "top": defineCommand({
     args: ["CLUSTER"],
     summary: "Show the costliest statements and the lock waits",
-    flags: MEMBER_FLAGS,
+    flags: { ...MEMBER_FLAGS, ...OUTPUT_FLAG },
     examples: {
       "Inspect the primary and any lagging members": "top main",
       "Inspect one member": "top main --member main-2",
     },
     run: top,
   }),
-  "logs": defineCommand({
-    args: ["POD"],
-    summary: "Print the logs of mysqld and the agent",
-    flags: { follow: { short: "f", help: "Stream the logs" } },
-    examples: { "Stream a member's logs": "logs main-0 --follow" },
-    run: (kubectl, [pod = ""], { follow = false }) => ({
-      text: "",
-      code: kubectl.runInteractive([
-        "logs",
-        pod,
-        "--all-containers",
-        "--ignore-errors", // otherwise kubectl fails if a container has not started yet
-        "--prefix",
-        `--follow=${follow}`,
-      ]),
-    }),
-  }),
+  "logs": LOGS_COMMAND,
+  "restart": defineLifecycleCommand("restart"),
+  "stop": defineLifecycleCommand("stop"),
+  "start": defineLifecycleCommand("start"),
   "primary": defineCommand({
     args: ["POD"],
     summary: "Make this Pod the primary (a switchover)",
@@ -87,6 +82,7 @@ export const PLUGIN_COMMANDS: Commands = {
     flags: {
       load: { value: "PERCENT", help: "Limit the comparison's load, from 1 to 100" },
       keep: { value: "POD", help: "After a difference, name the member whose data is right" },
+      ...OUTPUT_FLAG,
     },
     examples: {
       "Compare the members": "verify main",
@@ -105,7 +101,12 @@ export const PLUGIN_COMMANDS: Commands = {
   "backup now": defineCommand({
     args: ["CLUSTER"],
     summary: "Create a Backup",
-    flags: { schedule: { value: "NAME", help: "Use the template of this BackupSchedule" } },
+    description: "The Backup follows the Cluster's BackupSchedule. Without one, it uses the " +
+      "storage and encryption key of spec.archive.",
+    flags: {
+      schedule: { value: "SCHEDULE", help: "Select one of several BackupSchedules" },
+      ...OUTPUT_FLAG,
+    },
     examples: { "Back up now": "backup now main" },
     run: backUp,
   }),
@@ -113,4 +114,6 @@ export const PLUGIN_COMMANDS: Commands = {
   "undo": UNDO_COMMAND,
   "import": IMPORT_COMMAND,
   "export": EXPORT_COMMAND,
+  "version": VERSION_COMMAND,
+  "completion": COMPLETION_COMMAND,
 };

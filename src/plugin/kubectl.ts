@@ -1,7 +1,7 @@
 // Runs the user's kubectl, with its contexts and permissions. Its errors are passed on unchanged,
 // so the user sees which permission is missing.
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawn, spawnSync, type SpawnSyncOptions } from "node:child_process";
 import { Duplex } from "node:stream";
 import { BoundedTextBuffer, STDERR_LIMIT_BYTES } from "../mysql/exec.ts";
 
@@ -9,6 +9,32 @@ import { BoundedTextBuffer, STDERR_LIMIT_BYTES } from "../mysql/exec.ts";
 export class KubectlError extends Error {
   override readonly name = "KubectlError";
   readonly code = "KUBECTL";
+}
+
+/** True if a repeated read may succeed. */
+export function isTransient(error: unknown): error is KubectlError {
+  return error instanceof KubectlError &&
+    !/\((NotFound|Forbidden|Unauthorized)\)/.test(error.message);
+}
+
+/** For reads that a command can do without. `notShown` collects the errors. */
+export function createOptionalReader(): {
+  readonly notShown: readonly string[];
+  readonly optional: <T>(what: string, read: () => T) => T | undefined;
+} {
+  const notShown: string[] = [];
+  return {
+    notShown,
+    optional(what, read) {
+      try {
+        return read();
+      } catch (error) {
+        if (!(error instanceof KubectlError)) throw error;
+        notShown.push(`${what} not shown: ${error.message}`);
+        return undefined;
+      }
+    },
+  };
 }
 
 const MAX_OUTPUT_BYTES = 64 << 20;
@@ -64,7 +90,10 @@ export class Kubectl {
   }
 
   /** Runs kubectl attached to the terminal and returns its exit code. */
-  runInteractive(args: readonly string[]): number {
-    return spawnSync("kubectl", [...this.#flags, ...args], { stdio: "inherit" }).status ?? 1;
+  runInteractive(args: readonly string[], input?: string): number {
+    const options: SpawnSyncOptions = input === undefined
+      ? { stdio: "inherit" }
+      : { input, stdio: ["pipe", "inherit", "inherit"] };
+    return spawnSync("kubectl", [...this.#flags, ...args], options).status ?? 1;
   }
 }

@@ -65,10 +65,17 @@ export function prepareMysqlClient(
   if (replica && member !== undefined) throw new KubectlError("use either --replica or --member");
   const pod = member === undefined ? findOnlinePod(cluster) : requireMember(cluster, member);
   if (pod === undefined) return undefined;
+  const { metadata: { name }, spec, status } = cluster;
+  if (
+    replica && !spec?.multiPrimary && !status?.instances?.some(({ role }) => role === "secondary")
+  ) {
+    throw new KubectlError(
+      `no secondary of ${name} is ONLINE; omit --replica, or use --member POD`,
+    );
+  }
   const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
   const login = renderOptionFile({ user: "root", password: readRootPassword(kubectl, cluster) });
   const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
-  const { name } = cluster.metadata;
   const host = member ? `${member}.${name}` : `${name}-${replica ? "replicas" : "primary"}`;
   const terminal = isTerminal ? ["--tty"] : [];
   // The Pod has no locale, so the client would take UTF-8 input for latin1 and encode it twice.

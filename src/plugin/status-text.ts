@@ -11,6 +11,8 @@ import {
   type RecoveryPlan,
 } from "../api/agent/recovery-plan.ts";
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
+import { LINE_WIDTH, wrap } from "./cli/wrap.ts";
+import { createRepeatFilter } from "./repeats.ts";
 
 export type EventSummary = {
   readonly at: string;
@@ -39,41 +41,63 @@ const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
 export function renderClusterStatus(
   { metadata, spec, status }: Cluster,
   extras: ClusterLagAndEvents,
+  width = LINE_WIDTH,
 ): string {
   const { conditions = [], instances = [], plans = [], warnings = [] } = status ?? {};
   const verification = verificationOf(status);
   const ready = conditions.find(({ type }) => type === "Ready");
+  // The most specific place keeps a message, so the headline is shortened after the warnings.
+  const once = createRepeatFilter();
   const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
     const lag = extras.lag.get(name);
-    return [name, state, role, version, lag === undefined ? "" : `${lag.toFixed(0)} s`, message];
+    return [
+      name,
+      state,
+      role,
+      version,
+      lag === undefined ? "" : `${lag.toFixed(0)} s`,
+      once(message),
+    ];
   });
+  const replica = status?.replica && { ...status.replica, message: once(status.replica.message) };
+  const comparison = verification &&
+    describeVerification({ ...verification, message: once(verification.message ?? "") });
+  const warningRows = warnings.map(({ message, reason }) => ["Warning", reason, once(message)]);
+  const headline = once(ready?.message ?? "not reconciled yet", "see below");
   const unhealthy = conditions.filter(({ reason, status, type }) =>
     type !== "Ready" && reason !== "NoArchive" && reason !== "CutoverPending" &&
     (HEALTHY_STATUS[type as ConditionType] ?? status) !== status
   );
   const parts = [
-    `${metadata.namespace}/${metadata.name}: ${ready?.message ?? "not reconciled yet"}`,
+    `${metadata.namespace}/${metadata.name}: ${headline}`,
     instances.length === 0
       ? ""
       : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...rows]),
-    renderReplica(status?.replica, spec?.replica?.delaySeconds),
+    renderReplica(replica, spec?.replica?.delaySeconds),
     renderWindow(status?.recoveryWindow),
-    verification === undefined ? "" : describeVerification(verification),
+    comparison ?? "",
     status?.disabledFeatures?.length
       ? `Features that are off: ${status.disabledFeatures.join(", ")}`
       : "",
-    columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
-    columns(warnings.map(({ message, reason }) => ["Warning", reason, message])),
+    columns(warningRows),
+    columns(unhealthy.map(({ message, reason, type }) => [type, reason, once(message)])),
     ...plans.map((plan) =>
       plan.hash === metadata.annotations?.[APPROVE_PLAN_ANNOTATION] &&
         listUnprovenMembers(plan).length === 0
         ? `A plan is approved, and has not finished: ${describeRecoveryPlan(plan)}`
         : renderRecoveryPlan(metadata.name, plan)
     ),
-    columns(extras.events.map(({ at, message, reason }) => [at, reason, message])),
+    columns(extras.events.map(({ at, message, reason }) => [at, reason, once(message)])),
     extras.missing.join("\n"),
   ];
-  return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
+  const lines = parts.filter((part) => part !== "").join("\n\n").split("\n");
+  return lines.map((line) => `${wrap(line, width, lastColumnOf(line, width))}\n`).join("");
+}
+
+/** Where a wrapped line continues: under its last column, if that leaves enough space. */
+function lastColumnOf(line: string, width: number): number {
+  const start = line.lastIndexOf("  ") + 2;
+  return start > 2 && start < width * 0.6 ? start : 2;
 }
 
 function renderReplica(replica: ReplicaStatus | undefined, delaySeconds = 0): string {

@@ -47,12 +47,27 @@ const HEADINGS = ["Costliest statements since mysqld started", "Current lock wai
 export const TOP_SQL = [COSTLIEST_DIGESTS, LOCK_WAITS]
   .map((sql) => `SELECT @@hostname ${SEPARATOR}; ${sql};\n`).join("");
 
-/** Formats what the mysql client printed for TOP_SQL: rows of fields that are separated by tabs. */
+/** Splits what the mysql client printed for TOP_SQL: rows of fields that are separated by tabs. */
+function splitSections(output: string): { member: string; head: string[]; rows: string[][] }[] {
+  return output.split(new RegExp(`^${SEPARATOR}\n`, "m")).slice(1).map((section) => {
+    const [member = "", ...lines] = section.trimEnd().split("\n");
+    const [head = [], ...rows] = lines.map((line) => line.split("\t"));
+    return { member, head, rows };
+  });
+}
+
 export function renderTop(output: string): string {
-  const sections = output.split(new RegExp(`^${SEPARATOR}\n`, "m")).slice(1);
-  return sections.map((section, index) => {
-    const [member, ...lines] = section.trimEnd().split("\n");
-    const rows = lines.map((line, row) => (row === 0 ? line.toUpperCase() : line).split("\t"));
-    return `${HEADINGS[index]}, on ${member}:\n${rows.length === 0 ? "none" : columns(rows)}\n`;
+  return splitSections(output).map(({ head, member, rows }, index) => {
+    const table = columns([head.map((name) => name.toUpperCase()), ...rows]);
+    return `${HEADINGS[index]}, on ${member}:\n${table || "none"}\n`;
   }).join("\n");
+}
+
+/** The same tables for `--output`, with an object for each row. */
+export function parseTop(output: string): object {
+  const sections = splitSections(output);
+  const [statements, lockWaits] = sections.map(({ head, rows }) =>
+    rows.map((row) => Object.fromEntries(head.map((name, at) => [name, row[at]?.trim()])))
+  );
+  return { name: sections[0]?.member, statements, lockWaits };
 }

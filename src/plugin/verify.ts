@@ -29,7 +29,7 @@ export type VerifyIo = {
   readonly clock: Clock;
 };
 
-type Outcome = { text: string; code: number; isResult?: true };
+type Outcome = { text: string; code: number; isResult?: true; data?: object };
 
 const POLL_INTERVAL_MS = 2_000;
 /** How long the operator may take to answer, and the API server may be unreachable. */
@@ -72,6 +72,7 @@ export async function verifyCluster(
   }
   return {
     text: renderResult(metadata.name, result),
+    data: result,
     code: EXIT_CODES[result.state],
     isResult: true,
   };
@@ -123,7 +124,7 @@ export async function keepMember(io: VerifyIo, member: string): Promise<Outcome>
       : renderRecoveryPlan(cluster, plan),
     `Afterwards take a Backup, because earlier ones may lack rows of ${member}.`,
   );
-  return { text, code: 0 };
+  return { text, code: 0, data: { kept: member, plan } };
 }
 
 async function poll<T>(

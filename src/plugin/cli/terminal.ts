@@ -1,7 +1,8 @@
-// Asks the user for confirmation, and formats results for `--output`.
+// Asks the user for confirmation, and prints results.
 
 import process from "node:process";
 import { createInterface } from "node:readline";
+import type { Writable } from "node:stream";
 import type { PluginCommandResult } from "./command.ts";
 
 /** Shows the question, and resolves to true if the user agrees. */
@@ -22,6 +23,18 @@ export async function askInTerminal(question: string): Promise<string> {
   const { value = "" } = await lines[Symbol.asyncIterator]().next();
   lines.close();
   return value;
+}
+
+/** Resolves to false if the reader, such as `head`, has closed the pipe. */
+export function print(stream: Writable, text: string): Promise<boolean> {
+  if (text === "") return Promise.resolve(true);
+  if (stream.listenerCount("error") === 0) stream.on("error", () => {}); // the callback gets it too
+  return new Promise((resolve, reject) =>
+    stream.write(
+      text,
+      (error) => error && Reflect.get(error, "code") !== "EPIPE" ? reject(error) : resolve(!error),
+    )
+  );
 }
 
 export async function formatResult(

@@ -2,12 +2,15 @@
 
 export const LINE_WIDTH = 100;
 
+/** A kubectl command counts as one word, so that it can be copied. */
+const WORD = / *(kubectl .*?(?:[.,;](?= )|$)|[^ ]+)/g;
+
 /** Continuation lines are indented. A word that exceeds the width stays whole. */
 export function wrap(text: string, width = LINE_WIDTH, indent = 0): string {
   return text.split("\n").flatMap((paragraph) => {
     const lines: string[] = [];
     let line = "";
-    for (const word of paragraph.match(/ *[^ ]+/g) ?? []) {
+    for (const word of paragraph.match(WORD) ?? []) {
       if (line.length > indent && line.length + word.length > width) {
         lines.push(line);
         line = " ".repeat(indent) + word.trimStart();

@@ -40,13 +40,14 @@ MEMBER  STATE    ROLE     VERSION  LAG  MESSAGE
 main-0  Online   primary  9.7.4    0 s
 main-1  Offline                         it waits for a person
 
-Degraded  Diverged  main-1 has rows of its own
-
 Warning  AgentVersionDiffers  restart the member
+
+Degraded  Diverged  main-1 has rows of its own
 
 A plan waits for approval: Reclone
   main-1  Reclone
-  Cost:   The group will lack u:1-2 of main-1. A clone replaces the data of main-1, and only what is in its logs is saved
+  Cost:   The group will lack u:1-2 of main-1. A clone replaces the data of main-1, and only what is
+          in its logs is saved
   kubectl mysql plan approve main abc    (sets mysql.oracle.com/approve-plan)
 
 2026-01-02T03:04:05Z  Diverged  look

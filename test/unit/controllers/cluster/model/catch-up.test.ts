@@ -110,7 +110,11 @@ t.test("the conditions, the instance and the plugin show the phase and its progr
       events: [],
       missing: [],
     });
-    t.match(text.split("\n").find((line) => line.startsWith("main-2")), message, name);
+    t.match(
+      text.replace(/\n +/g, " ").split("\n").find((line) => line.startsWith("main-2")),
+      message,
+      name,
+    );
   }
 });
 
