@@ -6,7 +6,7 @@ import { isClusterFolder, storageRootOfBackup } from "../api/backup/log-archive.
 import { formatTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
-import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { ignoreStoreError, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import { openBackupStore, type StorageOptions } from "./storage.ts";
 
@@ -36,7 +36,7 @@ export async function withHold<T>(
   const { clock, log, path, podUid } = options;
   if (!isClusterFolder(storageRootOfBackup(path))) return await work();
   const store = openBackupStore(options, REQUEST_TIMEOUT_MS);
-  const key = holdsFolder(path) + podUid;
+  const prefix = `${holdsFolder(path)}${podUid}-`;
   // A restore must also work with credentials that can only read.
   const attempt = (request: (signal: AbortSignal) => Promise<void>): Promise<void> =>
     request(AbortSignal.timeout(REQUEST_TIMEOUT_MS)).catch((err: unknown) =>
@@ -45,8 +45,14 @@ export async function withHold<T>(
   let cancel = (): void => {};
   const renew = (): Promise<void> => {
     cancel = clock.setTimer(RENEWAL_INTERVAL_MS, renew);
+    // A retention policy refuses overwrites, so each renewal is a new object.
+    const key = prefix + Math.floor(clock.now());
     const record = { path, until: formatTime(clock.now() + LIFETIME_MS) };
     return attempt((signal) => putJsonObject(store, { key, record }, signal));
+  };
+  const release = async (signal: AbortSignal): Promise<void> => {
+    const newestFirst = (await listObjectKeys(store, prefix, signal)).toSorted().reverse();
+    for (const key of newestFirst) await store.delete(key, signal);
   };
   await renew();
   let isKept = false;
@@ -56,7 +62,7 @@ export async function withHold<T>(
     return result;
   } finally {
     cancel();
-    if (!isKept) await attempt((signal) => store.delete(key, signal));
+    if (!isKept) await attempt(release);
     await store.close();
   }
 }
@@ -71,8 +77,9 @@ export async function assertNotHeld(
   for (const key of await listObjectKeys(store, holdsFolder(path), signal)) {
     const hold =
       holdSchema.safeParse(parseJson(await getObjectText(store, key, signal) ?? "")).data;
-    if (hold === undefined || Date.parse(hold.until) < clock.now()) await store.delete(key, signal);
-    else if (isClusterFolder(hold.path) || nameOf(hold.path).startsWith(`${nameOf(path)}-`)) {
+    if (hold === undefined || Date.parse(hold.until) < clock.now()) {
+      await store.delete(key, signal).catch(ignoreStoreError);
+    } else if (isClusterFolder(hold.path) || nameOf(hold.path).startsWith(`${nameOf(path)}-`)) {
       throw new Error(`the backup is kept until a restore has ended, which holds it with ${key}`);
     }
   }

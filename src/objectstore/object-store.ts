@@ -64,6 +64,11 @@ export class StoreError extends Error {
   readonly code = "OBJECT_STORE";
 }
 
+/** For a cleanup that a retention policy may refuse. @throws any error but a StoreError */
+export function ignoreStoreError(error: unknown): void {
+  if (!(error instanceof StoreError)) throw error;
+}
+
 /** Matches the object keys that all kinds of storage accept without quoting or escaping. */
 const VALID_KEY = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$/;
 

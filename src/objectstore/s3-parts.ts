@@ -5,7 +5,7 @@
 // the same key reads that ID and aborts the unfinished upload.
 
 import { TerminalError } from "../base/errors.ts";
-import { MULTIPART_PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
+import { ignoreStoreError, MULTIPART_PART_BYTES, toUploadBody } from "./object-store.ts";
 import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
 import { findXmlElementText } from "./s3-xml.ts";
 
@@ -31,13 +31,16 @@ export async function putParts(
   key: string,
   parts: AsyncIterable<Buffer>,
 ): Promise<void> {
-  await discardParts(send, key);
+  const hasRecord = await abortRecordedUpload(send, key);
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
   const uploadId = findXmlElementText(String(begun?.body), "UploadId");
   const record = { method: "PUT", key: uploadIdKey(key), headers } as const;
-  await send({ ...record, body: toUploadBody(Buffer.from(uploadId)) });
+  const deleteRecord = () => send({ method: "DELETE", key: record.key });
   const etags: string[] = [];
   try {
+    // A retention policy keeps the record of an earlier attempt.
+    await send({ ...record, body: toUploadBody(Buffer.from(uploadId)) })
+      .catch(hasRecord ? ignoreStoreError : undefined);
     for await (const part of parts) {
       const partNumber = String(etags.length + 1);
       if (etags.length === MAX_PARTS) {
@@ -52,21 +55,25 @@ export async function putParts(
     const body = toUploadBody(Buffer.from(renderParts(etags)));
     await send({ method: "POST", key, query: { uploadId }, body });
     // The object is complete. If a retention policy keeps the record, it is removed with the object.
-    await send({ method: "DELETE", key: uploadIdKey(key) }).catch((error: unknown) => {
-      if (!(error instanceof StoreError)) throw error;
-    });
+    await deleteRecord().catch(ignoreStoreError);
   } catch (error) {
-    await discardParts(send, key).catch(() => {}); // if this fails too, the next upload or deletion of this key discards the parts
+    // If this fails too, the next upload or deletion of this key discards the parts.
+    await send({ method: "DELETE", key, query: { uploadId } }).then(deleteRecord).catch(() => {});
     throw error;
   }
 }
 
 /** Aborts the running or abandoned multipart upload of this key, if any. @throws StoreError */
 export async function discardParts(send: Send, key: string): Promise<void> {
+  if (await abortRecordedUpload(send, key)) await send({ method: "DELETE", key: uploadIdKey(key) });
+}
+
+/** Returns whether the key has a record of an upload. */
+async function abortRecordedUpload(send: Send, key: string): Promise<boolean> {
   const record = await send({ method: "GET", key: uploadIdKey(key) });
-  if (record === undefined) return;
+  if (record === undefined) return false;
   await send({ method: "DELETE", key, query: { uploadId: String(record.body) } });
-  await send({ method: "DELETE", key: uploadIdKey(key) });
+  return true;
 }
 
 function renderParts(etags: readonly string[]): string {

@@ -13,8 +13,7 @@ import type { LogBatch } from "./download-logs.ts";
 
 const CHANNEL = "restore";
 const POLL_INTERVAL_MS = 250;
-/** The replay fails if the applier is busy but commits no transaction for this long. */
-const BUSY_APPLIER_TIMEOUT_MS = 3_600_000;
+const STOP_TIMEOUT_MS = 3_600_000;
 /**
  * The replay fails if the applier is idle and commits no transaction for this long. The timeout is
  * generous, because the applier also looks idle while it skips transactions that the server already
@@ -53,7 +52,7 @@ export async function applyBinaryLogs(
     await session.query(statement);
   }
   await waitForTarget(session, target, options, signal);
-  await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_APPLIER_TIMEOUT_MS);
+  await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], STOP_TIMEOUT_MS);
   // This deletes the logs.
   await session.query(`RESET REPLICA ALL FOR CHANNEL '${CHANNEL}'`);
 }
@@ -91,8 +90,9 @@ async function waitForTarget(
   while (missing.size > 0) {
     const [{ errno, error, isBusy } = {}] = await session.query(APPLIER_STATE_SQL);
     if (error) throw applierError(Number(errno), String(error));
-    const timeoutMs = Number(isBusy) === 1 ? BUSY_APPLIER_TIMEOUT_MS : IDLE_APPLIER_TIMEOUT_MS;
-    if (clock.monotonic() - progressAt > timeoutMs) {
+    // One ALTER TABLE can take hours, so only the Job's deadline limits a busy applier.
+    if (Number(isBusy) === 1) progressAt = clock.monotonic();
+    if (clock.monotonic() - progressAt > IDLE_APPLIER_TIMEOUT_MS) {
       throw new Error(
         `the binary log replay has stalled and has not applied the transactions ${
           describeGtidSet(String(missing))

@@ -77,7 +77,7 @@ export async function replayLogs(
       });
     }
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
-    const { warning } = plan;
+    const warning = [plan.warning, await describePreparedXa(session)].filter(Boolean).join("; ");
     const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
     log.info("replayed", { bytes: plan.bytes, ...point });
     await stopTemporaryServer(session, options, signal);
@@ -125,6 +125,14 @@ async function downloadAndApply(
     await session.query("ALTER INSTANCE ENABLE INNODB REDO_LOG", [], FLUSH_TIMEOUT_MS);
   }
   return plan;
+}
+
+/** XA PREPARE and XA COMMIT are separate transactions, so a backup or a target can lie between them. */
+async function describePreparedXa(session: Session): Promise<string | undefined> {
+  const { length } = await session.query("XA RECOVER CONVERT XID");
+  if (length === 0) return undefined;
+  return `prepared XA transactions (${length}) still lock their rows: list them with XA RECOVER ` +
+    "on the primary, and end each with XA COMMIT or XA ROLLBACK";
 }
 
 async function readChosenFolder(volume: string): Promise<string> {

@@ -8,7 +8,7 @@ import { StatementReader } from "./source/statement-reader.ts";
 import { type Definition, findMissingColumn, readBrokenViews } from "./write/definitions.ts";
 import { CLOSING_LINE, type DumpRequest, openDump, writeDump } from "./write/dumper.ts";
 
-export type DumpOptions = Pick<DumpRequest, "databases" | "isEventEnabled"> & {
+export type DumpOptions = Pick<DumpRequest, "databases" | "tables" | "isEventEnabled"> & {
   /** Whether the dump may finish although a load would change values. */
   readonly allowsInexact: boolean;
   /** Stores the script. It must not keep the result if `chunks` throws. */
@@ -51,7 +51,9 @@ export async function dumpDatabases(
         isAtEnd && [...await readTableNames(inspector, options.databases)]
           .some(([id, name]) => name !== (names.get(id) ?? name)),
     });
-    for (const name of options.databases) leftOut.push(...await readBrokenViews(inspector, name));
+    for (const name of options.databases) {
+      leftOut.push(...await readBrokenViews(inspector, name, options.tables));
+    }
     const definitions: Definition[] = [];
     const omissions: string[] = [];
     for (const one of dump.definitions) {

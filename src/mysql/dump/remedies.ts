@@ -20,6 +20,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
     "the table needs InnoDB, a primary key and, in multi-primary mode, no cascading foreign key",
   3100: "the transaction may exceed spec.groupReplication.transactionSizeLimit",
   3105: "replace the generated column's values in the dump with DEFAULT",
+  3763: "use a deterministic function that is built into this MySQL version",
   3770: "remove the default; AUTO_INCREMENT can replace a sequence",
   4094: "a switchover interrupted the load; start it again",
   6125: "add a unique key, or remove the foreign key",

@@ -14,7 +14,7 @@ import { importDump, type ImportFlags, parseImportFlags } from "./import.ts";
 import { connectThroughKubectl, connectToMember } from "./members.ts";
 import { createProgress } from "./progress.ts";
 
-export type TransferFlags = ImportFlags & Pick<ExportOptions, "allow-inexact"> & {
+export type TransferFlags = ImportFlags & Pick<ExportOptions, "allow-inexact" | "table"> & {
   readonly member?: string | undefined;
 };
 type Request = TransferFlags & { readonly file: string; readonly getCluster: () => Cluster };

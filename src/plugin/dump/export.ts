@@ -12,13 +12,15 @@ import { DumpError } from "../../mysql/dump/error.ts";
 import { type OpenSession, withDumpSession } from "../../mysql/dump/session.ts";
 import { decompress, through } from "../../mysql/dump/source/decode.ts";
 import { isSystemDatabase, listDatabases } from "../../mysql/dump/target.ts";
-import { SqlError } from "../../mysql/session.ts";
+import type { TableSelection } from "../../mysql/dump/write/definitions.ts";
+import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Progress } from "./progress.ts";
 
 export type ExportOptions = {
   /** "-" stands for the standard output. */
   readonly file: string;
   readonly database?: readonly string[] | undefined;
+  readonly table?: readonly string[] | undefined;
   readonly "allow-inexact"?: boolean | undefined;
   readonly progress: Progress;
 };
@@ -44,13 +46,20 @@ export async function exportDump(
     const all = (await withDumpSession(connect, listDatabases, signal)).filter((name) =>
       !isSystemDatabase(name)
     );
-    const databases = [...new Set(options.database ?? all)];
-    const unknown = databases.find((name) => !all.includes(name));
-    if (databases.length === 0 || unknown !== undefined) {
+    const unknown = options.database?.find((name) => !all.includes(name));
+    if (all.length === 0 || unknown !== undefined) {
       throw new DumpError(`the Cluster has no application database ${unknown ?? "to export"}`);
     }
+    const tables = options.table &&
+      await withDumpSession(connect, (session) => findTables(session, all, options), signal);
+    const named = [...options.database ?? [], ...tables?.keys() ?? []];
+    const databases = named.length > 0 ? [...new Set(named)] : all;
+    const contents = databases.flatMap((database) =>
+      tables?.get(database)?.map((name) => `${database}.${name}`) ?? database
+    );
     const { leftOut, warnings } = await dumpDatabases(connect, {
       databases,
+      tables,
       allowsInexact: options["allow-inexact"] ?? false,
       store: (chunks) =>
         file === "-"
@@ -65,7 +74,7 @@ export async function exportDump(
       ...leftOut.map((view) =>
         `Warning: left out the view ${view}, whose tables or columns are gone.`
       ),
-      `Exported ${databases.join(", ")} to ${
+      `Exported ${contents.join(", ")} to ${
         file === "-" ? "the standard output" : file
       }. Accounts are not included.\n`,
     ].join("\n");
@@ -74,6 +83,33 @@ export async function exportDump(
     const isExpected = error instanceof SqlError || error instanceof Error && "syscall" in error;
     throw isExpected ? new DumpError(`the export failed: ${error.message}`) : error;
   }
+}
+
+/** A name without its database must be unique in the databases of --database, or else in all. */
+async function findTables(
+  session: Session,
+  all: readonly string[],
+  { database: scope = all, table: wanted = [] }: ExportOptions,
+): Promise<TableSelection> {
+  const existing = await session.query(
+    "SELECT TABLE_SCHEMA db, TABLE_NAME name FROM information_schema.TABLES ORDER BY 1",
+  ) as { db: string; name: string }[];
+  const tables = new Map<string, string[]>();
+  for (const text of wanted) {
+    const [found, other] = existing.filter(({ db, name }) =>
+      name === text ? scope.includes(db) : `${db}.${name}` === text && all.includes(db)
+    );
+    if (found === undefined) {
+      throw new DumpError(`there is no table ${text} in ${scope.join(", ")}`);
+    }
+    if (other !== undefined) {
+      throw new DumpError(
+        `both ${found.db} and ${other.db} have a table ${text}; use --table DATABASE.TABLE`,
+      );
+    }
+    tables.set(found.db, [...new Set(tables.get(found.db)).add(found.name)]);
+  }
+  return tables;
 }
 
 function assertUnused(file: string): void {

@@ -3,6 +3,7 @@
 
 import { sha256 } from "../../../base/hash.ts";
 import type { Session } from "../../session.ts";
+import { WARNING_TAG } from "../error.ts";
 import { describeServerError } from "../remedies.ts";
 import { type RewriteOptions, Rewriter, type Statement } from "../rewrite/rewriter.ts";
 import type { DumpItem } from "../source/statement-reader.ts";
@@ -14,6 +15,7 @@ import { ForeignKeyCheck } from "./foreign-keys.ts";
 import { type Conflict, type FindConflicts, readConflictFinder } from "./kept-tables.ts";
 import { classifyDefinition } from "./obstacles.ts";
 import { rehearse } from "./rehearsal.ts";
+import { RemovedFunctionCheck } from "./removed-functions.ts";
 
 export type CheckOptions = RewriteOptions & { readonly closingLine: ClosingLine };
 
@@ -54,6 +56,9 @@ export class DumpCheck {
   #largest = { bytes: 0, place: "" };
   readonly #foreignKeys: ForeignKeyCheck;
   readonly #existence: ExistenceCheck;
+  readonly #functions: RemovedFunctionCheck;
+  /** A Restore brings back even the objects that cannot run. */
+  readonly #keepsBrokenObjects: boolean;
   /** The keys of the dropped databases, tables and views. */
   readonly #dropped = new Set<string>();
   readonly #cascading = new Set<string>();
@@ -70,6 +75,8 @@ export class DumpCheck {
     this.#findConflicts = find;
     this.#foreignKeys = new ForeignKeyCheck(target);
     this.#existence = new ExistenceCheck(target);
+    this.#functions = new RemovedFunctionCheck(session);
+    this.#keepsBrokenObjects = options.missingDefiner === "keep";
     this.#rewriter = new Rewriter(target, options);
     this.#completeness = new CompletenessCheck(options.closingLine);
   }
@@ -105,6 +112,10 @@ export class DumpCheck {
     this.#completeness.end();
     this.#rewriter.end();
     for (const found of this.#foreignKeys.end()) obstacles.add(...found);
+    for (const [message, place] of this.#functions.end()) {
+      if (this.#keepsBrokenObjects) notes.add(WARNING_TAG + message, place);
+      else obstacles.add(message, place);
+    }
     const { bytes, place } = this.#largest;
     if (bytes > target.maxAllowedPacket) {
       const remedy = `set max_allowed_packet in spec.mysqld to at least ${
@@ -142,6 +153,7 @@ export class DumpCheck {
     if (this.#statements++ < 100) this.#sample = sha256(this.#sample + key + sql.text.slice(-999));
     if (/^DROP (TABLE|VIEW|DATABASE)/.test(action)) this.#dropped.add(key);
     this.#foreignKeys.push(statement);
+    await this.#functions.push(statement);
     this.#hasRows ||= action === "INSERT";
     const obstacle = this.#existence.push(statement) ??
       classifyDefinition(statement, this.#target) ?? this.#findCascade(statement);

@@ -33,6 +33,8 @@ const CLIENT_COMMAND = new RegExp(
 const HIDDEN_END = /^((?:--|#).*) \*\/ ?;;\r?$/;
 /** In these files, a semicolon inside a stored program is followed by a space. */
 const MYDUMPER_PROGRAMS = /-schema-(post|triggers)\.sql\b/;
+/** The mysql client drops a backslash at the end of a line. */
+const CONTINUATION = /\\(?=\r?\n)/;
 const UNTERMINATED_NOTE =
   `${WARNING_TAG}the last statement has no delimiter, so the file may be cut`;
 
@@ -48,6 +50,7 @@ export class StatementReader {
   #line = 1;
   #delimiter = ";";
   #hasQuit = false;
+  #hasContinuation = false;
   readonly #items: DumpItem[] = [];
 
   /** `file` is given for a script that another one includes. Both then share a tracker. */
@@ -93,6 +96,7 @@ export class StatementReader {
       this.#line += count(this.#text.slice(0, length), "\n");
       this.#text = this.#text.slice(length);
       this.#scanned = 0;
+      this.#hasContinuation = false;
     }
     this.#wantedBytes = Math.min(2 * this.#text.length, MAX_STATEMENT_BYTES);
   }
@@ -102,7 +106,7 @@ export class StatementReader {
   #readItem(): number {
     const text = this.#text;
     if (this.#hasQuit) return text.length;
-    const blanks = /^([ \t-\r]+|\xef\xbb\xbf)/.exec(text);
+    const blanks = /^([ \t-\r]+|\xef\xbb\xbf|\\\r?\n)/.exec(text);
     if (blanks !== null) return blanks[0].length;
     const [head = ""] = text.slice(0, MAX_COMMAND_BYTES).split("\n", 1);
     if (head.length === text.length) return Infinity;
@@ -173,7 +177,14 @@ export class StatementReader {
         this.#addStatements(text.slice(0, index));
         return index + token.length;
       }
-      if (token[0] === "\\") throw this.#refuseCommand(token.replace(/[^!-~]/, ""));
+      if (token[0] === "\\") {
+        if (token === "\\\r" && index + 2 === text.length) break;
+        if (text.slice(index, index + 3).search(CONTINUATION) !== 0) {
+          throw this.#refuseCommand(token.replace(/[^!-~]/, ""), index);
+        }
+        this.#hasContinuation = true;
+        continue;
+      }
       const end = next.lastIndex = findSpanEnd(text, index, dialect);
       if (end === Infinity) break;
       const comment = delimiter === ";;" && HIDDEN_END.exec(text.slice(index, end))?.[1];
@@ -190,7 +201,8 @@ export class StatementReader {
   }
 
   #addStatements(text: string): void {
-    const block = new SqlText(text, this.#tracker.dialect);
+    let block = new SqlText(text, this.#tracker.dialect);
+    if (this.#hasContinuation) block = block.replace(CONTINUATION, () => " ");
     const statements = this.#delimiter === ";" ? [{ sql: block, start: 0 }] : splitBlock(block);
     let [line, counted] = [this.#line, 0];
     for (const { sql, start } of statements) {
@@ -201,10 +213,10 @@ export class StatementReader {
     }
   }
 
-  #refuseCommand(command: string): DumpError {
+  #refuseCommand(command: string, offset = 0): DumpError {
     return new DumpError(
       `"${command}" is not SQL; remove it, because this command of the mysql client is never run`,
-      this.#place,
+      this.#prefix + (this.#line + count(this.#text.slice(0, offset), "\n")),
     );
   }
 }

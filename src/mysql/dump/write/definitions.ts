@@ -24,18 +24,27 @@ export type Definition = ObjectName & {
   readonly schemaCollation: string | undefined;
 };
 
-const listSql = (kind: string, prefix: string, table: string): string =>
-  `SELECT ${kind} kind, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name
+/** For each database that is dumped only in part, the names of its tables and views to dump. */
+export type TableSelection = ReadonlyMap<string, readonly string[]>;
+
+/** `owner` is the table or view that an object is or belongs to. */
+const listSql = (kind: string, prefix: string, table: string, owner = "NULL"): string =>
+  `SELECT ${kind} kind, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name, ${owner} owner
     FROM information_schema.${table} WHERE ${prefix}_SCHEMA = ?`;
 
 /** The comment of a view is an error message if the view refers to something that is gone. */
 const IS_BROKEN = "TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW'";
-const TABLES_SQL = listSql("IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')", "TABLE", "TABLES");
+const TABLES_SQL = listSql(
+  "IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')",
+  "TABLE",
+  "TABLES",
+  "TABLE_NAME",
+);
 const LISTS_SQL = [
   `${TABLES_SQL} AND NOT (${IS_BROKEN}) ORDER BY 3`,
   `${listSql("ROUTINE_TYPE", "ROUTINE", "ROUTINES")} ORDER BY 1, 3`,
   // A table's triggers fire in the order of their creation.
-  `${listSql("'TRIGGER'", "TRIGGER", "TRIGGERS")} ORDER BY ACTION_ORDER, 3`,
+  `${listSql("'TRIGGER'", "TRIGGER", "TRIGGERS", "EVENT_OBJECT_TABLE")} ORDER BY ACTION_ORDER, 3`,
   `${listSql("'EVENT'", "EVENT", "EVENTS")} ORDER BY 3`,
 ];
 const STORED_SETTINGS = ["sql_mode", "time_zone", "character_set_client", "collation_connection"];
@@ -44,12 +53,14 @@ const STORED_SETTINGS = ["sql_mode", "time_zone", "character_set_client", "colla
 export async function readDefinitions(
   session: Session,
   databases: readonly string[],
+  tables?: TableSelection,
 ): Promise<Definition[]> {
   const definitions: Definition[] = [];
   for (const schema of databases) {
     definitions.push(await readDefinition(session, { kind: "DATABASE", schema, name: "" }));
     for (const sql of LISTS_SQL) {
       for (const row of await session.query(sql, [schema])) {
+        if (tables?.get(schema)?.includes(row.owner as string) === false) continue;
         definitions.push(await readDefinition(session, row as ObjectName));
       }
     }
@@ -58,9 +69,15 @@ export async function readDefinitions(
 }
 
 /** @throws SqlError */
-export async function readBrokenViews(session: Session, schema: string): Promise<string[]> {
+export async function readBrokenViews(
+  session: Session,
+  schema: string,
+  tables?: TableSelection,
+): Promise<string[]> {
   const rows = await session.query(`${TABLES_SQL} AND ${IS_BROKEN}`, [schema]);
-  return rows.map(({ name }) => `${schema}.${name}`);
+  return rows.filter(({ name }) => tables?.get(schema)?.includes(String(name)) ?? true).map((
+    { name },
+  ) => `${schema}.${name}`);
 }
 
 /** @throws SqlError, DumpError */

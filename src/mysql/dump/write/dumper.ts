@@ -16,6 +16,7 @@ import {
   readDefinition,
   readDefinitions,
   sortViews,
+  type TableSelection,
 } from "./definitions.ts";
 import { repairProgram, repairTable } from "./repair.ts";
 import { LOAD_MODE, type RowSource, writeRows } from "./rows.ts";
@@ -23,6 +24,8 @@ import { UTC } from "./zones.ts";
 
 export type DumpRequest = Omit<RowSource, "maxAllowedPacket" | "timeZone"> & {
   readonly databases: readonly string[];
+  /** A selected table is dumped with its triggers. */
+  readonly tables?: TableSelection | undefined;
   /** By default, the server's. */
   readonly timeZone?: string;
   /** Starts the reader's transaction. */
@@ -61,12 +64,12 @@ const SERVER_SQL = `SELECT @@version version, @@max_allowed_packet packet,
 
 /** Opens the snapshot. @throws DumpError, SqlError */
 export async function openDump(request: DumpRequest): Promise<OpenDump> {
-  const { databases, inspector, reader } = request;
+  const { databases, inspector, reader, tables } = request;
   await inspector.query(`SET time_zone = '${UTC}', transaction_read_only = OFF`);
   const [server = {}] = await inspector.query(SERVER_SQL);
-  const before = await readDefinitions(inspector, databases);
+  const before = await readDefinitions(inspector, databases, tables);
   await request.openSnapshot(before);
-  const definitions = await readDefinitions(inspector, databases);
+  const definitions = await readDefinitions(inspector, databases, tables);
   assertUnchanged(before, definitions);
   await reader.query(
     `SET sql_mode = '${LOAD_MODE}', time_zone = '${UTC}', character_set_results = binary`,
@@ -103,9 +106,8 @@ export async function* writeDump(dump: OpenDump): AsyncGenerator<string> {
       "SELECT DEFAULT_COLLATION_NAME name FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?";
     const collation = String((await dump.inspector.query(sql, [schema]))[0]?.name);
     collations.set(schema, collation);
-    yield `\n${statement.replace("CREATE DATABASE", "$& IF NOT EXISTS")};\n${
-      setCollation(schema, collation)
-    }`;
+    yield `\n${statement.replace("CREATE DATABASE", "$& IF NOT EXISTS")};\n`;
+    if (!dump.tables?.has(schema)) yield setCollation(schema, collation);
   }
   // Triggers follow the rows, which must not fire them. Events start to run at once.
   const objects = [
