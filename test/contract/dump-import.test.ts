@@ -9,8 +9,18 @@ import { safety } from "../safety.ts";
 import { openDumpStage } from "./dump-stage.ts";
 
 t.setTimeout(600_000);
-const { folder, importFile, importText, members, mysql, progressLines, stage } =
-  await openDumpStage(t, 13_950, 2);
+const {
+  backUp,
+  exportText,
+  restore,
+  folder,
+  importFile,
+  importText,
+  members,
+  mysql,
+  progressLines,
+  stage,
+} = await openDumpStage(t, 13_950, 2);
 const SHOP = { database: ["shop"] };
 const ITEM = "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(4));";
 const KEY =
@@ -76,6 +86,15 @@ const CASES: Record<string, Case> = {
       "latin1",
     ),
     rows: "👍",
+  },
+  "a backslash at the end of a line": {
+    sql: "CREATE TABLE t (id INT KEY, \\\n name TEXT);\nINSERT t \\\r\n VALUES (1, 'o\\\nne');",
+    rows: "1 o|ne",
+  },
+  "a stored function with the name of a removed one": {
+    sql: `${ITEM} CREATE TRIGGER h BEFORE INSERT ON t FOR EACH ROW SET NEW.name = ENCODE(1);
+      CREATE FUNCTION encode (n INT) RETURNS INT NO SQL RETURN n + 1; INSERT t VALUES (1, '');`,
+    rows: "1 2",
   },
   "no final semicolon": {
     sql: `${ITEM} INSERT t VALUES (1, 'a')`,
@@ -304,6 +323,49 @@ t.test("--strict fails when MySQL changes or skips a value", async (t) => {
       values,
     );
   }
+});
+
+t.test("an import refuses removed functions, and a Restore warns", async (t) => {
+  await reset();
+  const before = await executed();
+  const trigger = (call: string) =>
+    `${ITEM}\nCREATE TRIGGER h BEFORE INSERT ON t FOR EACH ROW SET NEW.name = ${call};`;
+  await t.rejects(importText(trigger("AsText(1)"), SHOP), /shop.h uses ASTEXT\(\).*ST_ \(line 2/);
+  t.equal(await executed(), before);
+  const hasMd5 = await mysql("DO MD5(1)").then(() => true, () => false);
+  const column = "CREATE TABLE t (id INT KEY, h BINARY(16) AS (UNHEX(MD5(id))) VIRTUAL);";
+  for (const sql of [trigger("MD5(NEW.id)"), column, `${ITEM} INSERT t VALUES (1, md5(NULL));`]) {
+    const refusal =
+      /uses MD5\(\), which this MySQL version lacks; use SHA2[^]*Nothing was imported/;
+    t.match(await importText(sql, SHOP).catch(String), hasMd5 ? /Imported/ : refusal);
+    await reset();
+  }
+  await mysql(`CREATE DATABASE shop; USE shop; ${trigger("ENCODE(1)")}`);
+  await backUp();
+  t.match(JSON.stringify(await restore()), /shop.h uses ENCODE/);
+  await mysql("CREATE FUNCTION shop.encode (n INT) RETURNS INT NO SQL RETURN n + 1");
+  await importText("INSERT t VALUES (ENCODE(4), '');", SHOP);
+  t.equal(await read("TABLE t"), "5 2", "the Cluster's own function is no obstacle");
+});
+
+t.test("export --table dumps only the named tables, with their triggers", async (t) => {
+  await reset();
+  await mysql(`CREATE DATABASE other; USE other; ${ITEM} CREATE DATABASE shop; USE shop; ${ITEM}
+    CREATE TABLE u (id INT KEY, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE);
+    INSERT t VALUES (1, 'a'); INSERT u VALUES (1); CREATE VIEW v AS TABLE t;
+    CREATE TRIGGER of_t BEFORE INSERT ON t FOR EACH ROW SET NEW.name = 'new';
+    CREATE TRIGGER t BEFORE INSERT ON u FOR EACH ROW DO 1; CREATE PROCEDURE t () DO 1;`);
+  const { report, text } = await exportText({ table: ["t", "shop.t"] });
+  t.match(report, /^Exported shop.t to /);
+  t.notMatch(String(text), /`[uv]`|ON u|PROCEDURE|ALTER DATABASE/);
+  await mysql("UPDATE shop.t SET name = 'b'");
+  t.match(await importText(text), /match their checksums: 1/);
+  t.equal(await read("TABLE t; TABLE u"), "1 a|1");
+  t.match(await read("SHOW TRIGGERS"), /of_t/);
+  const named = (...table: string[]) => exportText({ database: undefined, table });
+  t.match((await named("u", "v", "other.t")).report, /^Exported shop.u, shop.v, other.t to /);
+  await t.rejects(named("t"), /both other and shop have a table t; use --table DATABASE.TABLE/);
+  await t.rejects(named("mysql.user"), /there is no table mysql.user in /);
 });
 
 t.test(safety("an interrupted import stops on the server, and none runs beside it"), async (t) => {

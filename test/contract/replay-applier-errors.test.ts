@@ -135,6 +135,25 @@ t.test("applier errors and point-in-time recovery", { timeout }, async (t) => {
   });
 
   await t.test(
+    "a target between XA PREPARE and XA COMMIT gives a warning",
+    { timeout },
+    async (t) => {
+      await run(
+        "XA START 'x'",
+        "INSERT INTO app.posts VALUES (99)",
+        "XA END 'x'",
+        "XA PREPARE 'x'",
+      );
+      const { gtid } = await write(primary, "XA COMMIT 'x'");
+      await recovery.archive(primary);
+      const { replay, server } = await recovery.unpack(t, second);
+      t.match((await replay(gtid)).point.warning, /prepared XA transactions \(1\).*XA ROLLBACK/);
+      await server.query("XA COMMIT 'x'");
+      t.same(await server.query("SELECT MAX(id) id FROM app.posts"), [{ id: 99 }]);
+    },
+  );
+
+  await t.test(
     "the choice of a member ends the window, and a replay past it warns",
     { timeout },
     async (t) => {

@@ -12,7 +12,7 @@ export const IMPORT_COMMAND = defineCommand({
   flags: {
     "database": { value: "NAME", multiple: true, help: "The database for a dump that names none" },
     "rename": { value: "OLD=NEW", multiple: true, help: "Load a database under another name" },
-    "definer": { value: "USER", help: "The definer of all views, routines, triggers and events" },
+    "definer": { value: "USER", help: "Replace each DEFINER that does not exist" },
     "strict": { help: "Fail if MySQL changes a value" },
     "allow-incomplete": { help: "Load a dump that seems to be truncated" },
   },
@@ -29,10 +29,18 @@ export const EXPORT_COMMAND = defineCommand({
   description: "FILE is a new .sql, .gz or .zst file, or - for the standard output.",
   flags: {
     "database": { value: "NAME", multiple: true, help: "Dump only this database" },
+    "table": {
+      value: "[DATABASE.]TABLE",
+      multiple: true,
+      help: "Dump only this table, with its triggers",
+    },
     "member": { value: "POD", help: "Read from this member instead of the primary" },
     "allow-inexact": { help: "Also dump what would not load back exactly" },
   },
-  examples: { "Dump one database": "export main shop.sql.gz --database shop" },
+  examples: {
+    "Dump one database": "export main shop.sql.gz --database shop",
+    "Dump one table": "export main orders.sql --table shop.orders",
+  },
   run: transfer("runExport"),
 });
 

@@ -5,7 +5,7 @@ import { withHold } from "../../../src/backup/holds.ts";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
+import { listObjectKeys, StoreError, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
@@ -75,4 +75,38 @@ t.test("a backup is kept while a restore holds it, and until a dead restore's ho
   t.match(await remove(), /kept until/);
   await clock.advance(901_000);
   t.equal(await remove(), "removed");
+});
+
+t.test("a hold is renewed and expires under a retention policy", async (t) => {
+  const clock = new FakeClock();
+  const path = "db.main.0a1b2c3d/backups/1";
+  const options = {
+    ...{ log, clock, env: {}, path, keysDirectory: "", encryptionDirectory: "" },
+    storage: { persistentVolumeClaim: { claimName: "backups" } },
+    backupsDirectory: t.testdir({}),
+  };
+  const store = new FolderStore(options.backupsDirectory);
+  const [put, erase] = [store.put.bind(store), store.delete.bind(store)];
+  await put(`${path}-a/manifest.json`, toUploadBody(Buffer.from("x")), signal);
+  const young = new Map<string, Promise<void>>();
+  const refuse = () => Promise.reject(new StoreError("retained"));
+  t.capture(
+    FolderStore.prototype,
+    "put",
+    (...args: Parameters<typeof put>) =>
+      young.has(args[0]) ? refuse() : young.set(args[0], put(...args)).get(args[0]),
+  );
+  t.capture(
+    FolderStore.prototype,
+    "delete",
+    (...args: Parameters<typeof erase>) => young.has(args[0]) ? refuse() : erase(...args),
+  );
+  await withHold({ ...options, path: `${path}-a`, podUid: "pod" }, async () => {
+    await clock.advance(1_300_000);
+    await Promise.all(young.values());
+    await t.rejects(removeBackup(options, signal), /kept until a restore has ended/);
+  });
+  await clock.advance(901_000);
+  await removeBackup(options, signal);
+  t.strictSame(await listObjectKeys(store, path, signal), []);
 });

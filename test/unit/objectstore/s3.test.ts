@@ -199,3 +199,17 @@ t.test("an IP address as endpoint fails at once, and the error suggests forcePat
   await t.rejects(store.get("a", signal), { message: /set forcePathStyle: true/ });
   t.equal(clock.monotonic(), 0);
 });
+
+t.test("an upload is repeated although a retention policy keeps the earlier record", async (t) => {
+  const retained = { status: 403, body: error("RetentionPolicyNotMet") };
+  const gone = { status: 404, body: error("NoSuchUpload") };
+  const begun = [{ status: 200, body: "old" }, gone, UPLOAD_BEGUN[1]!, retained];
+  const good = await serve(t, [...begun, OK, COMPLETED, retained]);
+  await good.store.putParts("a", onePart(), signal);
+  t.match(good.asked.at(-2), { method: "POST", url: /uploadId=u$/ });
+
+  const refused = { status: 403, body: error("AccessDenied") };
+  const bad = await serve(t, [...begun, refused, { status: 204 }, retained]);
+  await t.rejects(bad.store.putParts("a", onePart(), signal), /AccessDenied/);
+  t.match(bad.asked.at(-2), { method: "DELETE", url: /uploadId=u$/ }, "it aborts its own upload");
+});

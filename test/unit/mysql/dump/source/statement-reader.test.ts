@@ -28,6 +28,7 @@ t.test("statements end where the mysql client ends them", async (t) => {
     ["several on a line", "DO 1; DO 2;;\n\nDO\n3;", ["1:DO 1", "1:DO 2", "3:DO\n3"]],
     ["CRLF", "DELIMITER ;;\r\nDO 1;;\r\nDELIMITER ;\r\nDO 2;\r\n", ["2:DO 1", "4:DO 2"]],
     ["quotes", "DO ';\\';', \";\", `\\`;", ["1:DO ';\\';', \";\", `\\`"]],
+    ["continued lines", "DO \\\n1,\\\r\n'\\\n'; \\\nDO 2;", ["1:DO  \n1, \r\n'\\\n'", "5:DO 2"]],
     ["two minus signs", "DO 1--1;", ["1:DO 1--1"]],
     ["comments", "--x;\n/* ;\n */ DO # ';\n1; -- end", ["3:DO # ';\n1"]],
     ["a version comment", "/*!40101 SET a = '*/;' */;", ["1:/*!40101 SET a = '*/;' */"]],
@@ -78,6 +79,7 @@ t.test("an error names the line and the cause", async (t) => {
     ["\n/* a", /^line 2: the file is truncated/],
     ["DO 1;\nsystem ls", /^line 2: "system" is not SQL/],
     ["\nDO 1 \\! ls", /^line 2: "\\!" is not SQL/],
+    ["DO \\\n1,\n2 \\ \n;", /^line 3: "\\" is not SQL/],
     ["DELIMITER\n", /^line 1: DELIMITER needs/],
     ["DO 1;\nmysqldump: Error 2013: Lost connection\n", /^line 2: .* Lost connection$/],
   ];
@@ -142,7 +144,7 @@ t.test("random dumps are split and masked correctly, and truncation is detected"
       const cut = read(text.slice(0, chance.of(inside)), chunkBytes);
       if (!cut.some(({ kind }) => kind === "note")) failures.cut.push(seed);
     } catch (error) {
-      if (!/truncated|"\\" is not SQL/.test(String(error))) throw error;
+      if (!/truncated/.test(String(error))) throw error;
     }
   }
   t.strictSame(failures.read, [], "every statement and its line are found, for any chunk sizes");
