@@ -13,6 +13,7 @@ import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { defineLifecycleCommand } from "./lifecycle.ts";
 import { LOGS_COMMAND } from "./logs.ts";
+import { REPORT_COMMAND } from "./report/definition.ts";
 import { STATUS_COMMAND } from "./status.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 import { VERSION_COMMAND } from "./version.ts";
@@ -114,6 +115,7 @@ export const PLUGIN_COMMANDS: Commands = {
   "undo": UNDO_COMMAND,
   "import": IMPORT_COMMAND,
   "export": EXPORT_COMMAND,
+  "report": REPORT_COMMAND,
   "version": VERSION_COMMAND,
   "completion": COMPLETION_COMMAND,
 };

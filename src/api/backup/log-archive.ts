@@ -4,7 +4,7 @@
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     archive-closed                exists while the Cluster archives elsewhere or not at all
-//     holds/POD                     the backup that a running restore needs, and until when
+//     holds/POD-TIME                the backup that a running restore needs, and until when
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
 //       gap                         the newest gap in the logs; no restore can replay across it

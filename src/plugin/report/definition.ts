@@ -6,7 +6,6 @@ import { formatTime, systemClock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { defineCommand } from "../cli/command.ts";
 import { formatResult } from "../cli/terminal.ts";
-import { collectReport } from "./collect.ts";
 
 export const REPORT_COMMAND = defineCommand({
   args: ["CLUSTER", "[FILE]"],
@@ -26,6 +25,7 @@ export const REPORT_COMMAND = defineCommand({
     if (file !== "-" && existsSync(file)) {
       return { text: `${file} already exists; remove it or use another name\n`, code: 1 };
     }
+    const { collectReport } = await import("./collect.ts");
     const report = collectReport(kubectl, name, flags["operator-namespace"]);
     const text = await formatResult({ text: "", data: { time, ...report } }, "yaml");
     if (file === "-") return { text };

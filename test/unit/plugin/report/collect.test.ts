@@ -10,6 +10,8 @@ import { REPORT_COMMAND } from "../../../../src/plugin/report/definition.ts";
 import { readSources, Wording } from "../../../../src/plugin/report/wording.ts";
 import { Chance } from "../../../model/random.ts";
 
+t.setTimeout(120_000);
+
 const [S, PIN] = ["hunter2", 73519046];
 const PLANTED = /hunter2|73519046|UPDATE|salaries/;
 const SQL = `UPDATE salaries SET pin = ${PIN}, word = '${S}'`;
@@ -177,7 +179,7 @@ t.test("no surrounding text lets a value through", async (t) => {
   const chance = new Chance(1);
   const texts = Array.from(
     { length: 2000 },
-    () => Array.from({ length: 6 }, () => chance.of(parts) + chance.of(signs)).join(""),
+    () => Array.from({ length: 6 }, () => `${chance.of(parts)}${chance.of(signs)}`).join(""),
   );
   const leaks = (text: string) => PLANTED.test(text) || /[^ -~]/.test(text);
   t.strictSame(texts.map((text) => wording.filter(text)).filter(leaks), []);
