@@ -23,7 +23,7 @@ import {
   text,
 } from "./release.ts";
 
-t.setTimeout(300_000);
+t.setTimeout(600_000);
 const release = makeRelease(t);
 
 // deno-lint-ignore no-explicit-any

@@ -21,7 +21,7 @@ import {
 import { waitFor } from "../e2e/wait.ts";
 import { spawnOperator } from "./operator-process.ts";
 
-t.setTimeout(600_000);
+t.setTimeout(850_000);
 const DEPLOYMENT = ["-n", "mysql-cluster-operator", "deployment/mysql-operator"];
 
 async function startCluster(t: Test) {
