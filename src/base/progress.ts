@@ -13,7 +13,7 @@ export type ProgressLoggerOptions = {
   readonly log: Logger;
   /** The log message, such as "downloading the backup". */
   readonly activity: string;
-  readonly unit: "bytes" | "transactions";
+  readonly unit: "bytes" | "rows" | "transactions";
   /** Undefined if the size of the work is not known. */
   readonly total?: number | undefined;
 };

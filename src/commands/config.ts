@@ -64,6 +64,7 @@ export type ParsedCommand =
       | "create"
       | "restore"
       | "replay"
+      | "undo"
       | "remove"
       | "mark"
       | "dump"
@@ -96,6 +97,7 @@ export const USAGE_TEXT = `Usage:
   backup create        take a physical backup of a member and upload it
   backup restore       download a backup to a volume
   backup replay        replay binary logs on a restored backup (point-in-time recovery)
+  backup undo          revert transactions in a live Cluster; kubectl mysql undo --apply starts it
   backup copy          check a running server and copy it to a volume
   backup remove        delete a Backup's data from the storage
   backup mark          mark a stored backup as rejected or doubtful
@@ -205,6 +207,7 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCo
     create: "create",
     restore: "restore",
     replay: "replay",
+    undo: "undo",
     remove: "remove",
     mark: "mark",
     dump: "dump",

@@ -17,7 +17,7 @@ import {
   type Server,
   splitOffWriter,
 } from "./server.ts";
-import { checksumSql, equalsSql, type Key, type Table } from "./table-sql.ts";
+import { checksumSql, equalsSql, type Key, type Table } from "../mysql/verify/table-sql.ts";
 
 /** An application that writes the row waits at most this long. */
 const MAX_LOCK_SECONDS = 2;

@@ -23,8 +23,8 @@ import {
   rowHashesSql,
   sortKeysSql,
   type Table,
-} from "./table-sql.ts";
-import { readTable, type TableName } from "./tables.ts";
+} from "../mysql/verify/table-sql.ts";
+import { readTable, type TableName } from "../mysql/verify/tables.ts";
 
 /**
  * The rest of a range, to be read in pieces of `rows` rows. A split range has a `guide`, the server

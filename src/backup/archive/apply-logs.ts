@@ -35,7 +35,12 @@ export function renderReplayStart(skipped: readonly Gtid[]): string[] {
   ];
 }
 
-type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; readonly log: Logger };
+type ApplyOptions = {
+  readonly dataDirectory: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly pollIntervalMs?: number;
+};
 
 /** Returns when the server has executed the target GTID set. @throws with the applier's error */
 export async function applyBinaryLogs(
@@ -72,7 +77,7 @@ const APPLIER_STATE_SQL = `
 async function waitForTarget(
   session: Session,
   target: GtidSet,
-  { clock, log }: ApplyOptions,
+  { clock, log, pollIntervalMs = POLL_INTERVAL_MS }: ApplyOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const readMissing = async (): Promise<GtidSet> =>
@@ -99,7 +104,7 @@ async function waitForTarget(
         }`,
       );
     }
-    await clock.sleep(POLL_INTERVAL_MS, signal);
+    await clock.sleep(pollIntervalMs, signal);
     const before = missing.size;
     missing = await readMissing();
     if (missing.size < before) progressAt = clock.monotonic();

@@ -135,12 +135,15 @@ async function describePreparedXa(session: Session): Promise<string | undefined>
     "on the primary, and end each with XA COMMIT or XA ROLLBACK";
 }
 
-async function readChosenFolder(volume: string): Promise<string> {
+export async function readChosenFolder(volume: string): Promise<string> {
   return JSON.parse(await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8")).folder;
 }
 
 /** @throws if the server's system time zone differs from the one that the backup records */
-async function verifySystemZone(session: Session, original: ZoneRules | undefined): Promise<void> {
+export async function verifySystemZone(
+  session: Session,
+  original: ZoneRules | undefined,
+): Promise<void> {
   const difference = original &&
     describeZoneDifference(original, await readSystemZoneRules(session));
   if (difference === undefined) return;
@@ -151,7 +154,11 @@ async function verifySystemZone(session: Session, original: ZoneRules | undefine
 }
 
 /** Returns the server's gtid_executed. @throws if it differs from `expected` */
-async function verifyGtids(session: Session, expected: GtidSet, source: string): Promise<string> {
+export async function verifyGtids(
+  session: Session,
+  expected: GtidSet,
+  source: string,
+): Promise<string> {
   const text = await readExecutedGtids(session);
   const executed = new GtidSet(text);
   const missing = expected.minus(executed);

@@ -17,6 +17,7 @@ import {
   TEMP_SERVER_EXIT_CODE_FILE,
 } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { renderUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
 import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
 import { storeDump } from "../../backup/dump/dump.ts";
 import { withHold } from "../../backup/holds.ts";
@@ -28,6 +29,7 @@ import { findChanges } from "../../backup/archive/changes.ts";
 import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/archive/replay.ts";
+import { runUndoJob } from "../../backup/archive/undo/job.ts";
 import { removeBackup } from "../../backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
 import type { TemporaryServer } from "../../backup/scratch-server.ts";
@@ -60,7 +62,19 @@ const MAX_ERROR_LENGTH = 2_000;
 
 const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
-const SUBCOMMANDS = { check, choose, search, create, restore, replay, remove, mark, dump, load };
+const SUBCOMMANDS = {
+  check,
+  choose,
+  search,
+  create,
+  restore,
+  replay,
+  undo,
+  remove,
+  mark,
+  dump,
+  load,
+};
 
 /**
  * Runs one `backup` subcommand, and writes its result or its error to the result file.
@@ -185,6 +199,21 @@ async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promi
   return renderRecoveryPoint(
     await withHold(options, () => replayLogs({ ...options, ...server, dataDirectory }, signal)),
   );
+}
+
+async function undo(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const job = {
+    ...options,
+    ...await temporaryServerOf(options),
+    ...await readGroupAccess(options),
+    dataDirectory: binlogReplayDirectory(options.volumeDirectory),
+    answerFile: `${options.runDirectory}/answer`,
+    print: (report: UndoReport) =>
+      new Promise<void>((written) =>
+        process.stdout.write(renderUndoReport(report), () => written())
+      ),
+  };
+  return await withHold(options, () => runUndoJob(job, signal));
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {

@@ -161,6 +161,21 @@ export const backupFlagDefinitions = {
       "transaction to leave out. For `search`: the time at which the search ends.",
     schema: anyStringSchema,
   },
+  gtids: {
+    name: "gtids",
+    type: "GTIDs",
+    default: "",
+    description: "For `undo`: the transactions to revert.",
+    schema: anyStringSchema,
+  },
+  undoMode: {
+    name: "undo-mode",
+    type: "DryRun|Ask|Apply",
+    default: "DryRun",
+    description:
+      "For `undo`: what follows the check. Ask waits until the file `answer` in --run-directory says yes.",
+    schema: enumFlagSchema(["DryRun", "Ask", "Apply"]),
+  },
   beside: {
     name: "beside",
     type: "uid",

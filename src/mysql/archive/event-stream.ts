@@ -95,6 +95,8 @@ export async function forEachEvent(
     }
     while (await reader.hasMore()) {
       const { end, length, type } = readEventHeader(await reader.peek(EVENT_HEADER_BYTES));
+      // In an excerpt of a log, any transaction can be the first.
+      if (transactionEnd === 0 && isGtidEvent(type)) at = (end - length) >>> 0;
       if (length < EVENT_HEADER_BYTES || end !== (at + length) % 2 ** 32) {
         throw new RangeError(`the event at byte ${at} has an invalid length or position`);
       }

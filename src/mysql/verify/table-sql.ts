@@ -7,8 +7,8 @@ import {
   isNumberedType,
   isNumberOrTimeType,
   jsonTypesSql,
-} from "../mysql/dump/exact-value.ts";
-import { quoteIdentifier } from "../mysql/quote.ts";
+} from "../dump/exact-value.ts";
+import { quoteIdentifier } from "../quote.ts";
 
 export type Column = { readonly name: string; readonly type: string };
 
@@ -43,7 +43,7 @@ const isScalar = (type: string): boolean =>
   isNumberOrTimeType(type) || isFloatingPointType(type) || isNumberedType(type);
 
 /** The length tells ('a,', 'b') from ('a', ',b'). CONCAT cannot exceed max_allowed_packet. */
-function encodeSql({ name, type }: Column): string {
+export function encodeSql({ name, type }: Column): string {
   const column = quoteIdentifier(name);
   const value = isScalar(type)
     ? `CAST(${exactValueSql(column, type)} AS BINARY)`
@@ -58,7 +58,7 @@ const isTooLongSql = (column: string): string =>
   `JSON_STORAGE_SIZE(${column}) > 65536 AND LENGTH(${column}) = 0`;
 
 /** 64 bits of the row's SHA-256, in hexadecimal. */
-function rowHashSql({ columns, id }: Table): string {
+export function rowHashSql({ columns, id }: Table): string {
   const types = columns.filter(({ type }) => type === "json")
     .map(({ name }) => `${id}.${quoteIdentifier(name)}`)
     .map((column) =>
@@ -74,7 +74,7 @@ function fromSql({ id, index, key }: Table): string {
   return key.length === 0 ? id : `${id} FORCE INDEX (${quoteIdentifier(index)})`;
 }
 
-function keyColumnsSql({ key }: Table): string {
+export function keyColumnsSql({ key }: Table): string {
   return key.map(({ name, type }, at) => {
     const column = quoteIdentifier(name);
     return `${
@@ -92,7 +92,7 @@ export function parseKey({ key }: Table, row: Readonly<Record<string, unknown>>)
   });
 }
 
-function literalSql({ collation, type }: KeyPart, text = ""): string {
+export function literalSql({ collation, type }: KeyPart, text = ""): string {
   if (isFloatingPointType(type)) return text.includes("e") ? text : `${text}e0`;
   if (type === "time") return `TIME'${text}'`;
   if (/^(date|timestamp)/.test(type)) return `'${text}'`;

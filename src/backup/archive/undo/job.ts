@@ -1,0 +1,139 @@
+// `backup undo`: runs undo.ts on a restored backup, the archived logs and the Cluster's primary.
+
+import { readFile, rm } from "node:fs/promises";
+import { describeDistrust } from "../../../api/backup/distrust.ts";
+import { isClusterFolder } from "../../../api/backup/log-archive.ts";
+import { LATEST_RECOVERY_TARGET } from "../../../api/backup/recovery-target.ts";
+import type { UndoReport } from "../../../api/backup/undo-report.ts";
+import { admitBackup } from "../../../archive/distrust.ts";
+import { pollUntil } from "../../../base/clock.ts";
+import { TerminalError } from "../../../base/errors.ts";
+import type { ZoneRules } from "../../../mysql/backup/time-zones.ts";
+import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { confirmLoad } from "../../../mysql/dump/load.ts";
+import { GtidSet } from "../../../mysql/replication/gtid.ts";
+import type { Session } from "../../../mysql/session.ts";
+import { choosePrimary, podOf } from "../../create/donor.ts";
+import {
+  dumpSessionsOn,
+  findMember,
+  type GroupConnectionOptions,
+  withMemberSession,
+} from "../../group.ts";
+import { stopTemporaryServer, waitForTemporaryServer } from "../../scratch-server.ts";
+import { openBackupStore } from "../../storage.ts";
+import type { LogBatch } from "../download-logs.ts";
+import { prepareRecovery } from "../open-recovery.ts";
+import { readChosenFolder, type ReplayOptions, verifyGtids, verifySystemZone } from "../replay.ts";
+import { undoTransactions } from "./undo.ts";
+
+export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & {
+  readonly gtids: string;
+  readonly undoMode: "DryRun" | "Ask" | "Apply";
+  readonly answerFile: string;
+  readonly unfitMembers: readonly string[];
+  /** Gets the plan, and then the result. */
+  readonly print: (report: UndoReport) => Promise<void>;
+};
+
+const ANSWER_POLL = { intervalMs: 250, timeoutMs: 3_600_000 };
+const STORAGE_RETRY_TIMEOUT_MS = 60_000;
+
+/** Returns the result's message. @throws TerminalError with that message, unless all went well */
+export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): Promise<string> {
+  const { log, undoMode } = options;
+  const session = await waitForTemporaryServer(options, signal);
+  try {
+    const { member: primary } = await findMember(options, choosePrimary);
+    if (options.unfitMembers.includes(podOf(primary))) {
+      throw new TerminalError(
+        "Nothing was written: the primary's data is in doubt; see the Cluster's conditions",
+      );
+    }
+    // An interrupted Job starts over, so it needs no crash recovery.
+    await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
+    const warnings: string[] = [];
+    const print = (report: UndoReport): Promise<void> =>
+      options.print({ ...report, warnings: [...warnings, ...report.warnings] });
+    const report = await undoTransactions({
+      ...options,
+      scratch: dumpSessionsOn(options, options.server),
+      live: dumpSessionsOn(options, primary),
+      async readLogs(visit) {
+        warnings.push(...await readArchive(options, { session, visit }, signal));
+      },
+      async confirm(plan) {
+        if (undoMode === "DryRun") return false;
+        await print(plan);
+        return undoMode === "Apply" || await waitForAnswer(options, signal);
+      },
+    }, signal);
+    if (report.outcome === "Applied") warnings.push(...await confirmOnMembers(options, signal));
+    await print(report);
+    if (report.outcome === "Applied" || report.outcome === "Planned") return report.message;
+    throw new TerminalError(report.message);
+  } finally {
+    await stopTemporaryServer(session, options, signal).catch((err: unknown) =>
+      log.warn("cannot stop the temporary mysqld", { err })
+    );
+    session.close();
+  }
+}
+
+/** Keeps one log at a time on the volume. Returns the recovery's warnings. */
+async function readArchive(
+  options: UndoJobOptions,
+  { session, visit }: { session: Session; visit: (file: string) => Promise<void> },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { volumeDirectory: volume } = options;
+  const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const doubt = await admitBackup(store, path, signal).finally(() => store.close());
+  if (doubt !== undefined) throw new TerminalError(describeDistrust(doubt));
+  const file = `${volume}/archived-log`;
+  let zone: ZoneRules | undefined;
+  const apply = async ({ count, usesSystemZone }: LogBatch): Promise<void> => {
+    if (count === 0) return;
+    if (usesSystemZone) await verifySystemZone(session, zone);
+    await visit(file);
+    await rm(file);
+  };
+  const logs = await prepareRecovery({
+    ...options,
+    path,
+    until: LATEST_RECOVERY_TARGET,
+    fileOf: () => file,
+    async onManifest({ gtidExecuted, systemZone }) {
+      zone = systemZone;
+      await verifyGtids(session, new GtidSet(gtidExecuted), "the backup's manifest");
+    },
+    batches: { bytes: 0, apply },
+  }, signal);
+  await apply(logs);
+  return logs.warning ? [logs.warning] : [];
+}
+
+async function waitForAnswer(
+  { answerFile, clock }: UndoJobOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const read = async (): Promise<string> =>
+    (await readFile(answerFile, "utf8").catch(() => "")).trim();
+  await pollUntil(async () => await read() !== "", { ...ANSWER_POLL, clock, signal });
+  if (await read() === "") throw new TerminalError("the plan was not confirmed within an hour");
+  return await read() === "yes";
+}
+
+/** Returns a warning unless every online member has applied the result. */
+async function confirmOnMembers(options: UndoJobOptions, signal: AbortSignal): Promise<string[]> {
+  try {
+    const { member, online } = await findMember(options, choosePrimary);
+    const members = online.map((one) => ({ name: podOf(one), open: dumpSessionsOn(options, one) }));
+    await confirmLoad(members, await withMemberSession(options, member, readExecutedGtids), signal);
+    return [];
+  } catch (err) {
+    options.log.warn("the result is not confirmed", { err });
+    return ["not every member has confirmed the result; see the Cluster's conditions"];
+  }
+}

@@ -1,0 +1,250 @@
+// Replays binary logs on the scratch server up to the last named transaction, and records what the
+// named ones change. Later logs are only searched for schema changes.
+
+import { createReadStream } from "node:fs";
+import { appendFile, writeFile } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
+import { TerminalError } from "../../../base/errors.ts";
+import { silentLogger } from "../../../base/log.ts";
+import { createProgressLogger } from "../../../base/progress.ts";
+import {
+  restoreScheduledEventStates,
+  type ScheduledEventStates,
+} from "../../../mysql/archive/event-states.ts";
+import type { QueryEvent } from "../../../mysql/archive/events.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../../mysql/archive/file.ts";
+import {
+  classifyStatementForReplay,
+  type ScheduledEventChange,
+} from "../../../mysql/archive/logged-statements.ts";
+import { listBinaryLogs, readBinaryLogEvents } from "../../../mysql/binlog/listing.ts";
+import { formatGtid, type Gtid, gtidOfEvent, GtidSet } from "../../../mysql/replication/gtid.ts";
+import type { Session } from "../../../mysql/session.ts";
+import type { TableName } from "../../../mysql/verify/tables.ts";
+import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
+import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
+import { parseListedStatement, parseTableStatement } from "./statements.ts";
+import { Step } from "./step.ts";
+import { type ForeignKey, readForeignKeys, type TrackedTable, trackTable } from "./tables.ts";
+import type { Workspace } from "./workspace.ts";
+
+/** Adjacent transactions of one log, which are either all named or all not. */
+type Run = {
+  /** The size of the events with which the log begins. */
+  readonly headBytes: number;
+  readonly first: BinlogTransaction;
+  readonly isNamed: boolean;
+  readonly target: GtidSet;
+  readonly skipped: Gtid[];
+  end: number;
+};
+
+/** The scanner cuts off longer statements. */
+const MAX_STATEMENT_BYTES = 128 * 1024;
+const POLL_INTERVAL_MS = 10;
+
+const statementOf = ({ statement }: BinlogTransaction): QueryEvent | undefined =>
+  statement?.text === "BEGIN" ? undefined : statement;
+
+export class Mistake {
+  readonly tables: Map<string, TrackedTable> = new Map();
+  readonly dropped: DroppedObject[] = [];
+  /** The foreign keys of the dropped tables. */
+  readonly droppedKeys: ForeignKey[] = [];
+  /** The next AUTO_INCREMENT values of the emptied tables. */
+  readonly counters: Map<TrackedTable, bigint> = new Map();
+  readonly warnings: string[] = [];
+  /** The transactions that were restored or read. */
+  readonly seen: GtidSet;
+
+  readonly #work: Workspace;
+  readonly #named: GtidSet;
+  readonly #events: { before: ScheduledEventStates; eventChanges: ScheduledEventChange[] };
+  readonly #gone = new Set<TrackedTable>();
+  readonly #report: (done: number) => void;
+  readonly #total: number;
+  #found = 0;
+  #steps = 0;
+  #foreignKeys: ForeignKey[] | undefined;
+
+  constructor(
+    work: Workspace,
+    named: GtidSet,
+    restored: { gtids: GtidSet; events: ScheduledEventStates },
+  ) {
+    this.#work = work;
+    this.#named = named;
+    this.#total = named.size;
+    this.seen = restored.gtids;
+    this.#events = { before: restored.events, eventChanges: [] };
+    this.#report = createProgressLogger({
+      ...work,
+      activity: "finding the changed rows",
+      unit: "transactions",
+      total: named.size,
+    });
+  }
+
+  find({ name, schema }: TableName): TrackedTable | undefined {
+    return this.tables.get(this.#work.keyOf(schema, name));
+  }
+
+  /** @throws TerminalError if the named transactions cannot be reverted */
+  async readLog(file: string): Promise<void> {
+    let run: Run | undefined;
+    let headBytes: number | undefined;
+    for await (const transaction of readTransactions(file)) {
+      const { at, bytes, gtid } = transaction;
+      headBytes ??= at;
+      if (this.seen.has(gtid)) continue;
+      this.seen.add(gtid);
+      const isNamed = this.#named.has(gtid);
+      const statement = statementOf(transaction);
+      if (
+        run &&
+        (run.isNamed !== isNamed ||
+          isNamed && (statement || statementOf(run.first) || run.end !== at))
+      ) {
+        await this.#replay(file, run);
+        run = undefined;
+      }
+      if (statement && !isNamed) this.#assertUnaffected(statement, formatGtid(gtid));
+      if (this.#found === this.#total) continue;
+      if (isNamed) this.#found++;
+      run ??= {
+        headBytes,
+        first: transaction,
+        isNamed,
+        target: new GtidSet(),
+        skipped: [],
+        end: 0,
+      };
+      run.target.add(gtid);
+      run.end = at + bytes;
+      if (statement === undefined || isNamed) continue;
+      this.#foreignKeys = undefined;
+      const special = classifyStatementForReplay(statement);
+      if (special?.type === "ofOldGroup") run.skipped.push(gtid);
+      else if (special) this.#events.eventChanges.push(special);
+    }
+    if (run) await this.#replay(file, run);
+  }
+
+  /** Searches the transactions that the archive does not have yet. @throws TerminalError */
+  async readLiveLogs(live: Session): Promise<void> {
+    const logs = await listBinaryLogs(live);
+    const start = logs.findLastIndex(({ before }) => this.seen.contains(new GtidSet(before)));
+    if (start < 0) {
+      throw new TerminalError(
+        "the primary has purged binary logs that were not searched; try again",
+      );
+    }
+    for (const { name } of logs.slice(start)) {
+      let gtid = "";
+      for await (const { info, type } of readBinaryLogEvents(live, name)) {
+        if (type.startsWith("Gtid")) gtid = gtidOfEvent(info) ?? "";
+        else if (type === "Query" && info !== "BEGIN" && !this.seen.contains(new GtidSet(gtid))) {
+          this.#assertUnaffected(parseListedStatement(info), gtid);
+        }
+      }
+    }
+  }
+
+  #assertUnaffected(statement: QueryEvent, gtid: string): void {
+    const { keyOf } = this.#work;
+    const { targets = [], verb } = parseTableStatement(statement) ?? {};
+    for (const target of targets) {
+      const table = target.name
+        ? this.find(target)
+        : [...this.tables.values()].find(({ schema }) =>
+          keyOf(schema, "") === keyOf(target.schema, "")
+        );
+      if (table) {
+        throw new TerminalError(
+          `${table.label} was altered since the mistake, by the ${verb} statement ${gtid}`,
+        );
+      }
+    }
+  }
+
+  async #track(name: TableName): Promise<TrackedTable> {
+    const table = this.find(name) ?? await trackTable(this.#work, name, this.tables.size);
+    if (this.#gone.has(table)) {
+      throw new TerminalError(`${table.label} was created again between the transactions`);
+    }
+    this.tables.set(this.#work.keyOf(name.schema, name.name), table);
+    return table;
+  }
+
+  async #replay(file: string, run: Run): Promise<void> {
+    const { dataDirectory, scratch, signal } = this.#work;
+    const relayLog = `${dataDirectory}/${relayLogName(1)}`;
+    await writeFile(relayLog, await buffer(createReadStream(file, { end: run.headBytes - 1 })));
+    for await (const bytes of createReadStream(file, { start: run.first.at, end: run.end - 1 })) {
+      await appendFile(relayLog, bytes);
+    }
+    const options = { ...this.#work, log: silentLogger, pollIntervalMs: POLL_INTERVAL_MS };
+    const apply = (): Promise<void> =>
+      applyBinaryLogs(scratch, { ...run, count: 1 }, options, signal);
+    if (!run.isNamed) return await apply();
+    const step = new Step(this.#work, ++this.#steps, (name) => this.#track(name));
+    const statement = statementOf(run.first);
+    this.#foreignKeys ??= await readForeignKeys(scratch);
+    if (statement === undefined) await step.recordRows(relayLog, this.#foreignKeys, apply);
+    else {
+      await this.#recordStatement(step, statement, run.first);
+      await apply();
+      this.#foreignKeys = undefined;
+    }
+    this.#report(this.#found);
+  }
+
+  async #recordStatement(
+    step: Step,
+    statement: QueryEvent,
+    { bytes, gtid }: BinlogTransaction,
+  ): Promise<void> {
+    const { clock, scratch } = this.#work;
+    const { targets = [], verb } = parseTableStatement(statement) ?? {};
+    const refuse = (cause: string): never => {
+      throw new TerminalError(`transaction ${formatGtid(gtid)} ${cause}`);
+    };
+    if (statement.text.startsWith("XA ")) refuse("is part of an XA transaction");
+    if (verb !== "DROP" && verb !== "TRUNCATE") {
+      refuse("is not a DELETE, UPDATE, INSERT, TRUNCATE, DROP TABLE or DROP DATABASE");
+    }
+    if (bytes > MAX_STATEMENT_BYTES) refuse("names too many tables");
+    let emptied = targets;
+    if (verb === "DROP") {
+      // A one-time event whose time has passed since must not run when it is created.
+      await restoreScheduledEventStates(scratch, { ...this.#events, time: clock.now() });
+      const objects = await readDroppedObjects(
+        scratch,
+        targets,
+        (text) => this.warnings.push(text),
+      );
+      for (const object of objects) this.dropped.push(object);
+      emptied = objects.filter(({ kind }) => kind === "TABLE");
+    }
+    for (const name of emptied) {
+      const table = await this.#track(name);
+      const counter = await readCounter(scratch, table);
+      if (counter > (this.counters.get(table) ?? 1n)) this.counters.set(table, counter);
+      await step.recordEmptying(table, this.#foreignKeys ?? []);
+      if (verb !== "DROP") continue;
+      this.#gone.add(table);
+      this.droppedKeys.push(
+        ...this.#foreignKeys?.filter(({ child }) => this.find(child) === table) ?? [],
+      );
+    }
+  }
+}
+
+async function* readTransactions(file: string): AsyncGenerator<BinlogTransaction> {
+  const read: BinlogTransaction[] = [];
+  const scanner = new BinlogScanner((transaction) => read.push(transaction));
+  for await (const bytes of createReadStream(file)) {
+    scanner.push(bytes);
+    yield* read.splice(0);
+  }
+}

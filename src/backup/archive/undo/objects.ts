@@ -1,0 +1,143 @@
+// Reads the objects that a DROP is about to remove, and creates them again. Each one takes a single
+// statement, so an interrupted run leaves an object either complete or missing.
+
+import { TerminalError } from "../../../base/errors.ts";
+import { quoteSql } from "../../../mysql/accounts/accounts.ts";
+import { type OpenSession, queryText, withDumpSession } from "../../../mysql/dump/session.ts";
+import { quoteName } from "../../../mysql/dump/sql-text.ts";
+import {
+  comparableTextOf,
+  type Definition,
+  type ObjectName,
+  readBrokenViews,
+  readDefinition,
+  readDefinitions,
+  sortViews,
+} from "../../../mysql/dump/write/definitions.ts";
+import { repairProgram, repairTable } from "../../../mysql/dump/write/repair.ts";
+import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import type { TableName } from "../../../mysql/verify/tables.ts";
+import { labelOf } from "./tables.ts";
+import { prepareSession } from "./workspace.ts";
+
+export type DroppedObject = Definition & {
+  /** The statement that creates the object, as binary text. */
+  readonly sql: string;
+  /** The definition after a trial on the scratch server. MySQL may spell it differently then. */
+  recreated?: Definition | undefined;
+};
+
+/** No such database, table, routine, trigger or event. */
+const MISSING = [1049, 1146, 1305, 1360, 1539];
+const TRIGGERS_SQL = `SELECT TRIGGER_NAME name FROM information_schema.TRIGGERS
+  WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? ORDER BY ACTION_ORDER, 1`;
+const COLLATION_SQL =
+  "SELECT DEFAULT_COLLATION_NAME collation FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?";
+const CREATION_ORDER = ["DATABASE", "FUNCTION", "PROCEDURE", "TABLE", "TRIGGER", "VIEW", "EVENT"];
+/** The applications' statements queue behind one that waits for a metadata lock. */
+export const LOCK_TIMEOUTS = "lock_wait_timeout = 5, innodb_lock_wait_timeout = 5";
+
+export const describeObject = (object: ObjectName): string => `${object.kind} ${labelOf(object)}`;
+
+export const sortForCreation = (objects: readonly DroppedObject[]): DroppedObject[] =>
+  CREATION_ORDER.flatMap((kind) => objects.filter((object) => object.kind === kind));
+
+/** Returns undefined if the object does not exist. @throws SqlError */
+export async function findDefinition(
+  session: Session,
+  object: ObjectName,
+): Promise<Definition | undefined> {
+  try {
+    return await readDefinition(session, object);
+  } catch (error) {
+    if (!MISSING.includes(sqlErrno(error) ?? 0)) throw error;
+    await session.query("SET character_set_results = utf8mb4");
+    return undefined;
+  }
+}
+
+/** A collation implies its character set, and an event's status differs between members. */
+export function isSameDefinition(one: Definition, other: Definition | undefined): boolean {
+  const textOf = (definition: Definition): string =>
+    definition.kind === "EVENT"
+      ? definition.statement.replace(/ PRESERVE (ENABLE|DISABLE( ON \w+)?)/, "")
+      : comparableTextOf(definition).replace(/ CHARACTER SET \w+(?= COLLATE )/g, "");
+  return other !== undefined && textOf(one) === textOf(other);
+}
+
+/** Returns a table's next AUTO_INCREMENT value, or 1. @throws SqlError */
+export async function readCounter(session: Session, { name, schema }: TableName): Promise<bigint> {
+  const { statement = "" } = await findDefinition(session, { kind: "TABLE", name, schema }) ?? {};
+  return BigInt(/^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(statement)?.[1] ?? 1);
+}
+
+async function readDropped(scratch: Session, { name, schema }: TableName): Promise<Definition[]> {
+  const own = await findDefinition(scratch, { kind: name ? "TABLE" : "DATABASE", name, schema });
+  // DROP TABLE IF EXISTS passes over a view, which has settings.
+  if (own === undefined || Object.keys(own.settings).length > 0) return [];
+  if (name === "") {
+    const all = await readDefinitions(scratch, [schema]);
+    const views = await sortViews(scratch, all.filter(({ kind }) => kind === "VIEW"));
+    return [...all.filter(({ kind }) => kind !== "VIEW"), ...views];
+  }
+  const all = [own];
+  for (const row of await scratch.query(TRIGGERS_SQL, [schema, name])) {
+    all.push(await readDefinition(scratch, { kind: "TRIGGER", schema, name: String(row.name) }));
+  }
+  return all;
+}
+
+/** @throws SqlError, TerminalError */
+export async function readDroppedObjects(
+  scratch: Session,
+  targets: readonly TableName[],
+  warn: (text: string) => void,
+): Promise<DroppedObject[]> {
+  const refuse = (names: readonly string[], reason: string): never => {
+    throw new TerminalError(`${names.join(".")} cannot be created exactly: ${reason}`);
+  };
+  const objects: DroppedObject[] = [];
+  for (const target of targets) {
+    const [{ collation } = {}] = await scratch.query(COLLATION_SQL, [target.schema]);
+    for (const view of target.name ? [] : await readBrokenViews(scratch, target.schema)) {
+      warn(`VIEW ${view} is not created, because it was invalid when its database was dropped`);
+    }
+    for (const object of await readDropped(scratch, target)) {
+      const { kind, schemaCollation = collation, statement } = object;
+      if (schemaCollation !== collation) {
+        warn(
+          `the variables of ${
+            describeObject(object)
+          } get the collation ${collation} instead of ${schemaCollation}`,
+        );
+      }
+      const sql = kind === "DATABASE"
+        ? statement
+        : (await (kind === "TABLE"
+          ? repairTable(scratch, object, refuse)
+          : repairProgram(scratch, object))).text;
+      objects.push({ ...object, sql });
+    }
+  }
+  return objects;
+}
+
+/** Uses a session of its own, because the object brings its settings. @throws SqlError */
+export async function createObject(
+  open: OpenSession,
+  { kind, schema, settings, sql }: DroppedObject,
+  signal: AbortSignal,
+): Promise<void> {
+  await withDumpSession(open, async (session) => {
+    await prepareSession(session);
+    if (kind !== "DATABASE") await queryText(session, `USE ${quoteName(schema)}`);
+    const assignments = Object.entries(settings).map(([name, value]) =>
+      `${name} = ${quoteSql(value)}`
+    );
+    await queryText(
+      session,
+      `SET ${["foreign_key_checks = OFF", LOCK_TIMEOUTS, ...assignments].join()}`,
+    );
+    await queryText(session, sql);
+  }, signal);
+}
