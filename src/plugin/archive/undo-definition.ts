@@ -10,11 +10,17 @@ import {
   YES_FLAG,
 } from "../cli/command.ts";
 import { terminalConfirm } from "../cli/terminal.ts";
+import { wrap } from "../cli/wrap.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { type Kubectl, KubectlError } from "../kubectl.ts";
 import { applyUndo } from "./undo/apply.ts";
 import type { UndoIo, UndoJobs } from "./undo/io.ts";
-import { describeImpossibleTarget, parseUndoTarget, type UndoFlags } from "./undo/request.ts";
+import {
+  describeImpossibleTarget,
+  hasKnownStart,
+  parseUndoTarget,
+  type UndoFlags,
+} from "./undo/request.ts";
 import { restoreCopy, restoreInPlace } from "./undo/restore.ts";
 
 const SIGNAL_EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
@@ -74,6 +80,11 @@ export async function undo(
   if (flags.apply && target.gtids !== undefined) {
     return await applyUndo(io, { cluster, flags, target });
   }
+  if (!hasKnownStart(cluster, target)) {
+    throw new KubectlError(
+      `The order of these GTIDs is unknown. Give only the earliest one: kubectl mysql changes ${name} -o json shows it as "gtid"`,
+    );
+  }
   return await (flags["in-place"] ? restoreInPlace : restoreCopy)(io, { cluster, flags, target });
 }
 
@@ -93,7 +104,7 @@ function createIo(kubectl: Kubectl, jobs: UndoJobs): UndoIo {
     confirm: terminalConfirm(),
     print: (text) => process.stdout.write(text),
     progress(line) {
-      if (line !== shown) process.stderr.write(`${line}\n`);
+      if (line !== shown) process.stderr.write(`${wrap(line)}\n`);
       shown = line;
     },
     onInterrupt: (next) => cleanUp = next,

@@ -26,7 +26,7 @@ import {
   waitForNextUpload,
 } from "./io.ts";
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
-import { describeApplyRefusal, type GtidTarget, type UndoFlags } from "./request.ts";
+import { describeApplyRefusal, type GtidTarget, hasKnownStart, type UndoFlags } from "./request.ts";
 
 type Request = {
   readonly cluster: Cluster;
@@ -118,8 +118,10 @@ class JobFailure extends KubectlError {}
 const isConfirmed = (job: Job | undefined): boolean =>
   job !== undefined && job.metadata.annotations?.[UNDO_CONFIRMED_ANNOTATION] === job.metadata.uid;
 
-function offerCopy({ cluster: { metadata: { name, namespace } }, target }: Request): string {
-  return `For a copy of the data from before the mistake, run:\n  kubectl mysql -n ${namespace} undo ${name} ${target.until.gtid} --follow`;
+function offerCopy({ cluster, target }: Request): string {
+  const { name, namespace } = cluster.metadata;
+  const first = hasKnownStart(cluster, target) ? target.until.gtid : "FIRST_GTID";
+  return `For a copy of the data from before the mistake, run:\n  kubectl mysql -n ${namespace} undo ${name} ${first} --follow`;
 }
 
 /** Reads the Cluster again. @throws KubectlError if it must not be written to */

@@ -96,6 +96,19 @@ export function describeImpossibleTarget(
     : undefined;
 }
 
+/**
+ * A restore stops before the lowest GTID, which must therefore be the earliest. Each primary takes
+ * its numbers from its own block of a million, so distant ranges say nothing about their order.
+ */
+export function hasKnownStart({ spec }: Cluster, { gtids }: UndoTarget): boolean {
+  const [head, ...rest] = parseGtidSet(String(gtids ?? "")) ?? [];
+  return head === undefined ||
+    rest.every(({ first, source, tag }) =>
+      !spec?.multiPrimary && source === head.source && tag === head.tag &&
+      first - head.last < 100_000n
+    );
+}
+
 export function isInRecoveryWindow({ status }: Cluster, { until }: UndoTarget): boolean {
   const { earliest = "", latest = "" } = status?.recoveryWindow ?? {};
   const at = Date.parse(until.time ?? "");

@@ -4,6 +4,7 @@ import t from "tap";
 import { renderUndoReport, type UndoReport } from "../../../../src/api/backup/undo-report.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import type { Clock } from "../../../../src/base/clock.ts";
+import { parseCommandLine } from "../../../../src/commands/config.ts";
 import * as jobs from "../../../../src/controllers/archive/undo-jobs.ts";
 import { undo } from "../../../../src/plugin/archive/undo-definition.ts";
 import { parseUndoTarget, type UndoFlags } from "../../../../src/plugin/archive/undo/request.ts";
@@ -149,6 +150,7 @@ t.test("an impossible request creates nothing", async (t) => {
   const world = new World();
   await t.rejects(world.undo({}, "2026-01-10T13:00:00Z"), /in the future/);
   await t.rejects(world.undo({}, "2025-01-10T13:00:00Z"), /before the creation/);
+  await t.rejects(world.undo({}, `${UUID}:5:1000007`), /order of these GTIDs/);
   await t.rejects(world.undo({ into: "main" }), /already exists.*--into/);
   await t.rejects(world.undo({ ...APPLY, "in-place": true }), /only one of/);
   await t.rejects(world.undo(APPLY, IN_WINDOW), /needs GTIDs/);
@@ -189,6 +191,22 @@ t.test("--apply shows the rows, confirms, and deletes a Job that mounts no membe
     RegExp(`^backup undo .* --until ${UUID}:5 --gtids=${UUID}:5-9 `),
   );
   t.strictSame(spec?.volumes?.filter((one) => one.persistentVolumeClaim), []);
+});
+
+t.test("the program accepts the Job's arguments, and reads the file of the answer", async (t) => {
+  const world = new World();
+  let runDirectory = "";
+  world.before = (command) =>
+    void (runDirectory ||= /echo yes >(.*)\/answer$/.exec(command)?.[1] ?? "");
+  await world.undo(APPLY);
+  const { containers, initContainers = [] } = world.created[0]!.spec.template.spec!;
+  const env = { POD_NAMESPACE: "db", POD_UID: "u", MYSQL_CLUSTER_NAME: "main" };
+  const parsed = [...initContainers, ...containers].filter(({ args }) => args?.[0] === "backup")
+    .map(({ args = [] }) => parseCommandLine({ args, env, readFile: () => undefined }));
+  t.match(parsed, [{ verb: "restore" }, {
+    verb: "undo",
+    config: { undoMode: "Ask", runDirectory },
+  }]);
 });
 
 t.test("a dry run, a no and Ctrl-C at the question never answer the Job", async (t) => {
