@@ -123,7 +123,9 @@ export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
 
 /** True if a Job's error may only mean that the target is newer than the last upload. */
 export const isBeyondArchive = (failure: string): boolean =>
-  /the archive (has no (such )?transaction|ends before that time\.)/.test(failure);
+  /the archive (has no (such )?transaction|ends before that time\.)/.test(
+    failure.replaceAll("\n", " "),
+  );
 
 export async function waitForNextUpload(
   { clock, progress }: UndoIo,

@@ -1,6 +1,7 @@
 // Pure: the text of an undo Job's report.
 
 import type { UndoConflict, UndoReport } from "../../../api/backup/undo-report.ts";
+import { wrap } from "../../cli/wrap.ts";
 
 const CONFLICTS: Record<UndoConflict["kind"], string> = {
   RowChanged: "the row has changed since",
@@ -35,7 +36,7 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
     ),
     ...unlisted > 0 ? [`and ${unlisted} more`] : [],
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
-    message,
+    ...wrap(message).split("\n"),
   ]);
 }
 
