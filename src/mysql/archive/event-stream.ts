@@ -163,9 +163,9 @@ async function* readPayload(reader: ByteReader, length: number): AsyncGenerator<
       yield piece;
     }
   } catch (error) {
-    if (!(error instanceof Error && "code" in error && /^Z(STD)?_/.test(`${error.code}`))) {
-      throw error;
-    }
+    // Deno's zlib errors have no code.
+    const name = error instanceof Error ? Reflect.get(error, "code") ?? error.message : "";
+    if (!/^(Z_|zstd)/i.test(name)) throw error;
   }
   if (left !== 0) throw new RangeError("a compressed transaction cannot be decompressed");
 }
