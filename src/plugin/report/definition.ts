@@ -5,7 +5,6 @@ import { writeFile } from "node:fs/promises";
 import { formatTime, systemClock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { defineCommand } from "../cli/command.ts";
-import { formatResult } from "../cli/terminal.ts";
 
 export const REPORT_COMMAND = defineCommand({
   args: ["CLUSTER", "[FILE]"],
@@ -27,7 +26,8 @@ export const REPORT_COMMAND = defineCommand({
     }
     const { collectReport } = await import("./collect.ts");
     const report = collectReport(kubectl, name, flags["operator-namespace"]);
-    const text = await formatResult({ text: "", data: { time, ...report } }, "yaml");
+    const { stringify } = await import("yaml");
+    const text = stringify({ time, ...report }, { version: "1.1", lineWidth: 0 });
     if (file === "-") return { text };
     try {
       await writeFile(file, text, { flag: "wx", mode: 0o600 });

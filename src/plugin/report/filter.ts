@@ -30,7 +30,7 @@ const TIME_FIELD = /[tT]ime|At$|^(at|since|earliest|latest)$|^(last|next)[A-Z]/;
 const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/;
 const CRON = /^(@[a-z]+|[\d*/,-]+( [\d*/,-]+){4})$/;
 /** Users choose the keys or the types here, so the rules for fields do not apply. */
-const FREE_FIELDS = setOf("value args command options volumeAttributes parameters");
+const FREE_FIELDS = setOf("value args command options volumeAttributes parameters excerpts");
 const MAP_FIELDS = setOf("labels matchLabels annotations nodeSelector selector");
 const PLAIN_KEY =
   /^v1alpha1\.mysql\.oracle\.com\/|^mysql\.oracle\.com\/(readable|replica-reads|client-of|set-primary|restart-next|heartbeat|native-foreign-keys|\w+-image)$|^(topology\.)?kubernetes\.io\/(zone|arch|os)$/;
@@ -68,7 +68,7 @@ export function filterValue(wording: Wording, value: unknown, field = ""): unkno
     return isObject(json) ? filterValue(wording, json) : REDACTED;
   }
   if (MESSAGE_FIELDS.has(field)) return wording.filter(value);
-  if (PLAIN_FIELDS.has(field)) return keepIf(value, PLAIN_VALUE);
+  if (PLAIN_FIELDS.has(field)) return PLAIN_VALUE.test(value) ? value : wording.filter(value);
   if (field === "schedule" || field === "verifySchedule") return keepIf(value, CRON);
   return TIME_FIELD.test(field) ? keepIf(value, TIME) : REDACTED;
 }

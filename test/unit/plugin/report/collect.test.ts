@@ -70,7 +70,9 @@ const pod = {
     containerStatuses: ["mysql", "agent", "side"].map(statusOf),
   },
 };
-const verification = { report: { differences: [{ detail: `id ${PIN} to ${S}` }] } };
+const verification = {
+  report: { differences: [{ detail: `id ${PIN} to ${S}`, excerpts: { "main-0": [SQL] } }] },
+};
 const status = { conditions, lastValidSpec: JSON.stringify(spec), verification };
 const record = (fields: object) => JSON.stringify({ time: TIME, level: "info", ...fields });
 const LOG = [
