@@ -179,12 +179,24 @@ function renderResult(cluster: string, result: Verification): string {
   ]);
   return paragraphs(
     rows.length === 0 ? "" : columns([["OBJECT", "ON", "DIFFERS FROM", "DETAIL"], ...rows]),
+    ...differences.map(renderExcerpts),
     renderRowCounts(differences),
     omitted === 0 ? "" : `${omitted} more differences: kubectl logs job/${job}`,
     undecided.map((why) => `Not compared: ${why}`).join("\n"),
     renderChoices(cluster, result),
     `${state}: ${message}`,
   );
+}
+
+function renderExcerpts({ excerpts, object }: Difference): string {
+  if (excerpts === undefined) return "";
+  const rows = Object.entries(excerpts).flatMap(([server, lines]) =>
+    lines.map((line) => ["", `only on ${server}:`, line])
+  );
+  return `Definition of ${object}:\n${
+    columns(rows) ||
+    "  SHOW CREATE hides the difference, as with emoji in labels or the order of triggers"
+  }`;
 }
 
 function renderRowCounts(differences: readonly Difference[]): string {

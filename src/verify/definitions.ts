@@ -20,6 +20,7 @@ import type { Session } from "../mysql/session.ts";
 import { isProgramKind, requestProgramChecksums } from "../mysql/standby/program-checksums.ts";
 import { ACCOUNT_KIND, readAccountChecksums, readAccountStatementCount } from "./accounts.ts";
 import type { Comparison } from "./comparison.ts";
+import { readExcerpts } from "./excerpts.ts";
 import { agree, type Readings, splitByMajority } from "./majority.ts";
 import { Obstacle, onEach, type Server, synchronize } from "./server.ts";
 
@@ -29,6 +30,9 @@ export type DefinitionOptions = {
   /** False for a view, which the checksums count as a table. */
   readonly isTable: (key: string) => boolean;
 };
+
+/** Limits the size of the status. */
+const MAX_EXCERPTS = 20;
 
 async function countChanges(session: Session): Promise<number> {
   return await readDdlStatementCount(session) + await readAccountStatementCount(session);
@@ -54,6 +58,7 @@ export class DefinitionComparison {
   readonly #comparison: Comparison;
   readonly #options: DefinitionOptions;
   readonly #skippedKinds = new Set<string>();
+  #excerpts = 0;
   #asksAgent = false;
   #comparesAccounts = false;
   #detailScope: "complete" | "portable" = "portable";
@@ -89,9 +94,12 @@ export class DefinitionComparison {
     const proven = suspects.size === 0
       ? all
       : await comparison.persist(() => this.#prove(suspects));
-    return new Map(
-      [...suspects].sort().map((key) => [key, this.#blame(key, readingsOf(key, proven))]),
-    );
+    const blamed = new Map<string, Set<Server>>();
+    for (const key of [...suspects].sort()) {
+      blamed.set(key, this.#blame(key, readingsOf(key, proven)));
+      await this.#addExcerpts(key, readingsOf(key, proven));
+    }
+    return blamed;
   }
 
   async #chooseScope(): Promise<void> {
@@ -208,6 +216,18 @@ export class DefinitionComparison {
       this.#comparison.blame(server, readings, { object, part: "definition", detail });
     }
     return new Set(wrong);
+  }
+
+  async #addExcerpts(key: string, readings: Readings<Server>): Promise<void> {
+    const object = parseSchemaObjectKey(key);
+    const { right: [other], wrong } = splitByMajority(readings);
+    if (object.kind === ACCOUNT_KIND || other === undefined || readings.get(other) === "") return;
+    const { findings } = this.#comparison.options;
+    for (const server of wrong) {
+      if (readings.get(server) === "" || ++this.#excerpts > MAX_EXCERPTS) continue;
+      const excerpts = await readExcerpts(object, server, other);
+      if (excerpts !== undefined) findings.addExcerpts(this.#describe(key), server.name, excerpts);
+    }
   }
 
   #describe(key: string): string {

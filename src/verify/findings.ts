@@ -51,6 +51,13 @@ export class Findings {
     }
   }
 
+  /** Excerpts are not logged, because they are statement text. */
+  addExcerpts(object: string, server: string, excerpts: Record<string, string[]>): void {
+    const id = idOf("definition", { object, server });
+    const found = this.#differences.get(id);
+    if (found !== undefined) this.#differences.set(id, { ...found, excerpts });
+  }
+
   /** Separates the members that a proven difference tells apart. */
   splitSides(readings: Readings<string>): void {
     this.#isTied ||= 2 * splitByMajority(readings).right.length <= readings.size;

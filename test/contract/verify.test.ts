@@ -157,6 +157,15 @@ await t.test("every kind of difference is found on a secondary", slow(), async (
   t.strictSame([report.different, report.equal, report.undecided], [["m-2"], ["m-0", "m-1"], []]);
   t.strictSame(report.differences[0]?.differFrom, ["m-0", "m-1"]);
   t.strictSame([report.isTied, report.sides], [false, [["m-0", "m-1"], ["m-2"]]]);
+  const excerptsOf = (name: string) =>
+    report.differences.find(({ object }) => object === name)?.excerpts;
+  t.strictSame(excerptsOf("table app.widened"), { "m-0": [], "m-2": ["`x` int DEFAULT NULL"] });
+  t.match(excerptsOf("view app.report"), {
+    "m-0": [/select 1 AS `a`$/],
+    "m-2": [/select 2 AS `a`$/],
+  });
+  t.strictSame(excerptsOf("procedure app.work"), { "m-0": ["DO 1"], "m-2": ["DO 2"] });
+  t.match(excerptsOf("trigger app.emoji"), { "m-2": [/DO '_+'$/] }, "strings are masked");
   const emptied = report.differences.find(({ object }) => object === "table app.emptied");
   t.strictSame(emptied?.rowCounts, { "m-0": 3000, "m-1": 3000, "m-2": 0 });
 });

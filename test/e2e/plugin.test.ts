@@ -29,6 +29,15 @@ t.test("kubectl mysql shows status, connects, switches over, backs up and prints
       .stdout,
     /^C3BC$/m,
   );
+  t.match(await plugin(["connect", name, "sys", "-e", "SELECT DATABASE()", "--", "-N"]), {
+    status: 0,
+    stdout: /^sys$/m,
+  });
+  t.equal(
+    JSON.parse((await plugin(["status", name, "-o", "json"])).stdout).status.primary,
+    primary,
+  );
+  t.match((await plugin(["version"])).stdout, /^Member main-0: MySQL \d\S+, agent \d/m);
   const left = ["exec", primary, "-c", "mysql", "--", "sh", "-c", "ls /run/mysql-operator"];
   t.notMatch(
     await kubectl(["-n", namespace, ...left]),
@@ -68,4 +77,14 @@ t.test("kubectl mysql shows status, connects, switches over, backs up and prints
     ...{ status: 1, stderr: /"nobody" cannot get resource "mysqlclusters"/ },
   });
   t.match(await plugin(["status"]), { status: 2, stderr: /status CLUSTER/ });
+  const tails = await plugin(["logs", name, "-c", "agent", "--tail=1"]);
+  t.equal(tails.stdout.match(/^\[pod\/main-\d\/agent\]/gm)?.length, 3);
+
+  const slow = { limitMs: 200_000 };
+  t.match(await plugin(["stop", name, "--timeout=3m"], slow), { status: 0, stdout: "stopped" });
+  t.match(await plugin(["restart", name]), { status: 1, stderr: "it is stopped" });
+  t.match(await plugin(["start", name, "--timeout=3m"], slow), {
+    status: 0,
+    stdout: "3 of 3 members are ONLINE",
+  });
 });

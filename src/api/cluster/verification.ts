@@ -29,6 +29,8 @@ const differenceSchema = z.object({
   differFrom: z.array(z.string()),
   /** The key range of the differing rows, or how the definition differs. */
   detail: z.string(),
+  /** The differing lines of a definition, on `server` and on one of the others. */
+  excerpts: z.record(z.string(), z.array(z.string())).optional(),
   /** The table's rows on each server, counted while applications write. */
   rowCounts: z.record(z.string(), z.int()).optional(),
 });

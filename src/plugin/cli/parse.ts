@@ -49,7 +49,7 @@ export function parseCommandLine(
       return parseCommandLine(commands, ["-h", ...positionals.slice(1)]);
     }
     if (has("version")) return parseCommandLine(commands, ["version", "--client"]);
-    throw new CommandLineError(describeUnknownCommand(commands, positionals));
+    throw new CommandLineError(describeUnknownCommand(commands, { options, positionals }));
   }
   const refuse = (why: string): never => {
     throw new CommandLineError(
@@ -86,7 +86,7 @@ export function parseCommandLine(
 
 /** Finds the command, which flags may precede, and refuses nothing. */
 export function scanCommandLine(commands: Commands, argv: readonly string[]): Scan {
-  const all = [GLOBAL_FLAGS, ...Object.values(commands).map(({ flags }) => flags)];
+  const all = declarationsOf(commands);
   const tokens = tokenize(argv, all);
   const [name = "", command] = Object.entries(commands)
     .find(([name]) => name.split(" ").every((word, at) => tokens.positionals[at] === word)) ?? [];
@@ -98,6 +98,10 @@ export function scanCommandLine(commands: Commands, argv: readonly string[]): Sc
 export function kubectlFlagsOf(options: readonly Option[]): string[] {
   return options.filter(({ name }) => Object.hasOwn(KUBECTL_FLAGS, name))
     .map(({ name, value = "true" }) => `--${name}=${value}`);
+}
+
+function declarationsOf(commands: Commands): Flags[] {
+  return [GLOBAL_FLAGS, ...Object.values(commands).map(({ flags }) => flags)];
 }
 
 /** The first declaration of a name or letter applies. */
@@ -141,7 +145,18 @@ function parseValue(
   return value;
 }
 
-function describeUnknownCommand(commands: Commands, [first, second]: readonly string[]): string {
+function describeUnknownCommand(
+  commands: Commands,
+  { options, positionals: [first, second] }: Tokens,
+): string {
+  // The value of an unknown flag looks like a command.
+  const known = declarationsOf(commands).flatMap(Object.keys);
+  const { rawName } = options.find(({ name }) => !known.includes(name)) ?? {};
+  if (rawName !== undefined) {
+    return `unknown flag ${rawName}${
+      suggest(rawName, [...new Set(known)].map((one) => `--${one}`))
+    }`;
+  }
   if (first === undefined) return `a command is needed\n\n${renderOverview(commands).trimEnd()}`;
   const names = Object.keys(commands);
   const isGroup = second !== undefined && names.some((name) => name.startsWith(`${first} `));

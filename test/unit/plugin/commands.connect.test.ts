@@ -45,3 +45,19 @@ t.test("connect --member reaches a member while none is ONLINE", (t) => {
   t.throws(() => connect("main-1", true), /either --replica or --member/);
   t.end();
 });
+
+t.test("connect passes arguments to the client, and statements as its input", async (t) => {
+  const status = { instances: [{ name: "main-0", state: "Online", role: "primary" }] };
+  let call: unknown[] = [];
+  const kubectl = {
+    get: (kind: string) =>
+      kind === "secret" ? { data: {} } : { metadata: { name: "main" }, status },
+    run: () => "/run/login\n",
+    runInteractive: (args: string[], input: string) => (call = [...args.slice(-2), input], 7),
+  } as unknown as Kubectl;
+  const connect = (flags: object) =>
+    PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main", "shop", "-t"], flags);
+  t.match(connect({ execute: ["DO 1"] }), { code: 7 });
+  t.strictSame(call, ["shop", "-t", "DO 1\n"]);
+  t.throws(() => connect({ replica: true }), /no secondary of main is ONLINE/);
+});

@@ -103,3 +103,26 @@ t.test("status does not ask for the approval of an approved plan", async (t) => 
   t.match(text, "A plan is approved, and has not finished: Reclone");
   t.notMatch(text, "plan approve");
 });
+
+t.test("status shows a long message once, wrapped, and keeps its command whole", async (t) => {
+  const command = "kubectl -n db annotate mysqlcluster main approve=abc";
+  const cause = "this member has errant transactions: uuid:1-2";
+  const message = `${cause}. The member stays outside the group and read-only, and no data is ` +
+    `discarded. To replace its data with a clone from the group: ${command}`;
+  const quoted = `main-1 is Offline (${message})`;
+  const status = {
+    instances: [{ name: "main-1", state: "Offline", message }],
+    warnings: [{ reason: "Diverged", message: `main-1: ${message}` }],
+    conditions: [
+      condition("Ready", "False", "Diverged", `1 of 2 members are ONLINE. ${quoted}`),
+      condition("Degraded", "True", "Diverged", quoted),
+    ],
+  };
+  const events = [quoted, `main-1 is Offline: ${message}`, `${cause}5`]
+    .map((message) => ({ at: "noon", reason: "Diverged", message }));
+  const text = renderClusterStatus({ metadata, status } as never, { ...none, events });
+  t.match(text, /^db\/main: 1 of 2 members are ONLINE. main-1 is Offline\n/);
+  t.match(text.replace(/\n +/g, " "), message);
+  for (const part of ["discarded", command, `${cause}5`]) t.equal(text.split(part).length, 2, part);
+  t.notMatch(text, /.{101}/);
+});

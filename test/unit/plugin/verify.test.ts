@@ -104,3 +104,21 @@ t.test("--keep names the last comparison, and prints the answer", async (t) => {
   const unanswered = await keep({}, { [key]: "m-1@noon" });
   t.strictSame([unanswered.code, unanswered.written[1]], [1, `${key}-`], "it is withdrawn");
 });
+
+t.test("it shows the differing lines of a definition", async (t) => {
+  const excerpts = { "m-0": [], "m-1": ["`x` int"] };
+  const differences = [{
+    object: "table a.t",
+    server: "m-1",
+    differFrom: [],
+    detail: "",
+    excerpts,
+  }];
+  const result = await run([OLD, {
+    ...RUNNING,
+    state: "Different",
+    report: { ...report, differences },
+  }]);
+  t.match(result.text, "Definition of table a.t:\n  only on m-1:  `x` int\n");
+  t.has(result.data, { state: "Different" });
+});
