@@ -1,7 +1,6 @@
 // A group whose members have the option file of a new Cluster, and an application's account on it.
 
 import { type Connection, createConnection } from "mysql2/promise";
-import type { Test } from "tap";
 import { type Mysqld, type MysqldOptions, startMysqld } from "../../../fixtures/mysqld/mod.ts";
 import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
 import {
@@ -15,6 +14,8 @@ import { waitFor } from "../../e2e/wait.ts";
 import { installServerRoot } from "../other-series.ts";
 import { run } from "../verify-stage.ts";
 
+/** A test or a benchmark, which destroys its servers at the end. */
+export type Owner = { teardown(cleanup: () => unknown): unknown };
 export type Series = "8.4" | "9.7";
 export type Group = {
   readonly members: readonly [Mysqld, ...Mysqld[]];
@@ -48,7 +49,7 @@ function renderSettings(series: Series, mysqld = {}): Record<string, string> {
   );
 }
 
-async function start(t: Test, port: number, like: Group["like"]): Promise<Mysqld> {
+async function start(t: Owner, port: number, like: Group["like"]): Promise<Mysqld> {
   const options = { innodb_flush_method: "nosync", ...like.options };
   const server = await startMysqld({ ...like, options, port, serverId: port });
   t.teardown(() => server.destroy());
@@ -66,7 +67,7 @@ const createAccount = (server: Mysqld): Promise<void> =>
   );
 
 /** Uses the ports from `port` to `port + 5`. The first member is the primary. */
-export async function startGroup(t: Test, options: GroupOptions): Promise<Group> {
+export async function startGroup(t: Owner, options: GroupOptions): Promise<Group> {
   const { mysqld, port, series = "9.7", size = 3 } = options;
   const like = { root: await rootOf(series), options: renderSettings(series, mysqld) };
   const startMember = (ordinal: number) =>
@@ -106,7 +107,7 @@ async function waitForState(member: Mysqld, state: string): Promise<void> {
 }
 
 /** A server outside any group, without the product's settings, whose InnoDB handles foreign keys. */
-export async function startReference(t: Test, port: number, series: Series): Promise<Mysqld> {
+export async function startReference(t: Owner, port: number, series: Series): Promise<Mysqld> {
   const options = { "skip-log-bin": "", loose_innodb_native_foreign_keys: "ON" };
   const server = await start(t, port, { root: await rootOf(series), options });
   await createAccount(server);
