@@ -23,6 +23,9 @@
 #   sql [--runs 30] [--seconds 1] [--gib 3] [--rows 2400000] [--only REGEXP] [--try NAME=VALUE,...]
 #       sysbench with our settings, a control, MOCO's and Percona's, without Pods. With --try, which
 #       can be repeated, changes to our settings replace the peers. An hour, 20 GiB and 40 GB of disk.
+#   undo [--rows 100000] [--runs 1] [--members 3] [--mistake "DELETE FROM orders"]
+#       Time and memory of undo --apply for that many rows and ten times as many, and the errors of
+#       a writer to another table. The members run without Pods.
 #   verify [--rows 200000] [--runs 3] [--seconds 30] [--load 20]
 #       Time and memory of comparing that many rows and ten times as many, and the throughput that
 #       sysbench keeps meanwhile. Three members without Pods; about 10 minutes.
@@ -161,7 +164,7 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | verify | watch) ;;
+  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | undo | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
@@ -181,7 +184,7 @@ esac
 name=$1
 shift
 "$HERE/root.sh" >/dev/null
-[[ $name =~ ^(backup|restore|sql|verify)$ ]] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
+[[ $name =~ ^(backup|restore|sql|undo|verify)$ ]] || "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
 if [ "$name" = watch ]; then
   mkdir -p "$CACHE"
   peer_go=$(go_program client-go)

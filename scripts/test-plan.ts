@@ -173,7 +173,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     steps: [{
       ...WAITING,
       files: [
-        "contract/{copy,dump-*,mysql-offline,backup-kills,mysql-fixed-settings}",
+        "contract/{copy,dump-*,undo-*,mysql-offline,backup-kills,mysql-fixed-settings}",
         "contract/*",
       ],
       except: [...WITHOUT_MYSQLD, SHELL, DEFAULT_CONTRACTS],
@@ -291,6 +291,11 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
         files: ["integration/agent-migration"],
         limitSeconds: 3600,
         env: { MIGRATION_SEEDS: "20" },
+      },
+      {
+        files: ["contract/undo-{seeds,interrupted}"],
+        limitSeconds: 3600,
+        env: { UNDO_SEEDS: "100", UNDO_KILLS: "100", UNDO_FAILOVERS: "5" },
       },
       { files: ["integration/agent-lag"], limitSeconds: 3600, env: { LAG_ELECTIONS: "10" } },
       {

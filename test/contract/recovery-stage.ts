@@ -258,7 +258,7 @@ export class Recovery {
   }
 }
 
-function scratchOf(server: Mysqld) {
+export function scratchOf(server: Mysqld) {
   return {
     login,
     server: { host: server.host, port: server.port },

@@ -1,0 +1,196 @@
+// Runs a seed's history on a live server, and the same history without its mistakes on a reference.
+// Whether the seed has a conflict follows from how it is built, and from no code of the product:
+//
+// - Another write commits only if it changes the same rows in the same way on both servers, and
+//   none that a mistake has changed. It therefore neither reads the damage nor conflicts with it.
+// - A seed with a conflict gets one more write on the live server, which is aimed at the damage.
+
+import type { Mysqld } from "../../../fixtures/mysqld/mod.ts";
+import { TABLES } from "../application-sql/schema.ts";
+import { Client } from "../application-sql/stage.ts";
+import type { Generator } from "./generator.ts";
+
+type Value = string | null;
+type Row = Record<"id" | "u" | "ref", Value> & Record<"table" | "key" | "text", string>;
+type Link = { child: string; parent: string; column: "id" | "u" };
+/** A write that conflicts with the undo. Either end of a foreign key may be named for it. */
+type Conflict = { kind: string; sql: string; rows: Pick<Row, "table" | "id">[] };
+
+export type History = {
+  readonly gtids: string;
+  readonly conflict: Conflict | undefined;
+  /** What the live server has committed, as a script that reproduces the seed. */
+  readonly script: string;
+  readonly otherWrites: number;
+};
+
+const UNUSED_ID = 400;
+
+const minus = (rows: Row[], others: Row[]): Row[] =>
+  rows.filter(({ text }) => !others.some((other) => other.text === text));
+const changed = (before: Row[], after: Row[]): Row[] => [
+  ...minus(before, after),
+  ...minus(after, before),
+];
+
+/** One server's connection, and its committed rows. */
+class Side {
+  rows: Row[] = [];
+  readonly client: Client;
+  readonly #generator: Generator;
+
+  constructor(client: Client, generator: Generator) {
+    this.client = client;
+    this.#generator = generator;
+  }
+
+  /** Returns the statements that succeeded. */
+  async run(statements: string[]): Promise<string[]> {
+    const done = [];
+    for (const sql of statements) if (await this.client.attempt(sql) === 0) done.push(sql);
+    return done;
+  }
+
+  async read(): Promise<Row[]> {
+    const { database, loose } = this.#generator;
+    const rows: Row[] = [];
+    for (const table of TABLES) {
+      const column = table === "loose" && loose === "keyless" ? "my_row_id" : "id";
+      const found = await this.client.query(`SELECT ${column}, t.* FROM ${database}.${table} t`)
+        .catch((error) => [1049, 1146].includes(error.errno) ? [] : Promise.reject(error));
+      for (const row of found) {
+        const [key, id = null, u = null, ref = null] = row;
+        rows.push({ table, key: `${table} ${key}`, id, u, ref, text: table + JSON.stringify(row) });
+      }
+    }
+    return rows.sort((a, b) => a.text < b.text ? -1 : 1);
+  }
+
+  /** Runs the statements in a transaction, which `end` commits or rolls back. */
+  async begin(statements: string[]) {
+    await this.run(["BEGIN", ...statements]);
+    const after = await this.read();
+    const end = async (commits: boolean) => {
+      await this.client.query(commits ? "COMMIT" : "ROLLBACK");
+      if (commits) this.rows = after;
+    };
+    return { changes: changed(this.rows, after), end };
+  }
+}
+
+/** Lists writes after which the rows in `right` cannot return without harming a later write. */
+function listConflicts(live: Row[], right: Row[], links: Link[]): Conflict[] {
+  const [wrong, lost] = [minus(live, right), minus(right, live)]
+    .map((rows) => rows.filter(({ table }) => table !== "loose")) as [Row[], Row[]];
+  const find = (rows: Row[], table: string, column: "id" | "u", value: Value) =>
+    rows.find((row) => row.table === table && value !== null && row[column] === value);
+  const all: Conflict[] = [];
+  const add = (kind: string, sql: string, ...rows: Conflict["rows"]) =>
+    all.push({ kind, sql, rows });
+  for (const row of wrong) {
+    const { id, table } = row;
+    add("changed row", `UPDATE ${table} SET s = 'later' WHERE id = ${id}`, row);
+    if (find(right, table, "id", id)) {
+      add("deleted row", `DELETE FROM ${table} WHERE id = ${id}`, row);
+    }
+    for (const { child, column } of links.filter(({ parent }) => parent === table)) {
+      if (row[column] === null || find(right, table, column, row[column])) continue;
+      const sql = `INSERT INTO ${child} (id, ref) VALUES (${UNUSED_ID}, ${row[column]})`;
+      add("later child", sql, { table: child, id: String(UNUSED_ID) }, row);
+    }
+  }
+  for (const row of lost) {
+    const { id, ref, table, u } = row;
+    add("reused primary key", `INSERT INTO ${table} (id, s) VALUES (${id}, 'later')`, row);
+    if (u !== null) {
+      const sql = `INSERT INTO ${table} (id, u) VALUES (${UNUSED_ID}, ${u})`;
+      add("reused unique key", sql, { table, id: String(UNUSED_ID) }, row);
+    }
+    for (const { column, parent } of links.filter(({ child }) => child === table)) {
+      const needed = find(minus(live, wrong), parent, column, ref);
+      if (!needed) continue;
+      add("missing parent", `DELETE FROM ${parent} WHERE id = ${needed.id}`, needed, row);
+    }
+  }
+  return all;
+}
+
+async function readLinks(client: Client): Promise<Link[]> {
+  const rows = await client.query(`SELECT TABLE_NAME, REFERENCED_TABLE_NAME, REFERENCED_COLUMN_NAME
+    FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_SCHEMA = DATABASE() ORDER BY 1`);
+  return rows.map(([child, parent, column]) => ({ child, parent, column }) as Link);
+}
+
+/** Commits one conflicting write, if the damage allows any. Each kind is equally likely. */
+async function addConflict(s: Generator, live: Side, right: Side): Promise<Conflict | undefined> {
+  const all = listConflicts(live.rows, right.rows, await readLinks(right.client));
+  const byKind = [...Map.groupBy(s.shuffled(all), ({ kind }) => kind).values()];
+  for (const conflict of s.shuffled(byKind).flat()) {
+    const { changes, end } = await live.begin([conflict.sql]);
+    await end(changes.length > 0);
+    if (changes.length > 0) return conflict;
+  }
+  return undefined;
+}
+
+export async function runHistory(
+  s: Generator,
+  servers: readonly [live: Mysqld, reference: Mysqld],
+  wantsConflict: boolean,
+): Promise<History> {
+  const open = async (server: Mysqld) => new Side(await Client.open(server, "app"), s);
+  const sides = await Promise.all([open(servers[0]), open(servers[1])]);
+  const [live, right] = sides;
+  const script: string[] = [];
+  const gtids: string[] = [];
+  const damaged = new Set<string>();
+  let otherWrites = 0;
+
+  const runOnBoth = async (...statements: string[]) => {
+    await Promise.all(sides.map((side) => side.run(statements)));
+    script.push(...statements);
+  };
+  const makeMistake = async (statements: string[]) => {
+    const before = await live.client.query("SELECT @@global.gtid_executed");
+    script.push(...(await live.run(statements)).map((sql) => `/* mistake */ ${sql}`));
+    const added = `SELECT GTID_SUBTRACT(@@global.gtid_executed, '${before}')`;
+    gtids.push(...[String(await live.client.query(added))].filter(Boolean));
+    const after = await live.read();
+    for (const { key } of changed(live.rows, after)) damaged.add(key);
+    live.rows = after;
+  };
+  const tryOtherWrite = async (statements: string[]) => {
+    const [a, b] = await Promise.all([live.begin(statements), right.begin(statements)]);
+    const commits = a.changes.length > 0 && changed(a.changes, b.changes).length === 0 &&
+      !a.changes.some(({ key }) => damaged.has(key));
+    await Promise.all([a.end(commits), b.end(commits)]);
+    if (!commits) return;
+    script.push(...statements);
+    otherWrites++;
+  };
+
+  try {
+    const start = [`CREATE DATABASE ${s.database}`, `USE ${s.database}`];
+    await runOnBoth(...start, "SET timestamp = 1700000000.25", ...s.setup());
+    for (const side of sides) side.rows = await side.read();
+    const count = s.one(1, 2, 3, 5);
+    for (let round = 1; round <= 20 && gtids.length < count && live.rows.length > 0; round++) {
+      await runOnBoth(`SET timestamp = ${1_700_000_000 + round}.5`);
+      await makeMistake(s.mistake());
+      if (gtids.length === 0) continue;
+      for (let left = s.one(0, 3, 6); left > 0; left--) await tryOtherWrite(s.otherWrite());
+    }
+    for (let left = 4; left > 0; left--) await tryOtherWrite(s.otherWrite());
+    const conflict = wantsConflict ? await addConflict(s, live, right) : undefined;
+    if (conflict) script.push(`/* ${conflict.kind} */ ${conflict.sql}`);
+    if (conflict && /changed row|primary key/.test(conflict.kind) && s.is(0.4)) {
+      // The row then looks as the last mistake left it, although it has another write in it.
+      const { id, table } = conflict.rows[0]!;
+      await makeMistake([`UPDATE ${table} SET j = '[]' WHERE id = ${id}`]);
+      conflict.kind += " between mistakes";
+    }
+    return { gtids: gtids.join(), conflict, script: `${script.join(";\n")};`, otherWrites };
+  } finally {
+    for (const { client } of sides) client.close();
+  }
+}
