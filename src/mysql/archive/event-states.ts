@@ -1,6 +1,6 @@
 // Carries the status of scheduled events through a replay, whose applier disables them.
 
-import { alterEventStatement, readEvents } from "../scheduled-events.ts";
+import { alterEventStatement, readEvents, type UserEvent } from "../scheduled-events.ts";
 import type { Session } from "../session.ts";
 import {
   applyScheduledEventChanges,
@@ -9,6 +9,17 @@ import {
 } from "./logged-statements.ts";
 
 export type ScheduledEventStates = readonly (ScheduledEventName & { readonly enabled: boolean })[];
+
+type EventHistory = {
+  readonly before: ScheduledEventStates;
+  readonly eventChanges: readonly ScheduledEventChange[];
+  readonly time: number;
+};
+
+export type OriginalEventState = {
+  readonly event: UserEvent;
+  readonly runs: boolean | undefined;
+};
 
 /** @throws SqlError */
 export async function readScheduledEventStates(session: Session): Promise<ScheduledEventStates> {
@@ -25,27 +36,32 @@ export async function readScheduledEventStates(session: Session): Promise<Schedu
  */
 export async function restoreScheduledEventStates(
   session: Session,
-  { before, eventChanges, time }: {
-    readonly before: ScheduledEventStates;
-    readonly eventChanges: readonly ScheduledEventChange[];
-    readonly time: number;
-  },
+  history: EventHistory,
 ): Promise<string[]> {
-  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
-  const keyOf = ({ name, schema }: ScheduledEventName): string =>
-    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
-  const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
-  const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
   const unknown: string[] = [];
-  for (const event of await readEvents(session)) {
-    const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
-    // Disable a one-time event whose time has passed. It has already run in the original cluster,
-    // but the binary log has no statement that disables it.
-    const runs = enabled === true && (event.executeAt ?? Infinity) > time;
-    if (enabled === undefined) unknown.push(event.id);
+  for (const { event, runs } of await readOriginalEventStates(session, history)) {
+    if (runs === undefined) unknown.push(event.id);
     else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
       await session.query(alterEventStatement(event, runs ? "ENABLE" : "DISABLE"));
     }
   }
   return unknown;
+}
+
+/** `runs` is undefined if the event's original status is unknown. @throws SqlError */
+export async function readOriginalEventStates(
+  session: Session,
+  { before, eventChanges, time }: EventHistory,
+): Promise<OriginalEventState[]> {
+  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
+  const keyOf = ({ name, schema }: ScheduledEventName): string =>
+    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
+  const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
+  const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
+  return (await readEvents(session)).map((event) => {
+    const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
+    // Disable a one-time event whose time has passed. It has already run in the original cluster,
+    // but the binary log has no statement that disables it.
+    return { event, runs: enabled && (event.executeAt ?? Infinity) > time };
+  });
 }

@@ -8,7 +8,7 @@ import { TerminalError } from "../../../base/errors.ts";
 import { silentLogger } from "../../../base/log.ts";
 import { createProgressLogger } from "../../../base/progress.ts";
 import {
-  restoreScheduledEventStates,
+  readOriginalEventStates,
   type ScheduledEventStates,
 } from "../../../mysql/archive/event-states.ts";
 import type { QueryEvent } from "../../../mysql/archive/events.ts";
@@ -217,10 +217,11 @@ export class Mistake {
     let emptied = targets;
     if (verb === "DROP") {
       // A one-time event whose time has passed since must not run when it is created.
-      await restoreScheduledEventStates(scratch, { ...this.#events, time: clock.now() });
+      const events = await readOriginalEventStates(scratch, { ...this.#events, time: clock.now() });
       const objects = await readDroppedObjects(
         scratch,
         targets,
+        events,
         (text) => this.warnings.push(text),
       );
       for (const object of objects) this.dropped.push(object);

@@ -3,8 +3,10 @@
 
 import { TerminalError } from "../../../base/errors.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
+import type { OriginalEventState } from "../../../mysql/archive/event-states.ts";
+import { withEventStatus } from "../../../mysql/dump/rewrite/programs.ts";
 import { type OpenSession, queryText, withDumpSession } from "../../../mysql/dump/session.ts";
-import { quoteName } from "../../../mysql/dump/sql-text.ts";
+import { quoteName, SqlText } from "../../../mysql/dump/sql-text.ts";
 import {
   comparableTextOf,
   type Definition,
@@ -91,6 +93,7 @@ async function readDropped(scratch: Session, { name, schema }: TableName): Promi
 export async function readDroppedObjects(
   scratch: Session,
   targets: readonly TableName[],
+  events: readonly OriginalEventState[],
   warn: (text: string) => void,
 ): Promise<DroppedObject[]> {
   const refuse = (names: readonly string[], reason: string): never => {
@@ -111,12 +114,20 @@ export async function readDroppedObjects(
           } get the collation ${collation} instead of ${schemaCollation}`,
         );
       }
-      const sql = kind === "DATABASE"
-        ? statement
-        : (await (kind === "TABLE"
-          ? repairTable(scratch, object, refuse)
-          : repairProgram(scratch, object))).text;
-      objects.push({ ...object, sql });
+      let sql = new SqlText(statement);
+      if (kind === "TABLE") sql = await repairTable(scratch, object, refuse);
+      else if (kind !== "DATABASE") sql = await repairProgram(scratch, object);
+      if (kind === "EVENT") {
+        // The replay has disabled the event. ALTER EVENT would change its stored character set.
+        const { runs } = events.find(({ event }) =>
+          event.schema === object.schema && event.plainName === object.name
+        ) ?? {};
+        if (runs === undefined) {
+          warn(`${describeObject(object)} is disabled, because its status is unknown`);
+        }
+        sql = withEventStatus(sql, runs ? "ENABLE" : "DISABLE");
+      }
+      objects.push({ ...object, sql: sql.text });
     }
   }
   return objects;

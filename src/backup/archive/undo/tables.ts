@@ -118,7 +118,11 @@ export async function trackTable(
   await scratch.query(`CREATE TABLE ${tracked.encoder} ${select("")};
     CREATE TABLE ${tracked.logged} (${sequence}) ${select(`, 0 ${SEQ}`)};
     CREATE TABLE ${tracked.images} (${sequence}, ${STEP} INT, ${IS_NEW} BOOL, ${ID} VARBINARY(64),
-      ${HASH} CHAR(16), UNIQUE step (${STEP}, ${ID}, ${IS_NEW})) ${select("")}`);
+      ${HASH} CHAR(16), UNIQUE step (${STEP}, ${ID}, ${IS_NEW})) ${select("")}`).catch(
+    (cause: unknown) => {
+      throw new TerminalError(`${label} cannot be copied with five more columns`, { cause });
+    },
+  );
   return { ...tracked, uniqueIndexes: await readUniqueIndexes(scratch, tracked) };
 }
 
