@@ -67,7 +67,7 @@ export async function enableScheduledEvents(
   }
 }
 
-type UserEvent = {
+export type UserEvent = {
   readonly id: string;
   readonly schema: string;
   /** The event's name, quoted for SQL and qualified with its schema. */

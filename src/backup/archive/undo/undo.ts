@@ -204,7 +204,7 @@ async function readMistake(options: UndoOptions, work: Workspace, live: Session)
 async function rehearseObjects(
   options: UndoOptions,
   { scratch, signal }: Workspace,
-  { dropped }: Mistake,
+  { dropped, warnings }: Mistake,
 ): Promise<void> {
   for (const object of sortForCreation(dropped)) {
     if (await findDefinition(scratch, object) !== undefined) continue;
@@ -212,5 +212,9 @@ async function rehearseObjects(
       throw new TerminalError(`${describeObject(object)} cannot be created again`, { cause });
     });
     object.recreated = await findDefinition(scratch, object);
+    if (object.recreated !== undefined) continue;
+    // MySQL drops such an event as soon as it is created.
+    warnings.push(`${describeObject(object)} is not created, because its schedule has ended`);
+    dropped.splice(dropped.indexOf(object), 1);
   }
 }
