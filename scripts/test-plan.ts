@@ -297,6 +297,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
         limitSeconds: 3600,
         env: { UNDO_SEEDS: "100", UNDO_KILLS: "100", UNDO_FAILOVERS: "5" },
       },
+      { files: ["contract/undo-cases"], env: { UNDO_SERIES: "8.4" } },
       { files: ["integration/agent-lag"], limitSeconds: 3600, env: { LAG_ELECTIONS: "10" } },
       {
         files: ["contract/application-sql"],

@@ -1,8 +1,11 @@
 // `undo --apply` with unusual keys, values and logs, and what it must refuse.
+//
+// UNDO_SERIES=8.4 runs that series, which needs micromamba.
 
 import t from "tap";
 import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";
+import type { Series } from "./application-sql/stage.ts";
 import { CASES } from "./undo-apply/cases.ts";
 import { asRoot, readDatabase, UndoStage } from "./undo-apply/stage.ts";
 
@@ -11,9 +14,16 @@ t.setTimeout(timeout);
 const TRANSACTION_LIMIT = 500_000;
 
 const stage = await UndoStage.start(t, 18_630, {
+  size: 2,
+  series: (process.env["UNDO_SERIES"] ?? "9.7") as Series,
   mysqld: { group_replication_transaction_size_limit: String(TRANSACTION_LIMIT) },
 });
-const read = () => readDatabase(stage.primary, "app");
+
+/** The primary's rows and definitions, and then the secondary's. */
+async function read(): Promise<string[]> {
+  await stage.catchUp();
+  return (await Promise.all(stage.group.members.map((one) => readDatabase(one, "app")))).flat();
+}
 
 async function setUp(statements: readonly string[]): Promise<string[]> {
   await stage.clear();
@@ -24,7 +34,9 @@ async function setUp(statements: readonly string[]): Promise<string[]> {
 /** A wrong entry in a secondary index would not show in the rows. */
 const findCorruption = () =>
   asRoot(stage.primary, async (client) => {
-    const tables = (await client.query("SHOW TABLES FROM app")).map(([name]) => `app.${name}`);
+    const tables = (await client.query("SHOW FULL TABLES FROM app WHERE Table_type <> 'VIEW'")).map(
+      ([name]) => `app.${name}`,
+    );
     return (await client.query(`CHECK TABLE ${tables}`)).filter((row) => row[3] !== "OK");
   });
 

@@ -99,6 +99,12 @@ export const CASES: Readonly<Record<string, Case>> = {
       "INSERT INTO t VALUES (1, 'a')",
     ],
     mistake: ["DELETE FROM t"],
+    report: refused(/app\.t cannot be copied/),
+  },
+  "an XA transaction": {
+    setup: FAMILY,
+    mistake: ["XA START 'a'", "DELETE FROM c", "XA END 'a'", "XA PREPARE 'a'", "XA COMMIT 'a'"],
+    report: refused(/XA/),
   },
   "a cascade into composite keys that changes only their case": {
     setup: [
@@ -180,6 +186,17 @@ export const CASES: Readonly<Record<string, Case>> = {
   "a mistake that creates a table from a query": {
     setup: FAMILY,
     mistake: ["CREATE TABLE t (PRIMARY KEY (id)) SELECT * FROM c"],
-    report: refused(/./),
+    report: refused(/is not a DELETE/),
+  },
+  "another client's XA transaction that was prepared during the mistake": {
+    setup: [
+      ...FAMILY,
+      "XA START 'b'",
+      "INSERT INTO p (id) VALUES (9)",
+      "XA END 'b'",
+      "XA PREPARE 'b'",
+    ],
+    mistake: ["DELETE FROM p WHERE id = 1"],
+    later: ["XA ROLLBACK 'b'"],
   },
 };

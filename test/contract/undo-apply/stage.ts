@@ -4,7 +4,14 @@
 import { type Mysqld, startMysqld } from "../../../fixtures/mysqld/mod.ts";
 import type { UndoReport } from "../../../src/api/backup/undo-report.ts";
 import { readContent } from "../application-sql/compare.ts";
-import { catchUp, Client, type Group, type Owner, startGroup } from "../application-sql/stage.ts";
+import {
+  catchUp,
+  Client,
+  type Group,
+  type Owner,
+  type Series,
+  startGroup,
+} from "../application-sql/stage.ts";
 import { SCRATCH } from "../recovery-stage.ts";
 import { type Overrides, type Place, runUndo } from "./run.ts";
 
@@ -61,6 +68,7 @@ async function dropDatabases(client: Client): Promise<void> {
 }
 
 type StageOptions = {
+  readonly series?: Series;
   readonly size?: number;
   readonly isNative?: boolean;
   readonly mysqld?: Readonly<Record<string, string>>;
@@ -80,11 +88,11 @@ export class UndoStage {
 
   /** Uses the ports from `port` to `port + 6`. */
   static async start(t: Owner, port: number, given: StageOptions = {}): Promise<UndoStage> {
-    const { isNative = true, size = 1 } = given;
-    const mysqld = { ...given.mysqld, innodb_native_foreign_keys: isNative ? "ON" : "OFF" };
-    const group = await startGroup(t, { port, size, mysqld });
+    const { isNative = true, series = "9.7", size = 1 } = given;
+    const mysqld = { ...given.mysqld, ...!isNative && { innodb_native_foreign_keys: "OFF" } };
+    const group = await startGroup(t, { port, series, size, mysqld });
     const options = { innodb_flush_method: "nosync", ...group.like.options, ...UNDO_SCRATCH };
-    const scratch = await startMysqld({ port: port + 6, serverId: 1, options });
+    const scratch = await startMysqld({ ...group.like, port: port + 6, serverId: 1, options });
     t.teardown(() => scratch.destroy());
     return new UndoStage(group, scratch);
   }
@@ -127,6 +135,9 @@ export class UndoStage {
   async prepare(gtids: string): Promise<Place> {
     const { primary, scratch } = this;
     await asRoot(scratch, async (client) => {
+      for (const [, , , id] of await client.query("XA RECOVER")) {
+        await client.query(`XA ROLLBACK '${id}'`);
+      }
       await dropDatabases(client);
       await client.query("RESET BINARY LOGS AND GTIDS");
       await client.query(`SET GLOBAL gtid_purged = '${this.#baseGtids}'`);
