@@ -122,3 +122,15 @@ t.test("it shows the differing lines of a definition", async (t) => {
   t.match(result.text, "Definition of table a.t:\n  only on m-1:  `x` int\n");
   t.has(result.data, { state: "Different" });
 });
+
+t.test("it names a diverged member before it requests the comparison", async (t) => {
+  const instances = [{ name: "m-1", state: "Offline", waiting: "Diverged" }];
+  const steps: string[] = [];
+  await verifyCluster({
+    read: () => ({ metadata: { name: "m" }, status: { instances } }) as Cluster,
+    annotate: () => steps.push("request"),
+    progress: (line) => steps.push(line),
+    clock: skippingClock(),
+  }, undefined);
+  t.strictSame(steps, ["m-1 cannot be compared now: Diverged\n", "request"]);
+});
