@@ -1,5 +1,5 @@
-// A shop's mistakes are found in a real archive, and reverted by the Job of `undo --apply` from a
-// real backup. Each Job also replays what the earlier ones have written.
+// A shop's mistakes are found in a real archive, and reverted. One undo runs as its Job does, from a
+// backup and the archive. The others share a scratch server, which saves its starts.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,13 +9,18 @@ import { ROOT_PASSWORD } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import type { UndoReport } from "../../src/api/backup/undo-report.ts";
 import { findChanges } from "../../src/backup/archive/changes.ts";
-import { runUndoJob, type UndoJobOptions } from "../../src/backup/archive/undo/job.ts";
+import { runUndoJob } from "../../src/backup/archive/undo/job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";
-import { startGroup } from "./application-sql/stage.ts";
 import { executed, Recovery, ROOT, scratchOf } from "./recovery-stage.ts";
-import { describeKeys, readCounter, readDatabase, UNDO_SCRATCH } from "./undo-apply/stage.ts";
+import {
+  describeKeys,
+  readCounter,
+  readDatabase,
+  UNDO_SCRATCH,
+  UndoStage,
+} from "./undo-apply/stage.ts";
 
 const timeout = 900_000;
 t.setTimeout(timeout);
@@ -23,8 +28,8 @@ const signal = AbortSignal.timeout(timeout);
 const CHECK_OUTPUT = "200\t200\t2025-03-01 10:00:00\t400\t1400\t200\t200\n";
 
 async function openShop(t: Test, port: number, isNative: boolean) {
-  const mysqld = { innodb_native_foreign_keys: isNative ? "ON" : "OFF" };
-  const { like, members: [primary] } = await startGroup(t, { port, size: 1, mysqld });
+  const stage = await UndoStage.start(t, port, { isNative });
+  const { group: { like }, primary } = stage;
   const folder = mkdtempSync(`${tmpdir()}/undo-shop-`);
   t.teardown(() => rmSync(folder, { recursive: true }));
   const client =
@@ -39,9 +44,10 @@ async function openShop(t: Test, port: number, isNative: boolean) {
   const recovery = Object.assign(new Recovery(folder, port + 1), { like });
   const { place } = recovery;
   await primary.query("DROP USER app");
+  await stage.clear();
   runFile("shop.sql");
   await recovery.archive(primary);
-  const path = await recovery.backUp(primary);
+  const path = isNative ? await recovery.backUp(primary) : "";
 
   /** The GTIDs on the last line of `changes --match`. */
   async function find(match: string): Promise<string> {
@@ -51,25 +57,31 @@ async function openShop(t: Test, port: number, isNative: boolean) {
     return (await findChanges(search, signal)).changes.at(-1)?.gtids ?? "";
   }
 
-  async function undo(t: Test, gtids: string, undoMode: UndoJobOptions["undoMode"] = "Apply") {
+  async function undo(gtids: string, isConfirmed = true): Promise<UndoReport> {
+    await stage.scratch.query("DROP USER IF EXISTS app");
+    return await stage.undo(gtids, { confirm: async () => isConfirmed });
+  }
+
+  async function runJob(t: Test, gtids: string) {
     const { server } = await recovery.unpack(t, path, {}, UNDO_SCRATCH);
     let report: UndoReport | undefined;
     await runUndoJob({
       ...place,
       ...scratchOf(server),
-      ...{ gtids, undoMode, path, until: "", answerFile: "", unfitMembers: [] },
+      ...{ gtids, path, until: "", answerFile: "", unfitMembers: [] },
+      undoMode: "Apply",
       volumeDirectory: `${folder}/volume`,
       members: [{ host: primary.host, port }],
       print: async (printed) => void (report = printed),
     }, signal);
     return report;
   }
-  return { primary, runFile, find, undo };
+  return { primary, runFile, find, undo, runJob };
 }
 
 for (const isNative of [true, false]) {
   await t.test(describeKeys(isNative), { timeout }, async (t) => {
-    const { find, primary, runFile, undo } = await openShop(
+    const { find, primary, runFile, runJob, undo } = await openShop(
       t,
       isNative ? 18_640 : 18_650,
       isNative,
@@ -87,9 +99,9 @@ for (const isNative of [true, false]) {
 
     await t.test(safety("a DELETE with cascades, links and triggers"), { timeout }, async (t) => {
       await primary.query("DELETE FROM shop.orders");
-      const report = await undo(t, await find("orders"));
-      t.strictSame(report?.warnings, []);
-      t.match(report?.tables.toSorted((a, b) => a.table.localeCompare(b.table)), [
+      const report = await undo(await find("orders"));
+      t.strictSame([report.outcome, report.warnings], ["Applied", []]);
+      t.match(report.tables.toSorted((a, b) => a.table.localeCompare(b.table)), [
         { table: "shop.items", insert: 400, applied: 400 },
         { table: "shop.orders", insert: 200, applied: 200 },
         { table: "shop.payments", update: 200, applied: 200 },
@@ -100,18 +112,17 @@ for (const isNative of [true, false]) {
     await t.test(safety("a DROP TABLE"), { timeout }, async (t) => {
       await primary.query("DROP TABLE shop.invoices");
       const gtids = await find("invoices");
-      if (isNative) {
-        const before = await executed(primary);
-        t.match(await undo(t, gtids, "DryRun"), { outcome: "Planned", tables: [{ insert: 190 }] });
-        t.equal(await executed(primary), before, "a dry run writes nothing");
-      }
-      await undo(t, gtids);
+      const before = await executed(primary);
+      t.match(await undo(gtids, false), { outcome: "Planned", tables: [{ insert: 190 }] });
+      t.equal(await executed(primary), before, "a dry run writes nothing");
+      t.match(await undo(gtids), { outcome: "Applied" });
       await expectOriginal(t);
     });
 
     await t.test(safety("200 small transactions"), { timeout }, async (t) => {
       runFile("many-small.sql");
-      await undo(t, await find("addresses"));
+      const gtids = await find("addresses");
+      t.match(await (isNative ? runJob(t, gtids) : undo(gtids)), { outcome: "Applied" });
       const counts = await primary.query(`SELECT (SELECT COUNT(*) FROM shop.carts) carts,
         COUNT(*) addresses FROM shop.addresses WHERE street = CONCAT(id, ' High Street')`);
       t.same(counts, [{ carts: 20, addresses: 200 }], "the routine cleanups stay");
