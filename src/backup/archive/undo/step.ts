@@ -240,13 +240,17 @@ export class Step {
   async #copy(table: TrackedTable, isNew: boolean, only?: Selection): Promise<number> {
     const { scratch } = this.#work;
     const { columns, hashSql, id, idSql, images, index, key } = table;
-    const source = only === undefined
-      ? `${id} t`
-      : `(SELECT ${
-        only.values.map(({ sql }, at) => `${sql} \`undo ${at}\``)
-      } FROM ${only.from}) given
-      STRAIGHT_JOIN ${id} t ${only.columns === key ? `FORCE INDEX (${quoteIdentifier(index)})` : ""}
-      ON ${only.columns.map(({ sql }, at) => `${sql} = \`undo ${at}\``).join(" AND ")}`;
+    let source = `${id} t`;
+    if (only !== undefined) {
+      const values = only.values.map(({ sql }, at) => `${sql} \`undo ${at}\``);
+      const equalities = only.columns.map(({ sql }, at) => `${sql} = \`undo ${at}\``);
+      // Keys keep the log's order. A parent's children are read once, however often it is logged.
+      const [distinct, hint] = only.columns === key
+        ? ["", `FORCE INDEX (${quoteIdentifier(index)})`]
+        : ["DISTINCT", ""];
+      source = `(SELECT ${distinct} ${values} FROM ${only.from}) given
+        STRAIGHT_JOIN ${source} ${hint} ON ${equalities.join(" AND ")}`;
+    }
     await scratch.query(
       `INSERT IGNORE INTO ${images} (${STEP}, ${IS_NEW}, ${ID}, ${HASH}, ${listSql(columns)})
       SELECT ${this.#number}, ${isNew}, ${idSql}, ${hashSql}, ${listSql(columns)} FROM ${source}`,
