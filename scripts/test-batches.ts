@@ -15,7 +15,8 @@ import {
   runTogether,
 } from "./test-files.ts";
 import { LOCAL_CLUSTER_ONLY } from "./test-local-only.ts";
-import { type Batch, type FileStep, kubernetesFor, type Step } from "./test-plan.ts";
+import { kubernetesFor } from "./test-plan.ts";
+import type { Batch, FileStep, Step } from "./test-steps.ts";
 import { filesOf, pathOf } from "./test-selection.ts";
 
 const { E2E, E2E_KUBECONFIG, HISTORY_SEEDS = "1", KEEP_CLUSTER, PREFIX = "e2e" } = process.env;

@@ -2,38 +2,7 @@
 // it tests) and one suite (when it runs).
 
 import type { Environment, Runtime } from "./test-files.ts";
-
-/** `portable` is part of the default suite. It needs no root, and runs on Linux and macOS. */
-export type Suite = "portable" | "default" | "full" | "long";
-
-export type FileStep = {
-  /** Globs under test/, without `.test.ts`. Files start in this order, so slow ones come first. */
-  readonly files: readonly string[];
-  readonly except?: readonly string[];
-  /** Default: the pinned Node.js. */
-  readonly runtime?: Runtime;
-  /** How many files run at a time (default 1), or all in one process. */
-  readonly jobs?: number | "one process";
-  readonly limitSeconds?: number;
-  /** Defaults, which the caller's environment overrides. */
-  readonly env?: Environment;
-};
-export type CommandStep = { readonly command: readonly string[] };
-export type Step = FileStep | CommandStep;
-
-export type Batch = {
-  readonly level: string;
-  /** Distinguishes the batches of one level. */
-  readonly part?: string;
-  readonly suite: Suite;
-  /** `servers`: mysqld, etcd and Kubernetes' programs. `cluster`: these, and three running nodes. */
-  readonly needs?: "servers" | "cluster";
-  /** Images of fixtures/images/build.sh that the cluster needs, besides those of the demo. */
-  readonly images?: readonly string[];
-  /** The approximate duration on two cores. It only balances the shards of `full`. */
-  readonly minutes?: number;
-  readonly steps: readonly Step[];
-};
+import type { Batch, FileStep, Suite } from "./test-steps.ts";
 
 /** For the tests that open thousands of connections to mysqld. */
 const FAST_TLS: Runtime = {
@@ -100,6 +69,11 @@ export const e2e = (...names: string[]): string[] => names.map((name) => `e2e/${
 function seeded(level: "model" | "simulation", seeds: number, env: Environment = {}): FileStep {
   const count = { [`${level.toUpperCase()}_SEEDS`]: String(seeds) };
   return { files: [`${level}/*`], jobs: 2, limitSeconds: 3600, env: { ...count, ...env } };
+}
+
+/** Runs files of another suite again, with more seeds or rounds. */
+function extended(glob: string, env: Environment): FileStep {
+  return { files: [glob], limitSeconds: 3600, env };
 }
 
 const DEFAULT_SUITE: readonly Batch[] = [
@@ -287,28 +261,20 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       ...[NODE22, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
       { ...SERVERS, files: ["{contract,integration}/long/*"], except: [DJANGO] },
       { files: [DJANGO], limitSeconds: 3600 },
-      {
-        files: ["integration/agent-migration"],
-        limitSeconds: 3600,
-        env: { MIGRATION_SEEDS: "20" },
-      },
-      {
-        files: ["contract/undo-{seeds,interrupted}"],
-        limitSeconds: 3600,
-        env: { UNDO_SEEDS: "100", UNDO_KILLS: "100", UNDO_FAILOVERS: "5" },
-      },
+      extended("integration/agent-migration", { MIGRATION_SEEDS: "20" }),
+      extended("contract/undo-{seeds,interrupted}", {
+        UNDO_SEEDS: "100",
+        UNDO_KILLS: "100",
+        UNDO_FAILOVERS: "5",
+      }),
       { files: ["contract/undo-cases"], env: { UNDO_SERIES: "8.4" } },
-      { files: ["integration/agent-lag"], limitSeconds: 3600, env: { LAG_ELECTIONS: "10" } },
-      {
-        files: ["contract/application-sql"],
-        limitSeconds: 3600,
-        env: { SQL_SEEDS: "300", SQL_REFERENCE: "8.4" },
-      },
-      {
-        files: ["contract/application-sql*"],
-        limitSeconds: 3600,
-        env: { SQL_SEEDS: "100", SQL_REFERENCE: "8.4", SQL_SERIES: "8.4" },
-      },
+      extended("integration/agent-lag", { LAG_ELECTIONS: "10" }),
+      extended("contract/application-sql", { SQL_SEEDS: "300", SQL_REFERENCE: "8.4" }),
+      extended("contract/application-sql*", {
+        SQL_SEEDS: "100",
+        SQL_REFERENCE: "8.4",
+        SQL_SERIES: "8.4",
+      }),
     ],
   },
   {

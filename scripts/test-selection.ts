@@ -2,7 +2,7 @@
 
 import { globSync } from "node:fs";
 import { resolve } from "node:path";
-import type { Batch, FileStep } from "./test-plan.ts";
+import type { Batch, FileStep } from "./test-steps.ts";
 
 const ROOT = resolve(import.meta.dirname, "..");
 
