@@ -26,7 +26,7 @@ export type Workspace = {
   readonly signal: AbortSignal;
 };
 
-export const WORK_SCHEMA = "mysql_operator_undo";
+export const WORK_SCHEMA = "undo_of_mysql_operator";
 /**
  * Each changed row, with the numbers and hashes of two images: `old` from before the mistake, and
  * `new` from after it. NULL means that the row did not exist. `first` is any of its images.
