@@ -121,5 +121,5 @@ await t.test("backup now uses the archive's storage and key", { timeout: 200_000
   await world.create(namespace, { archive, volumeClaimTemplate }, "shop");
   const { spec } = JSON.parse(await plugin("backup now shop -o json"));
   t.has(spec, { cluster: { name: "shop" }, ...archive });
-  await t.rejects(plugin("backup now shop --schedule x"), { stderr: /no BackupSchedule "x"/ });
+  await t.rejects(plugin("backup now shop --schedule x"), /no BackupSchedule "x"/);
 });

@@ -41,7 +41,8 @@ t.test("a report has no planted value, and needs neither all CRDs nor all permis
     "the Pod exists",
     timeout,
     async () =>
-      (await world.list(pods, namespace)).some(({ metadata }) => metadata.name === "main-0"),
+      (await world.list(pods, namespace)).some(({ metadata }) => metadata.name === "main-0") ||
+      "no Pod",
   );
   await world.pretendOnline(namespace, "main-0", { archive: `cannot store ${SECRET}` });
   await operator.stop();
@@ -60,7 +61,7 @@ t.test("a report has no planted value, and needs neither all CRDs nor all permis
   await waitFor(
     "the role applies",
     timeout,
-    () => run(kubectl, "auth can-i list pods --as=viewer").then(() => true, () => false),
+    () => run(kubectl, "auth can-i list pods --as=viewer").then(() => true as const, String),
   );
   t.has(parse(await report(" --as=viewer")), {
     missing: { "events": "forbidden", "log main-0/mysql": "forbidden" },
