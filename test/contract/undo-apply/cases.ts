@@ -52,11 +52,12 @@ const keyCase = (type: string, values: string): Case => ({
 const VALUES = [
   "SET sql_mode = 'ALLOW_INVALID_DATES'",
   `CREATE TABLE t (id INT PRIMARY KEY, old INT, \`new?\` INT INVISIBLE DEFAULT 3, position DOUBLE,
-    e ENUM('a'), d DATETIME, g POINT NOT NULL SRID 4326, v VECTOR(2), b LONGBLOB, words TEXT, j JSON,
+    e ENUM('a'), d DATETIME, g POINT NOT NULL SRID 4326, /*!90000 v VECTOR(2), */ b LONGBLOB, words TEXT, j JSON,
     token BINARY(16) DEFAULT (UUID_TO_BIN(UUID())), seen TIMESTAMP(6) DEFAULT NOW(6) ON UPDATE NOW(6),
     SPATIAL KEY (g), FULLTEXT (words))`,
-  `INSERT INTO t (id, old, position, e, d, g, v, b, words, j) ${numbers(3)}
-    SELECT i, i, -0e0, 'invalid', '2023-02-30', ST_SRID(POINT(i, 2), 4326), TO_VECTOR('[0.1, 2]'),
+  `INSERT INTO t (id, old, position, e, d, g, /*!90000 v, */ b, words, j) ${numbers(3)}
+    SELECT i, i, -0e0, 'invalid', '2023-02-30', ST_SRID(POINT(i, 2), 4326),
+      /*!90000 TO_VECTOR('[0.1, 2]'), */
       REPEAT(0xff00, 9000), 'some words', JSON_ARRAY(1.10, 1e0, NOW(), 0xff) FROM n`,
 ];
 
