@@ -96,7 +96,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   "a row of the largest possible size": {
     setup: [
-      "CREATE TABLE t (id INT PRIMARY KEY, body VARCHAR(16382))",
+      "CREATE TABLE t (id INT PRIMARY KEY, body VARCHAR(16382) CHARSET utf8mb4)",
       "INSERT INTO t VALUES (1, 'a')",
     ],
     mistake: ["DELETE FROM t"],
@@ -187,7 +187,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   "a mistake that creates a table from a query": {
     setup: FAMILY,
     mistake: ["CREATE TABLE t (PRIMARY KEY (id)) SELECT * FROM c"],
-    report: refused(/is not a DELETE/),
+    report: refused(/no table app\.t/),
   },
   "another client's XA transaction that was prepared during the mistake": {
     setup: [
