@@ -10,8 +10,6 @@ import { REPORT_COMMAND } from "../../../../src/plugin/report/definition.ts";
 import { readSources, Wording } from "../../../../src/plugin/report/wording.ts";
 import { Chance } from "../../../model/random.ts";
 
-t.setTimeout(120_000);
-
 const [S, PIN] = ["hunter2", 73519046];
 const PLANTED = /hunter2|73519046|UPDATE|salaries/;
 const SQL = `UPDATE salaries SET pin = ${PIN}, word = '${S}'`;
