@@ -187,7 +187,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   "a mistake that creates a table from a query": {
     setup: FAMILY,
     mistake: ["CREATE TABLE t (PRIMARY KEY (id)) SELECT * FROM c"],
-    report: refused(/no table app\.t/),
+    report: refused(/is not a DELETE/),
   },
   "another client's XA transaction that was prepared during the mistake": {
     setup: [

@@ -3,9 +3,14 @@
 // their descendants. These rows are copied before and after the step, and the copies are compared.
 
 import { createReadStream } from "node:fs";
+import { TerminalError } from "../../../base/errors.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
 import { forEachEvent } from "../../../mysql/archive/event-stream.ts";
-import { BINLOG_EVENT_TYPES, readTableId } from "../../../mysql/archive/events.ts";
+import {
+  BINLOG_EVENT_TYPES,
+  decodeQueryEvent,
+  readTableId,
+} from "../../../mysql/archive/events.ts";
 import { copyLayout, copyWholeRows, renderRowChange } from "../../../mysql/archive/row-events.ts";
 import {
   decodeTableMap,
@@ -47,6 +52,7 @@ type Selection = {
   readonly from: string;
 };
 
+const TRANSACTION_CONTROL = /^(BEGIN|COMMIT|SAVEPOINT|ROLLBACK)\b/;
 const LOAD_BYTES = 1 << 19;
 /** InnoDB rejects deeper cascades. The SQL layer logs its own. */
 const MAX_CASCADE_DEPTH = 15;
@@ -132,6 +138,14 @@ export class Step {
     await forEachEvent(createReadStream(file), async (event, type) => {
       if (type === BINLOG_EVENT_TYPES.tableMap) {
         maps.set(readTableId(event), { map: decodeTableMap(event), layout: copyLayout(event) });
+      }
+      // CREATE TABLE ... SELECT is logged inside a transaction.
+      if (
+        type === BINLOG_EVENT_TYPES.query && !TRANSACTION_CONTROL.test(decodeQueryEvent(event).text)
+      ) {
+        throw new TerminalError(
+          "a transaction has a statement that is not a DELETE, UPDATE or INSERT",
+        );
       }
       const change = rowChangeOf(type);
       if (change === undefined) return;
