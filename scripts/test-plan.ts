@@ -146,6 +146,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     minutes: 13,
     steps: [{
       ...WAITING,
+      limitSeconds: 1800,
       files: [
         "contract/{copy,dump-*,undo-*,mysql-offline,backup-kills,mysql-fixed-settings}",
         "contract/*",

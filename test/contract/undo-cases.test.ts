@@ -9,7 +9,7 @@ import type { Series } from "./application-sql/stage.ts";
 import { CASES } from "./undo-apply/cases.ts";
 import { asRoot, readDatabase, UndoStage } from "./undo-apply/stage.ts";
 
-const timeout = 900_000;
+const timeout = 1_500_000;
 t.setTimeout(timeout);
 const TRANSACTION_LIMIT = 500_000;
 

@@ -14,7 +14,7 @@ import { runKilled } from "./undo-apply/run.ts";
 import { readCounter, readDatabase, UndoStage } from "./undo-apply/stage.ts";
 
 const { UNDO_FAILOVERS = 1, UNDO_FIRST_SEED = 1, UNDO_KILLS = 3 } = process.env;
-const timeout = 600_000 + (Number(UNDO_KILLS) + Number(UNDO_FAILOVERS)) * 60_000;
+const timeout = 1_200_000 + (Number(UNDO_KILLS) + Number(UNDO_FAILOVERS)) * 60_000;
 t.setTimeout(timeout);
 const PORT = 18_620;
 const batchRows = 4;

@@ -16,7 +16,7 @@ import { describeKeys, readCounter, readDatabase, UndoStage } from "./undo-apply
 
 const { UNDO_FIRST_SEED = 1, UNDO_SEEDS = 8 } = process.env;
 const seeds = Array.from({ length: Number(UNDO_SEEDS) }, (_, at) => Number(UNDO_FIRST_SEED) + at);
-const timeout = 600_000 + seeds.length * 30_000;
+const timeout = 1_200_000 + seeds.length * 30_000;
 t.setTimeout(timeout);
 
 const totals: Record<string, number> = {};

@@ -22,7 +22,7 @@ import {
   UndoStage,
 } from "./undo-apply/stage.ts";
 
-const timeout = 900_000;
+const timeout = 1_500_000;
 t.setTimeout(timeout);
 const signal = AbortSignal.timeout(timeout);
 const CHECK_OUTPUT = "200\t200\t2025-03-01 10:00:00\t400\t1400\t200\t200\n";

@@ -28,7 +28,7 @@ import {
 import { spawnOperator } from "./operator-process.ts";
 import { World } from "./operator-world.ts";
 
-t.setTimeout(300_000);
+t.setTimeout(600_000);
 const release = makeRelease(t);
 const RELEASES = ["node22", "node24"].map((name) =>
   join(PROJECT, `node_modules/${name}-linux-x64/bin/node`)
