@@ -33,6 +33,8 @@ const WITHOUT_MYSQLD = [
   "contract/{crd,crd-name,chart,manual,alerts,argocd-health,exit,compile-cache,workflows}",
 ];
 const SHELL = "contract/mysqlsh-*";
+/** These need much CPU, and would make the files beside them time out. */
+const UNDO = "contract/undo-*";
 const DJANGO = "integration/long/django-suite";
 const AGENTS = "integration/{agent,agent-*,cluster-script}";
 
@@ -146,13 +148,12 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     minutes: 13,
     steps: [{
       ...WAITING,
-      limitSeconds: 1800,
       files: [
-        "contract/{copy,dump-*,undo-*,mysql-offline,backup-kills,mysql-fixed-settings}",
+        "contract/{copy,dump-*,mysql-offline,backup-kills,mysql-fixed-settings}",
         "contract/*",
       ],
-      except: [...WITHOUT_MYSQLD, SHELL, DEFAULT_CONTRACTS],
-    }],
+      except: [...WITHOUT_MYSQLD, SHELL, UNDO, DEFAULT_CONTRACTS],
+    }, { runtime: FAST_TLS, jobs: 2, limitSeconds: 1800, files: [UNDO] }],
   },
   {
     level: "contract",
