@@ -43,7 +43,7 @@ async function openShop(t: Test, port: number, isNative: boolean) {
   };
   const recovery = Object.assign(new Recovery(folder, port + 1), { like });
   const { place } = recovery;
-  await primary.query("DROP USER app");
+  await primary.query("DROP USER shop_owner");
   await stage.clear();
   runFile("shop.sql");
   await recovery.archive(primary);
@@ -58,7 +58,7 @@ async function openShop(t: Test, port: number, isNative: boolean) {
   }
 
   async function undo(gtids: string, isConfirmed = true): Promise<UndoReport> {
-    await stage.scratch.query("DROP USER IF EXISTS app");
+    await stage.scratch.query("DROP USER IF EXISTS shop_owner");
     return await stage.undo(gtids, { confirm: async () => isConfirmed });
   }
 
