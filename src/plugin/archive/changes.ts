@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { describeDisabledFeature } from "../../api/disabled-features.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import { formatExactTime, systemClock } from "../../base/clock.ts";
 import { parseTypedPeriod } from "../../base/typed-time.ts";
@@ -77,8 +78,12 @@ export async function listChanges(
   try {
     await waitForJob(kubectl, job, jobs);
     const log = kubectl.run(["logs", `job/${job}`, "--container=search"]);
+    const obstacle = describeDisabledFeature("archive", cluster.status?.disabledFeatures);
+    const advice = obstacle === undefined
+      ? `To revert a line: kubectl mysql undo ${name} GTIDS --apply`
+      : `undo is not available. ${obstacle}`;
     return {
-      text: `${log}To revert a line: kubectl mysql undo ${name} GTIDS --apply\n`,
+      text: `${log}${advice}\n`,
       data: flags.output && parseResult(log),
     };
   } finally {

@@ -83,11 +83,11 @@ function listReplacements({ cluster: { metadata, status } }: ClusterSnapshot): R
 function listContinuousRequests(snapshot: ClusterSnapshot): Request[] {
   const { cluster: { status }, hasApplications, parsed } = snapshot;
   const { archive, replica } = parsed.ok ? parsed.spec : {};
-  const pruning = snapshot.features.has("backups") ? "" : " or pruned";
+  const more = snapshot.features.has("backups") ? "" : " or pruned, and no backups are taken";
   return [
     archive && [
       "archive",
-      `The agents still follow spec.archive, but the archived logs cannot be restored${pruning}`,
+      `The agents still follow spec.archive, but the archived logs cannot be restored${more}`,
     ],
     !isNew(snapshot) && (replica !== undefined || status?.replica?.role === "Standby") &&
     ["standby", "The agents still follow spec.replica, but a damaged standby cannot be recloned"],

@@ -153,6 +153,9 @@ for (const [title, snapshot, features] of SERVING) {
       t.equal(verdict(status, type), verdict(before, type), type);
     }
     t.equal(verdict(status, "Applied"), features[0] ? "False FeatureDisabled" : "True AsExpected");
-    t.equal(eventsBetween(before, status).length, features.length);
+    const [first, ...others] = eventsBetween(before, status);
+    t.match(first, "Warning FeatureDisabled: No more backups are taken");
+    t.equal(others.length, features.length);
+    t.strictSame(eventsBetween(status, status), []);
   });
 }
