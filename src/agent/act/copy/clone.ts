@@ -3,6 +3,7 @@
 // without the Lease. It also outlives the agent, whose successor resumes watching it.
 
 import { createAbortError, describeError } from "../../../base/errors.ts";
+import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { suspendEventScheduler } from "../../../mysql/event-scheduler.ts";
 import { type DataFacts, readGtidsAndMetadata, readMemberFacts } from "../../../mysql/queries.ts";
 import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channel.ts";
@@ -14,6 +15,7 @@ import {
   mayCloneServer,
   readCloneStatus,
 } from "../../../mysql/replication/clone.ts";
+import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type Session, SqlError } from "../../../mysql/session.ts";
 import { readUnsupportedTables } from "../../../mysql/shell/reboot-check.ts";
 import { eraseGroupState } from "../../../mysql/statements.ts";
@@ -45,6 +47,7 @@ export async function cloneFrom(
       await prepareForCopy(session, facts);
       await removeCatchUpChannel(session);
       await suspendEventScheduler(session);
+      await assertNoNewTransactions(session, facts);
       assertLeaseHeld(permit);
       await markForClone(session);
       await eraseGroupState(session, requireServerUp(facts).member.version);
@@ -83,6 +86,17 @@ async function assertSupportedTables(donor: string, { options }: ActionContext):
   if (unsupportedTables === undefined) return;
   const message = `the donor ${donor} has tables without InnoDB or a primary key`;
   throw new ActionError("incompatible", message, { unsupportedTables });
+}
+
+// An administrator may have written to the server since the decision, which then does not cover
+// that transaction. A server that has the mark has already given up its data.
+async function assertNoNewTransactions(session: Session, facts: Facts): Promise<void> {
+  const { data } = requireServerUp(facts);
+  if (data?.awaitsClone) return;
+  const executed = await readExecutedGtids(session);
+  const added = subtractGtidSets(executed, data?.executed ?? "", data?.received ?? "");
+  if (added === "") return;
+  throw new ActionError("unreachable", `the server executed ${added} just before its clone`);
 }
 
 /** This agent's CLONE statement. It can fail before the server has a status for it. */

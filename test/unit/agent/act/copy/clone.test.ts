@@ -8,7 +8,15 @@ import { Secret } from "../../../../../src/base/secret.ts";
 import { SqlError } from "../../../../../src/mysql/session.ts";
 import { DONOR, out } from "../../decide/case-builders.ts";
 
-type End = "completes" | "is refused" | "is lost in a crash" | "loses its donor" | "meets MyISAM";
+type End =
+  | "completes"
+  | "is refused"
+  | "is lost in a crash"
+  | "loses its donor"
+  | "meets MyISAM"
+  | "meets a write";
+
+const BY_HAND = "6d385d1b-0000-4000-8000-63c11f89eb77:1";
 
 /** Runs the action, and returns its steps and its error. */
 async function clone(end: End, ca?: string): Promise<{ steps: string[]; error?: string }> {
@@ -21,6 +29,9 @@ async function clone(end: End, ca?: string): Promise<{ steps: string[]; error?: 
     }
     if (sql.includes("MAX_EXECUTION_TIME")) {
       return end === "meets MyISAM" && sql.includes("ENGINE") ? [{ name: "app.old" }] : [];
+    }
+    if (sql.endsWith("gtid_executed executed")) {
+      return [{ executed: end === "meets a write" ? BY_HAND : "" }];
     }
     if (sql.includes("ssl_ca file")) return [{ file: "/tls/ca.crt" }];
     if (/^\s*(SELECT|SHOW)/.test(sql)) return [{ awaitsClone: Number(end !== "completes") }];
@@ -61,6 +72,12 @@ t.test("nothing is erased for a donor whose copy could not join", async (t) => {
   const { error, steps } = await clone("meets MyISAM");
   t.match(error, /has tables without InnoDB/);
   t.strictSame(steps, []);
+});
+
+t.test("a server that was written to since the decision keeps its data", async (t) => {
+  const { error, steps } = await clone("meets a write");
+  t.match(error, `executed ${BY_HAND}`);
+  t.notMatch(steps.join(), /mysql_operator_clone|DROP SCHEMA|RESET BINARY LOGS|CLONE/);
 });
 
 t.test("mysqld verifies the donor if the agent does", async (t) => {
