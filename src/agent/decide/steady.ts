@@ -53,8 +53,12 @@ function decideRepair(
   if (plan === undefined) return {};
   if (!isApproved) return { offer: { plan } };
   const next = startRepair(facts, local, plan);
-  if (typeof next !== "string") return { action: next, offer: { plan } };
-  return { offer: { plan, delay: `the approved clone of this member waits until ${next}` } };
+  const waits = "the approved clone of this member waits until";
+  if (typeof next === "string") return { offer: { plan, delay: `${waits} ${next}` } };
+  if (unlessBlocked(next, facts) !== undefined) return { action: next, offer: { plan } };
+  // The switchover stays pending, so that its blockers are checked again.
+  const delay = `${waits} it can switch over. The warning SwitchoverBlocked names the cause`;
+  return { action: next, offer: { plan, delay } };
 }
 
 function recordFinishedClone(facts: Facts, local: RunningServer): AgentAction | undefined {

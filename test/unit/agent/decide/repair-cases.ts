@@ -158,6 +158,14 @@ export const REPAIR: readonly Row[] = [
     expect: LEAVE,
   },
   {
+    name: "a differing primary reports that a blocked switchover delays its clone",
+    facts: {
+      ...approved(differing(0, 0)),
+      history: { ...a.facts(0).history, isSwitchoverBlocked: true },
+    },
+    expect: { type: "steady", delay: "it can switch over" },
+  },
+  {
     name: "a differing secondary stays until the primary has intact data",
     facts: approved(differing(2, 0, 2)),
     expect: { type: "steady", delay: "a member with intact data is the primary" },
