@@ -120,6 +120,16 @@ function decideCreate(facts: Facts, local: ServerWithData, cluster: ClusterFacts
         "group only after it has connected to those servers and found them empty",
     );
   }
+  // A replaced Pod may still reach the API server. If it overwrote the new Pod's intent, the new Pod
+  // could no longer undo its own interrupted creation.
+  const replacesIntent = cluster.bootstrap.serverUuid !== undefined && !hasOwnIntent;
+  if (replacesIntent && facts.uuidAtOwnAddress !== local.member.uuid) {
+    return wait(
+      "WaitingForPeers",
+      "another server began to create the group; the agent will take over once its own server " +
+        `answers at ${facts.self.address}`,
+    );
+  }
   const hasLeftovers = hasData(local.data) || local.data.creating ||
     stateOf(local.member) !== "OFFLINE";
   return { type: "create-cluster", startOver: hasOwnIntent && hasLeftovers };

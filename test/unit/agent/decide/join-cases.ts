@@ -249,8 +249,13 @@ export const JOIN: readonly Row[] = [ // joining
   },
   {
     name: "creation was announced by another server whose volume is gone",
-    facts: unborn({ cluster: intent(8) }),
+    facts: unborn({ cluster: intent(8), uuidAtOwnAddress: a.uuidOf(0) }),
     expect: { type: "create-cluster", startOver: false },
+  },
+  {
+    name: "creation was announced by another server, which may have replaced this one",
+    facts: unborn({ cluster: intent(8), uuidAtOwnAddress: undefined }),
+    expect: wait("WaitingForPeers"),
   },
   {
     name: "creation was announced by another server, and the local volume has data",
