@@ -34,6 +34,8 @@ export type ClusterFacts = TrustEvidence & {
     readonly action?: string | undefined;
     readonly instance: string;
     readonly at: string;
+    /** The monotonic time at which this agent first read of that start. */
+    readonly seenAt?: number;
     readonly isCompleted: boolean;
   } | undefined;
   /** Earlier reboots of the group that the user approved. They may have discarded transactions. */

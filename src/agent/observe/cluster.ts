@@ -93,7 +93,7 @@ export class ClusterResourceClient {
       this.#failing = false;
       return this.#facts = isSameVersion(this.#facts, cluster)
         ? { ...this.#facts, at }
-        : extractClusterFacts(cluster, at);
+        : withPlanSeenAt(extractClusterFacts(cluster, at), this.#facts);
     } finally {
       this.#reading = false;
     }
@@ -157,7 +157,7 @@ export class ClusterResourceClient {
       try {
         const request = { subresource: "status", body };
         const written = await client.of(clusters).patch(ref, request, signal);
-        this.#facts = extractClusterFacts(written, clock.monotonic());
+        this.#facts = withPlanSeenAt(extractClusterFacts(written, clock.monotonic()), this.#facts);
         return;
       } catch (error) {
         // The operator often writes the same object. After a conflict, read it again and retry.
@@ -165,6 +165,15 @@ export class ClusterResourceClient {
       }
     }
   }
+}
+
+// Times the last plan on this agent's clock, because the recorded time is from another node's.
+function withPlanSeenAt(facts: ClusterFacts, before: ClusterFacts | undefined): ClusterFacts {
+  const { lastPlan } = facts;
+  if (lastPlan === undefined) return facts;
+  const { at, hash, seenAt = facts.at } = before?.lastPlan ?? {};
+  const isSameStart = hash === lastPlan.hash && at === lastPlan.at;
+  return { ...facts, lastPlan: { ...lastPlan, seenAt: isSameStart ? seenAt : facts.at } };
 }
 
 // Whether the Cluster is unchanged since the last read, so that it need not be parsed again.

@@ -20,6 +20,9 @@ import { assessOutage, type OutageAssessment, planReboot, podNameOf } from "./ou
 import { approvalCommand, describePlan, isPlanApproved } from "./recovery-plan.ts";
 import { decideRebootAction } from "./seed.ts";
 
+/** How long a started reboot counts as running. An interrupted one never records its end. */
+const REBOOT_GRACE_MS = 60_000;
+
 /** The next action for a server in a complete outage. */
 export function decideOutageAction(
   facts: Facts,
@@ -217,11 +220,29 @@ function rebootWithApproval(
     return { ...wait("CompleteOutage", message), plan };
   }
   if (!isPlanApproved(plan, cluster)) {
+    const otherReboot = waitForOtherReboot(facts, cluster);
+    if (otherReboot !== undefined) return otherReboot;
     const message = `${reason}. To reboot the group: ${approvalCommand(plan, facts)} ` +
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
   return rebootWhenReady(facts, outage, decideRebootAction(facts, { local, outage, plan }));
+}
+
+// A member that returns during another member's reboot offers no plan of its own. Approving it would
+// not stop MySQL Shell, so the group would lose the transactions that the new plan promises to keep.
+function waitForOtherReboot(facts: Facts, { lastPlan }: ClusterFacts): AgentAction | undefined {
+  if (lastPlan?.action !== "RestartGroup" || lastPlan.isCompleted) return undefined;
+  const { hash, instance, seenAt = -Infinity } = lastPlan;
+  const isSeedUp = facts.peers.some(({ address, reachable }) =>
+    reachable && podNameOf(facts, address) === instance
+  );
+  if (!isSeedUp || facts.now - seenAt >= REBOOT_GRACE_MS) return undefined;
+  return wait(
+    "CompleteOutage",
+    `${instance} has begun to reboot the group under the plan ${hash}. If that fails, this ` +
+      "member offers a new plan within a minute",
+  );
 }
 
 function describeLocalGtids(local: ServerWithData): string {

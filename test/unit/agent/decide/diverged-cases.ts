@@ -30,7 +30,29 @@ const stuck = (ordinal: number, held: Held, elsewhere: readonly number[] = []): 
   };
 };
 
+/** main-0 would be the seed, and `instance` began a reboot `ageMs` ago. */
+const rebooting = (instance: string, ageMs: number): Facts => {
+  const start = { hash: "earlier", action: "RestartGroup", instance, at: "", isCompleted: false };
+  const lastPlan = { ...start, seenAt: a.NOW - ageMs };
+  return outage(0, EQUAL, { cluster: { ...MANUAL, lastPlan } });
+};
+
 export const APART: readonly Row[] = [
+  {
+    name: "no second plan is offered during another member's reboot",
+    facts: rebooting("main-1", 1_000),
+    expect: { ...wait("CompleteOutage"), message: "main-1 has begun to reboot the group" },
+  },
+  {
+    name: "a plan is offered a minute after another member's unfinished reboot",
+    facts: rebooting("main-1", 60_000),
+    expect: { ...wait("CompleteOutage"), plan: { seed: "main-0" } },
+  },
+  {
+    name: "a member's own unfinished reboot does not delay its next plan",
+    facts: rebooting("main-0", 1_000),
+    expect: { ...wait("CompleteOutage"), plan: { seed: "main-0" } },
+  },
   // by hand, diverged
   {
     name: "manual recovery: the plan waits for approval",
