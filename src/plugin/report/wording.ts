@@ -78,7 +78,9 @@ export class Wording {
 
 /** Yields the program's source files. They include this one, with its longer foreign phrases. */
 export function* readSources(): Generator<string> {
-  const root = fileURLToPath(new URL("../..", import.meta.url));
+  // With this project's type libraries, `deno check` does not know import.meta.url.
+  const { url } = import.meta as ImportMeta & { url: string };
+  const root = fileURLToPath(new URL("../..", url));
   for (const path of readdirSync(root, { recursive: true, encoding: "utf8" })) {
     if (path.endsWith(".ts")) yield readFileSync(join(root, path), "utf8");
   }
