@@ -8,7 +8,7 @@ import type { PluginCommandResult } from "./command.ts";
 /** Shows the question, and resolves to true if the user agrees. */
 export type Confirm = (question: string) => Promise<boolean>;
 
-/** Returns undefined if nobody can be asked, because the input or the output is not a terminal. */
+/** Returns undefined if the input or the output is not a terminal. */
 export function terminalConfirm(): Confirm | undefined {
   if (!process.stdin.isTTY || !process.stdout.isTTY) return undefined;
   return async (question) => isYes(await askInTerminal(`${question} [y/N] `));
