@@ -1958,6 +1958,10 @@ spec:
                   maxItems: 32
                   items:
                     type: string
+                backupsTurnedOffAt:
+                  type: string
+                  description: When the feature backups was turned off, if the Cluster existed before that.
+                  format: date-time
                 bootstrap:
                   type: object
                   description: Record of the group's creation, written once by the first member's agent.

@@ -150,6 +150,8 @@ export const MANAGED_METADATA_ANNOTATION = "mysql.oracle.com/managed-metadata";
 export const REPLACE_CA_ANNOTATION = "mysql.oracle.com/replace-ca";
 /** On a Database, set by the user to its `status.droppedAt`. */
 export const ACKNOWLEDGE_DROP_ANNOTATION = "mysql.oracle.com/acknowledge-drop";
+/** On a Cluster, set by the user to `status.backupsTurnedOffAt` or a later time. */
+export const ACKNOWLEDGE_BACKUPS_OFF_ANNOTATION = "mysql.oracle.com/acknowledge-backups-off";
 /** On a Database or User with `deletionPolicy: Delete`, until the agent has dropped it in MySQL. */
 export const DROP_FINALIZER = "mysql.oracle.com/drop";
 /** On a Job, set by the operator: the last progress that its Pod has logged. */

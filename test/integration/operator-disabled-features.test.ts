@@ -5,6 +5,7 @@ import t from "tap";
 import { backups, backupSchedules, clusters, restores, users } from "../../src/api/group.ts";
 import { configMaps, jobs, pods, roles, secrets, statefulSets } from "../../src/api/kinds.ts";
 import {
+  ACKNOWLEDGE_BACKUPS_OFF_ANNOTATION,
   APPROVE_PLAN_ANNOTATION,
   DROP_FINALIZER,
   REPLACE_CA_ANNOTATION,
@@ -165,6 +166,14 @@ await t.test("an archiving standby is unchanged, and its status stays current", 
   await world.untilCondition("standby", "Replicating", "False SourceLogsPurged");
   t.equal((await world.cluster("standby")).status?.plans, undefined, "no reclone is offered");
   t.strictSame(await inputsOfMembers("standby"), before.standby);
+});
+
+await t.test("the warning about backups ends when it is acknowledged", async (t) => {
+  await until(clusters, "users", /No more backups are taken/);
+  const { status } = await world.cluster("users");
+  await annotate("users", { [ACKNOWLEDGE_BACKUPS_OFF_ANNOTATION]: status?.backupsTurnedOffAt });
+  await until(clusters, "users", /^(?!.*No more backups are taken)/);
+  t.equal((await world.cluster("users")).status?.backupsTurnedOffAt, status?.backupsTurnedOffAt);
 });
 
 await t.test("the deletion of a User and the replacement of the CA wait", async (t) => {

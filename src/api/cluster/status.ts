@@ -171,6 +171,9 @@ export const clusterStatusSchema = z.object({
     description: "The features that the operator runs without.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
+  backupsTurnedOffAt: timestampSchema(
+    "When the feature backups was turned off, if the Cluster existed before that.",
+  ).optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
   reclone: recloneStatusSchema.optional(),

@@ -1,8 +1,9 @@
 // Recognises the volume claims that an earlier Cluster of the same name has left.
 
-import type { Cluster } from "../../../api/cluster/cluster.ts";
+import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusters } from "../../../api/group.ts";
 import type { PersistentVolumeClaim } from "../../../api/kinds.ts";
+import { fingerprint } from "../../write/fingerprint.ts";
 
 /**
  * True if the claim is terminating, or if it belongs to a deleted Cluster of the same name and
@@ -17,4 +18,9 @@ export function isBeingDeleted({ metadata }: PersistentVolumeClaim, cluster: Clu
 
 export function isOlderThanCluster({ metadata }: PersistentVolumeClaim, cluster: Cluster): boolean {
   return (metadata.creationTimestamp ?? "") < (cluster.metadata.creationTimestamp ?? "");
+}
+
+/** Recorded on the first member's claim once the data in `spec.initFrom` is complete on it. */
+export function hashOfInitFrom({ initFrom }: ClusterSpec): string {
+  return fingerprint(initFrom ?? {});
 }

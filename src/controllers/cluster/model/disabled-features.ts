@@ -4,6 +4,7 @@
 // never affected. The only effect besides a warning is that members do not start on data which a
 // feature has yet to prepare.
 
+import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import { verificationOf } from "../../../api/cluster/verification.ts";
 import {
@@ -14,11 +15,14 @@ import {
 import { type Feature, FEATURE_NAMES } from "../../../api/features.ts";
 import {
   DIFFERING_ANNOTATION,
+  INIT_FROM_ANNOTATION,
   RESTORE_ANNOTATION,
   TIE_ANNOTATION,
   VERIFY_ANNOTATION,
   VERIFY_KEEP_ANNOTATION,
 } from "../../../api/labels.ts";
+import { dataClaimName, podName } from "../../../api/names.ts";
+import { hashOfInitFrom, isBeingDeleted, isOlderThanCluster } from "./claims.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
 
 /** A feature, and the consequence of its absence. Falsy if the Cluster makes no such request. */
@@ -59,17 +63,39 @@ function listInitialRequests(snapshot: ClusterSnapshot): Request[] {
   const { cluster, dataClaims = [], parsed } = snapshot;
   if (!parsed.ok || !isNew(snapshot)) return [];
   const { initFrom, replica } = parsed.spec;
+  const initialData = deriveInitialDataRequest(snapshot, parsed.spec);
   // The agents distrust such a volume only once the feature has copied its record to the status.
   const hasUnknownDifference = verificationOf(cluster.status) === undefined &&
     dataClaims.some(({ metadata: { annotations = {} } }) =>
       DIFFERING_ANNOTATION in annotations || TIE_ANNOTATION in annotations
     );
   return [
-    initFrom && [featureOfInitFrom(initFrom), "The data in spec.initFrom cannot be loaded"],
-    replica && !initFrom?.source && ["standby", "A Cluster with spec.replica cannot be created"],
+    initialData,
+    replica && !(initialData && initFrom?.source) &&
+    ["standby", "A Cluster with spec.replica cannot be created"],
     hasUnknownDifference &&
     ["verify", "The volumes of an earlier Cluster of this name hold data that is known to differ"],
   ];
+}
+
+function deriveInitialDataRequest(
+  { cluster, dataClaims = [] }: ClusterSnapshot,
+  spec: ClusterSpec,
+): Request {
+  const { initFrom, replica, volumeClaimTemplate } = spec;
+  if (initFrom === undefined) return undefined;
+  const claims = dataClaims.some((claim) => isBeingDeleted(claim, cluster)) ? [] : dataClaims;
+  const name = dataClaimName(volumeClaimTemplate?.metadata.name, podName(cluster.metadata.name, 0));
+  const first = claims.find(({ metadata }) => metadata.name === name);
+  if (first?.metadata.annotations?.[INIT_FROM_ANNOTATION] === hashOfInitFrom(spec)) {
+    return undefined;
+  }
+  // An older claim proves nothing, because a failed restore also leaves one behind.
+  const remedy = !replica && claims.some((claim) => isOlderThanCluster(claim, cluster))
+    ? ". If an earlier Cluster of this name ran on the existing volume claims, remove " +
+      "spec.initFrom to start with their data. On empty volumes, that creates an empty Cluster"
+    : "";
+  return [featureOfInitFrom(initFrom), `The data in spec.initFrom cannot be loaded${remedy}`];
 }
 
 function listReplacements({ cluster: { metadata, status } }: ClusterSnapshot): Request[] {

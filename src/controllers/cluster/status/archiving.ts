@@ -10,6 +10,7 @@ import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { findCondition, type NewCondition } from "../../../api/conditions.ts";
 import { transactionHistoryId } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
+import { describeDisabledFeature } from "../../../api/disabled-features.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
 import type { EffectiveSpec } from "../operations/effective-spec.ts";
@@ -19,6 +20,7 @@ export type ArchivingConditionInput = {
   /** The ONLINE primaries. A primary in any other state may have an out-of-date report. */
   readonly primaries: readonly Instance[];
   readonly stopping: EffectiveSpec["stopping"];
+  readonly disabledFeatures?: readonly string[];
   /** Milliseconds since 1970. */
   readonly now: number;
 };
@@ -45,8 +47,10 @@ export function deriveRecoveryWindow(
 export function deriveArchivingCondition(facts: ArchivingConditionInput): ConditionState {
   const { cluster, primaries, stopping, now } = facts;
   const archive = cluster.spec?.archive;
+  const disabled = describeDisabledFeature("archive", facts.disabledFeatures);
   if (archive === undefined) {
-    return no("NoArchive", "Point-in-time recovery is off: spec.archive is not set");
+    const message = "Point-in-time recovery is off: spec.archive is not set";
+    return no("NoArchive", disabled ? `${message}. ${disabled}` : message);
   }
   if (stopping !== undefined) {
     return no(stopping.reason, "Nothing is archived while the members are stopped");
@@ -69,16 +73,20 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
     const gap = reported?.gap === undefined ? "" : `. The newest gap: ${reported.gap.cause}`;
+    const create = disabled ? `${disabled}. Then create` : "Create";
     return no(
       "NoBackup",
       "Point-in-time recovery is not possible: the archive's storage has no backup from which " +
-        "the archived binary logs continue without a gap. Create a physical Backup with the " +
+        `the archived binary logs continue without a gap. ${create} a physical Backup with the ` +
         "storageProvider of spec.archive; " +
         `a BackupSchedule with that storage creates one automatically${gap}`,
     );
   }
   if (reported?.earliest !== undefined) {
-    const message = "Binary logs are archived; status.recoveryWindow has the restorable times" +
+    const state = disabled
+      ? `Binary logs are archived, but cannot be restored at present. ${disabled}`
+      : "Binary logs are archived; status.recoveryWindow has the restorable times";
+    const message = state +
       (reported.gap ? `. Not every backup is usable: ${reported.gap.cause}` : "");
     return { status: "True", reason: "Archived", message };
   }

@@ -9,7 +9,6 @@ import type { EventContent } from "../../write/recorder.ts";
 import type { KubeWrite, KubeWriteResults } from "../../write/apply.ts";
 import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
 import { type ClusterClassification, describeNameConflict } from "../model/verdict.ts";
-import { featureEvents } from "./feature-events.ts";
 import { isDegradedByLostMember } from "./member-health.ts";
 import { REPLICA_EVENT_DEFINITIONS, replicaEvents } from "./replica-events.ts";
 import type { OperatorOwnedStatus } from "./status.ts";
@@ -121,7 +120,6 @@ export function eventsForStatusChange(change: ClusterStatusChange): EventContent
     ...nameConflictEvents(change),
     ...readyReasonEvents(change),
     ...pendingChangeEvents(change),
-    ...featureEvents(change.before, change.after),
     ...warningEvents(change),
     ...eventOnNewReason(change, "Archiving", [
       "Archived",

@@ -12,6 +12,7 @@ import {
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import type { ReplicaStatus } from "../../../api/cluster/status.ts";
 import { describeVerdict, noticesOf, verificationOf } from "../../../api/cluster/verification.ts";
+import { describeDisabledFeature } from "../../../api/disabled-features.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
@@ -34,6 +35,7 @@ type ProblemInput = {
   readonly revokedTokens: readonly string[];
   /** What the Cluster asks of features that are off. */
   readonly unservedRequests?: readonly string[];
+  readonly disabledFeatures: readonly string[];
   readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
@@ -60,7 +62,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
   }));
   if (plan.effective?.stopping !== undefined) return [...keepSchemaWarning(observed), ...unserved];
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
-  const findings = findingsOf(instances);
+  const findings = findingsOf(observed);
   const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
   const problems = [
     ...observed.revokedTokens.map((message): Problem => ({
@@ -105,7 +107,7 @@ function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
 }
 
 /** The problems that the agents report. An identical problem on several members is listed once. */
-function findingsOf(instances: readonly Instance[]): Problem[] {
+function findingsOf({ disabledFeatures, instances }: ProblemInput): Problem[] {
   // Skip instances in the state Unknown. Their agents may have stopped, so their reports may be out
   // of date.
   const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
@@ -120,9 +122,13 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
     const members = ["ErrantTransactions", "MemberLagging"].includes(reason)
       ? names
       : first.members;
+    // The agents do not know which features are selected.
+    const cause = reason === "AccountsOrphaned" &&
+      describeDisabledFeature("applications", disabledFeatures);
+    const caveat = cause ? `. A User cannot adopt an account at present. ${cause}` : "";
     return [{
       reason,
-      message: `${names.join(", ")}: ${message}`,
+      message: `${names.join(", ")}: ${message}${caveat}`,
       ...(members && { members }),
       effect: CONDITION_IMPACT_BY_REASON[reason],
     }];

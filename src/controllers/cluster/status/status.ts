@@ -14,6 +14,7 @@ import { sameJson } from "../../../base/json.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
 import { caSecretName } from "../../../api/names.ts";
 import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
+import { deriveBackupsTurnedOffAt, describeBackupsTurnedOff } from "./backups-off.ts";
 import { deriveConditions } from "./conditions.ts";
 import { type ReconcileOutcome, shutdownInEffect } from "./member-health.ts";
 import { deriveMemberStateHistory } from "./history.ts";
@@ -83,20 +84,31 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     : undefined;
   const recoveryWindow = deriveRecoveryWindow(cluster, primaries);
   const stopping = shutdownInEffect(outcome);
-  const archiving = deriveArchivingCondition({ cluster, primaries, stopping, now });
+  const disabledFeatures = listDisabledFeatures(snapshot.features);
+  const backupsTurnedOffAt = deriveBackupsTurnedOffAt(cluster.status, disabledFeatures, now);
+  const archiving = deriveArchivingCondition({
+    cluster,
+    primaries,
+    stopping,
+    disabledFeatures,
+    now,
+  });
   const problems = findClusterProblems({
     stored: cluster.status,
     plan,
     instances,
     members,
     revokedTokens: describeRevokedTokens(snapshot),
-    unservedRequests: describeUnservedRequests(snapshot),
+    unservedRequests: [
+      ...describeUnservedRequests(snapshot),
+      ...describeBackupsTurnedOff(cluster, backupsTurnedOffAt),
+    ],
+    disabledFeatures,
     zones: snapshot.zones,
     archiving,
     replica: replica?.status,
     now,
   });
-  const disabledFeatures = listDisabledFeatures(snapshot.features);
   const warnings = problems.map(({ effect: _effect, ...warning }) => warning);
   const summary = { members, instances, online, primaries, archiving, replica, problems };
   const conditions = deriveConditions(outcome, summary);
@@ -113,6 +125,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(volumeSize !== undefined && { volumeSize }),
     ...(lastValidSpec !== undefined && { lastValidSpec }),
     ...(disabledFeatures.length > 0 && { disabledFeatures }),
+    ...(backupsTurnedOffAt !== undefined && { backupsTurnedOffAt }),
     labelSelector: formatSelector(selectorLabels(name)),
     instances: instanceStatuses,
     ...(history.length > 0 && { history }),

@@ -10,8 +10,7 @@ import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import type { RestoreDestination } from "../restore-job.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { fingerprint } from "../../write/fingerprint.ts";
-import { isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
+import { hashOfInitFrom, isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
 import type { EffectiveSpec } from "../../cluster/operations/effective-spec.ts";
 
 export type InitFromVolumeClaimsState =
@@ -37,7 +36,7 @@ export function classifyVolumeClaimsForRestore(
   const { name } = renderFirstMemberVolumeClaim(effective).metadata;
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
-  if (restored === hashOfInitFrom(effective)) return { state: "restored" };
+  if (restored === hashOfInitFrom(effective.context.spec)) return { state: "restored" };
   // An earlier Cluster of this name may have left data on these volumes. To detect that, look for a
   // claim that is older than this Cluster. Skip member 0's claim, because a failed restore leaves
   // that claim behind even if no member ever ran.
@@ -89,14 +88,12 @@ export function planMarkingClaimAsRestored(
     type: "patch",
     resource: persistentVolumeClaims,
     object: claim,
-    body: { metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective) } } },
+    body: {
+      metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective.context.spec) } },
+    },
     reason: "the backup in spec.initFrom was restored to this claim",
     skipAfterFailure: true,
   };
-}
-
-function hashOfInitFrom({ context }: EffectiveSpec): string {
-  return fingerprint(context.spec.initFrom ?? {});
 }
 
 function namesOf(claims: readonly PersistentVolumeClaim[]): string {

@@ -5,12 +5,17 @@ import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import { type Feature, FEATURE_NAMES } from "../../../../../src/api/features.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
+  ACKNOWLEDGE_BACKUPS_OFF_ANNOTATION,
   DIFFERING_ANNOTATION,
+  INIT_FROM_ANNOTATION,
   RESTORE_ANNOTATION,
   TIE_ANNOTATION,
   VERIFY_ANNOTATION,
   VERIFY_KEEP_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
+import { findCondition } from "../../../../../src/api/conditions.ts";
+import { formatTime } from "../../../../../src/base/clock.ts";
+import { hashOfInitFrom } from "../../../../../src/controllers/cluster/model/claims.ts";
 import { describeUnservedRequests } from "../../../../../src/controllers/cluster/model/disabled-features.ts";
 import type { ClusterSnapshot } from "../../../../../src/controllers/cluster/model/snapshot.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
@@ -48,9 +53,23 @@ function fresh(spec: object, claimAnnotation = "other"): ClusterSnapshot {
   });
 }
 
-function running(changes: Changes): ClusterSnapshot {
+/** A Cluster whose claim is older, and records its `initFrom` unless `changes` says otherwise. */
+function recreated(spec: object, changes = {}): ClusterSnapshot {
+  const { cluster, parsed } = fresh(spec);
+  if (!parsed.ok) throw new Error("invalid spec");
+  cluster.metadata.creationTimestamp = formatTime(NOW);
+  const metadata = {
+    name: `${parsed.spec.volumeClaimTemplate?.metadata.name}-main-0`,
+    creationTimestamp: formatTime(NOW - 1000),
+    annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(parsed.spec) },
+    ...changes,
+  };
+  return aSnapshot({ cluster, dataClaims: [{ metadata } as unknown as PersistentVolumeClaim] });
+}
+
+function running(changes: Changes, report = {}): ClusterSnapshot {
   const live = liveObjects(existing({ spec: changes.spec ?? {} }));
-  const pods = [0, 1, 2].map((ordinal) => anOnlinePod(ordinal));
+  const pods = [0, 1, 2].map((ordinal) => anOnlinePod(ordinal, 3, report));
   const { metadata, spec } = (live.at(-1) as StatefulSet).spec.template;
   for (const pod of pods) {
     pod.metadata.annotations = { ...metadata?.annotations, ...pod.metadata.annotations };
@@ -94,6 +113,7 @@ const WAITING: [string, ClusterSnapshot, Feature][] = [
   ["initFrom.cluster", fresh({ initFrom: { cluster: other, until } }), "archive"],
   ["initFrom.clone", fresh({ initFrom: { clone: other } }), "standby"],
   ["initFrom.source", fresh({ replica, initFrom: { source: { method: "Dump" } } }), "standby"],
+  ["a recreated standby", recreated({ replica, initFrom: { source: {} } }), "standby"],
   ["a new standby", fresh({ replica }), "standby"],
   ["a volume that differs", fresh({}, DIFFERING_ANNOTATION), "verify"],
   ["a volume with a tie", fresh({}, TIE_ANNOTATION), "verify"],
@@ -153,9 +173,88 @@ for (const [title, snapshot, features] of SERVING) {
       t.equal(verdict(status, type), verdict(before, type), type);
     }
     t.equal(verdict(status, "Applied"), features[0] ? "False FeatureDisabled" : "True AsExpected");
-    const [first, ...others] = eventsBetween(before, status);
-    t.match(first, "Warning FeatureDisabled: No more backups are taken");
-    t.equal(others.length, features.length);
+    t.equal(eventsBetween(before, status).length, features.length);
     t.strictSame(eventsBetween(status, status), []);
   });
 }
+
+t.test("a recreated Cluster starts only on a claim that records its initFrom", async (t) => {
+  const cases: [string, object, { starts: boolean; advises: boolean }][] = [
+    ["recorded", {}, { starts: true, advises: false }],
+    ["no record", { annotations: {} }, { starts: false, advises: true }],
+    ["other data", { annotations: { [INIT_FROM_ANNOTATION]: "x" } }, {
+      starts: false,
+      advises: true,
+    }],
+    ["not the first claim", { name: "data-main-1" }, { starts: false, advises: true }],
+    ["terminating", { deletionTimestamp: formatTime(NOW) }, { starts: false, advises: false }],
+    ["being filled", { annotations: {}, creationTimestamp: formatTime(NOW) }, {
+      starts: false,
+      advises: false,
+    }],
+  ];
+  for (const initFrom of [{ backup: other }, { cluster: other, until }, { clone: other }]) {
+    for (const [title, claim, expected] of cases) {
+      const { status, written } = reconcile(recreated({ initFrom }, claim), FEATURE_NAMES);
+      const advises = findCondition(status.conditions, "Ready")?.message.includes(
+        "remove spec.initFrom",
+      );
+      t.strictSame({ starts: written.includes("StatefulSet"), advises }, expected, title);
+    }
+  }
+});
+
+t.test("turning backups off is reported until it is acknowledged", async (t) => {
+  const next = (status: object, disabled: Feature[], acknowledged = "") => {
+    const annotations = { [ACKNOWLEDGE_BACKUPS_OFF_ANNOTATION]: acknowledged };
+    return reconcile(running({ status, annotations }), disabled).status;
+  };
+  const on = next({}, []);
+  const off = next(on, ["backups"]);
+  t.equal(verdict(off, "Ready"), "True AllMembersOnline");
+  t.match(findCondition(off.conditions, "Applied")?.message, `backups-off=${formatTime(NOW)}`);
+  t.match(eventsBetween(on, off), ["Warning FeatureDisabled: No more backups are taken"]);
+  const earlier = { ...off, backupsTurnedOffAt: formatTime(NOW - 5000) };
+  const cases: [string, string][] = [
+    ["", "False FeatureDisabled"],
+    ["true", "False FeatureDisabled"],
+    [formatTime(NOW - 6000), "False FeatureDisabled"],
+    [formatTime(NOW - 5000), "True AsExpected"],
+    [formatTime(NOW), "True AsExpected"],
+  ];
+  for (const [value, expected] of cases) {
+    t.equal(verdict(next(earlier, ["backups"], value), "Applied"), expected, value);
+  }
+  t.strictSame(next(off, []), on, "the feature is on again");
+  t.equal(
+    verdict(next(next({}, ["backups"]), ["backups"]), "Applied"),
+    "True AsExpected",
+    "never on",
+  );
+});
+
+t.test("AccountsOrphaned says when no User can adopt an account", async (t) => {
+  const snapshot = running({}, { findings: [{ reason: "AccountsOrphaned", message: "Adopt" }] });
+  const message = (feature: Feature) =>
+    reconcile(snapshot, [feature]).status.warnings?.find(({ reason }) =>
+      reason === "AccountsOrphaned"
+    )?.message;
+  t.match(message("applications"), /Adopt\. A User cannot adopt.*add applications to/);
+  t.match(message("verify"), /Adopt$/);
+});
+
+t.test("Archiving names the features that a recovery needs", async (t) => {
+  const spec = { archive: { storageProvider } };
+  const archived = { epoch: "g-0", earliest: formatTime(NOW), latest: formatTime(NOW) };
+  const cases: [ClusterSnapshot, RegExp][] = [
+    [running({}), /is not set.*add backups and archive/],
+    [running({ spec }, { lacksBackup: true }), /add backups and archive.*Then create a physical/],
+    [running({ spec }, { archived }), /cannot be restored.*add backups and archive/],
+  ];
+  for (const [snapshot, expected] of cases) {
+    const message = (disabled: readonly Feature[]) =>
+      findCondition(reconcile(snapshot, disabled).status.conditions, "Archiving")?.message;
+    t.match(message(FEATURE_NAMES), expected);
+    t.notMatch(message(["verify"]), /feature/);
+  }
+});
