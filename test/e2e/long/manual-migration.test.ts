@@ -38,7 +38,7 @@ t.test("migrate without downtime", { timeout: TIMEOUT_MS }, async (t) => {
 
   t.match(
     await follow("deploy/docs/migrate.md#request-the-cut-over"),
-    /Cut-over: +The source still takes writes[^:]*To take writes anyway/,
+    /Cut-over: +The source still takes writes[^:]*To\s+take\s+writes\s+anyway/,
   );
   await sql(source, SOURCE_POD, "INSERT INTO shop.t VALUES (2)");
   t.match(await follow("deploy/docs/migrate.md#lock-the-source"), /Role: +Active/);

@@ -11,7 +11,7 @@ import { everyMemberHas, waitForReplica } from "../replica/standby.ts";
 import { openTerminal } from "./manual-terminal.ts";
 
 const TIMEOUT_MS = 1_800_000;
-const STANDBY = /Role: +Standby\nSource: .*\nState: +Following/;
+const STANDBY = /Role: +Standby\nSource: [^]*?\nState: +Following/;
 const ACTIVE = /Role: +Active/;
 
 t.setTimeout(TIMEOUT_MS);
@@ -49,7 +49,7 @@ t.test("set up, switch and lose a site", { timeout: TIMEOUT_MS }, async (t) => {
   const switchSites = async (adapt?: (script: string) => string): Promise<void> => {
     t.match(
       await follow("deploy/docs/disaster-recovery.md#request-the-switchover", adapt),
-      /Cut-over: +The peer has not passed on the right to write[^:]*To take writes anyway/,
+      /Cut-over: +The peer has not passed on the right to write[^:]*To\s+take\s+writes\s+anyway/,
     );
     t.match(await follow("deploy/docs/disaster-recovery.md#demote-the-active-site", adapt), ACTIVE);
   };
@@ -65,7 +65,7 @@ t.test("set up, switch and lose a site", { timeout: TIMEOUT_MS }, async (t) => {
   await waitForReplica(west, { role: "Standby", state: "SourceUnreachable" });
   t.match(
     await follow("deploy/docs/disaster-recovery.md#request-the-promotion"),
-    /approval: Promote\n +Cost: .*\n +Last applied transaction: .*\n +Committed at the source: /,
+    /approval: Promote\n +Cost: [^]*\n +Last applied transaction: .*\n +Committed at the source: /,
   );
   const { hash } = await planFor(west, { reason: "CutoverPending" });
   const withHash = (script: string): string => script.replace("HASH", hash);
