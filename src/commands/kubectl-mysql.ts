@@ -2,7 +2,6 @@
 
 import process from "node:process";
 import { DumpError } from "../mysql/dump/error.ts";
-import type { SearchJobs } from "../plugin/archive/changes.ts";
 import type { UndoJobs } from "../plugin/archive/undo/io.ts";
 import { CommandLineError } from "../plugin/cli/command.ts";
 import { parseCommandLine } from "../plugin/cli/parse.ts";
@@ -11,16 +10,10 @@ import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
 import { complete, COMPLETE_ARGUMENT } from "../plugin/completion.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
 
-async function loadJobs(): Promise<SearchJobs> {
-  const { renderSearchJob } = await import("../controllers/jobs/search-job.ts");
-  const { jobOutcome } = await import("../controllers/jobs/storage-job.ts");
-  return { render: renderSearchJob, outcomeOf: (job, pods) => jobOutcome(job, pods, "search") };
-}
-
 const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/archive/undo-jobs.ts");
 
 /** The code of other layers that commands receive with their flags. */
-const WIRING = { loadJobs, loadUndoJobs };
+const WIRING = { loadUndoJobs };
 
 async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === COMPLETE_ARGUMENT) {

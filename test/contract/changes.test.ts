@@ -1,6 +1,8 @@
 // Compares the row counts and runs of a search with what a real server has executed.
 
+import { execFileSync } from "node:child_process";
 import { createReadStream } from "node:fs";
+import process from "node:process";
 import { createConnection, type ResultSetHeader, type RowDataPacket } from "mysql2/promise";
 import t from "tap";
 import { formatChanges } from "../../src/backup/archive/change-table.ts";
@@ -88,7 +90,16 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
     const store = new FolderStore(recovery.place.backupsDirectory);
     const search = (flags: object): Promise<ChangeSearch> =>
       findChanges(
-        { ...recovery.place, store, keys: [], root: ROOT, since: "1h30m", match: "", ...flags },
+        {
+          ...recovery.place,
+          store,
+          keys: [],
+          root: ROOT,
+          since: "1h30m",
+          match: "",
+          runs: true,
+          ...flags,
+        },
         AbortSignal.timeout(LIMIT.timeout),
       );
     const gtids = unionGtidSets(...mistake);
@@ -108,6 +119,24 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
     const { changes, problems } = await search({ match: "coupons" });
     t.strictSame(changes.map(({ kind, rows }) => `${kind} ${rows}`), ["INSERT 300", "DELETE 300"]);
     t.strictSame([changes[1]?.gtids, problems], [compressed, []]);
+
+    const args = [
+      "backup",
+      "changes",
+      "--folder",
+      recovery.place.backupsDirectory,
+      "--location",
+      ROOT,
+    ];
+    const plain: ChangeSearch = JSON.parse(String(
+      execFileSync(process.execPath, ["src/main.ts", ...args, "--match=payments", "--json"], LIMIT),
+    ));
+    t.strictSame(
+      plain.changes.map(({ gtid, gtids, kind, tables }) => [kind, tables, gtids === gtid]),
+      Array(7).fill(["UPDATE", ["shop.payments"], true]),
+      "without --runs, an entry has one transaction and one kind, and no insert is listed",
+    );
+    t.match(plain.since, /:\d\dZ$/);
 
     const single = (await search({ match: "addresses", each: true })).changes;
     t.equal(single.length, 251);

@@ -34,12 +34,12 @@ export class ChangeRanking {
   }
 
   /** @throws TerminalError if a complete list gets too long */
-  add(change: ArchivedChange, isMatch: boolean): void {
+  add(change: ArchivedChange, isMatch: boolean, size = change.rows): void {
     const key = [change.kind, change.mayCascade, change.transactions > 1, isMatch].join();
     const kept = this.#byKind.get(key) ?? [];
     this.#byKind.set(key, kept);
-    // Rows per minute, so that an application's steady work does not displace a burst.
-    const weight = change.rows / Math.max(MINUTE_MS, durationOf(change));
+    // Size per minute, so that an application's steady work does not displace a burst.
+    const weight = size / Math.max(MINUTE_MS, durationOf(change));
     const entry = { change, weight, tables: change.tables.join() };
     if (this.#keepsAll) {
       kept.push(entry);

@@ -42,7 +42,12 @@ type SearchOptions = CliBackupStorage & {
   readonly since: string;
   readonly until?: string;
   readonly match: string;
-  /** Leaves nothing out. */
+  /**
+   * Lists whole transactions and runs, with matching inserts and possible cascades. Otherwise an
+   * entry is one transaction's DDL, deletions or updates, on which the clients of 0.4.0 rely.
+   */
+  readonly runs?: boolean;
+  /** Like `runs`, but leaves nothing out. */
   readonly all?: boolean;
   /** Like `all`, but with a line for each transaction. */
   readonly each?: boolean;
@@ -67,12 +72,14 @@ export async function findChanges(
 ): Promise<ChangeSearch> {
   const { clock, each = false, root, store } = options;
   const [all, match] = [options.all || each, options.match.toLowerCase()];
+  const isWhole = options.runs || all;
   const period = parseTypedPeriod(options.since, options.until, clock.now());
   if ("problem" in period) throw new TerminalError(period.problem);
   const epochs = await listArchiveFolders(store, root, signal);
   if (epochs.length === 0) throw new TerminalError(`${root} has no archived binary logs`);
   const ranking = new ChangeRanking(all);
   const onChange = (change: ArchivedChange): void => {
+    if (!isWhole) return ranking.add(change, true, change.bytes);
     if (change.kind === "INSERT" && !all && match === "") return;
     const isMatch = matches(change, match);
     // A cascade may have reached the table that the user looks for.
@@ -88,9 +95,13 @@ export async function findChanges(
     archivedUntil = head && "gtids" in head && head.completeUntil || head?.until;
     if (Date.parse(head?.until ?? "") < period.from) continue;
     const maxRanges = all ? MAX_RANGES.all : MAX_RANGES.ranked;
-    const runs = new RunFinder({ ...period, each, maxRanges, onChange });
+    const runs = new RunFinder({ ...period, each: each || !isWhole, maxRanges, onChange });
     const visit = (transaction: ChangeTransaction): void => {
-      const { change, shape } = transaction;
+      const { change, parts = [change], shape } = transaction;
+      if (!isWhole) {
+        return parts.filter((part) => part.kind !== "INSERT" && matches(part, match))
+          .forEach((part) => runs.add({ ...transaction, change: part }));
+      }
       // The shape decides, because only some transactions of a run may have changed the table.
       const mayMatch = shape.toLowerCase().includes(match) || matches(change, match);
       if (mayMatch || change.mayCascade) runs.add(transaction);
@@ -102,7 +113,7 @@ export async function findChanges(
   }
   const endsEarlier = period.to < (archivedUntil ? Date.parse(archivedUntil) : Infinity);
   return {
-    since: formatExactTime(period.from),
+    since: (isWhole ? formatExactTime : formatTime)(period.from),
     beginsLater,
     until: endsEarlier ? formatExactTime(period.to) : archivedUntil,
     ...ranking.result,

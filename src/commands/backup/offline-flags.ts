@@ -163,11 +163,19 @@ export const searchFlagDefinitions = {
     description: "Find only changes whose tables or statement contain this text.",
     schema: anyStringSchema,
   },
+  runs: {
+    name: "runs",
+    type: "true|false",
+    default: "false",
+    description:
+      "List a run of similar transactions as one entry. --match then also finds inserts and possible cascades.",
+    schema: booleanFlagSchema,
+  },
   all: {
     name: "all",
     type: "true|false",
     default: "false",
-    description: "List every change that the search finds, including small ones and inserts.",
+    description: "Like --runs, but list every change, including small ones and inserts.",
     schema: booleanFlagSchema,
   },
   each: {

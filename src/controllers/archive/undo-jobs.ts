@@ -14,6 +14,8 @@ import { type JobOutcome, jobOutcome } from "../jobs/storage-job.ts";
 import { containerStatusOf, describePodProblem } from "../pod-problem.ts";
 import { renderChoiceJob } from "../restore/choice.ts";
 
+export { renderSearchJob } from "../jobs/search-job.ts";
+
 /** The temporary server logs the reverse changes, but not the replay. */
 export const UNDO_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
 

@@ -46,6 +46,8 @@ export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
   /** Equal for similar transactions, however many rows their triggers and cascades have changed. */
   readonly shape: string;
   readonly change: LoggedChange;
+  /** Splits `change` by kind. Absent if it has only one. */
+  readonly parts?: readonly LoggedChange[];
 };
 
 export const ROW_CHANGES: readonly RowChange[] = ["DELETE", "UPDATE", "INSERT"];
@@ -90,6 +92,7 @@ class TransactionSummary {
   /** Every table that a statement could have changed is mapped, its own table first. */
   readonly #maps = new Map<number, { name: string; map: TableMap; isParent: boolean }>();
   readonly #totals = new RowTotals();
+  readonly #totalsByKind: Partial<Record<RowChange, RowTotals>> = {};
   #session = "";
   #ddl: LoggedChange | undefined;
 
@@ -120,7 +123,9 @@ class TransactionSummary {
     const kinds = new Set((own.length > 0 ? own : change.counts).map(({ kind }) => kind));
     const shape = [...[...kinds].sort(), ...names.sort()].join("\0");
     const { committedAt, gtid } = this.start;
-    return { gtid, committedAt, session: this.#session, shape, change };
+    const totals = Object.values(this.#totalsByKind);
+    const split = totals.length > 1 && { parts: totals.flatMap((one) => one.change ?? []) };
+    return { gtid, committedAt, session: this.#session, shape, change, ...split };
   }
 
   #addRows(event: Buffer, kind: RowChange): void {
@@ -128,11 +133,13 @@ class TransactionSummary {
     if (table === undefined) throw new RangeError("a row event names no table");
     if (INTERNAL_TABLE.test(table.name)) return;
     const rows = (event.length < MAX_EVENT_BYTES ? countRows : countRowsUpToCut)(event, table.map);
-    this.#totals.add(
-      [{ table: table.name, kind, rows }],
-      readEventHeader(event).length,
-      kind !== "INSERT" && table.isParent && cascadesInInnodb(event),
-    );
+    for (const totals of [this.#totals, this.#totalsByKind[kind] ??= new RowTotals()]) {
+      totals.add(
+        [{ table: table.name, kind, rows }],
+        readEventHeader(event).length,
+        kind !== "INSERT" && table.isParent && cascadesInInnodb(event),
+      );
+    }
   }
 }
 

@@ -3,6 +3,7 @@
 import { defineCommand, OUTPUT_FLAG } from "../cli/command.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { listChanges } from "./changes.ts";
+import { createIo } from "./undo/io.ts";
 
 export const CHANGES_COMMAND = defineCommand({
   args: ["CLUSTER"],
@@ -24,5 +25,6 @@ export const CHANGES_COMMAND = defineCommand({
       "changes main --since 2026-01-02T14:00Z --until 2026-01-02T14:30Z --all",
     "Get the GTID sets for a script": "changes main --match orders -o json",
   },
-  run: (kubectl, [name = ""], flags) => listChanges(kubectl, getCluster(kubectl, name), flags),
+  run: async (kubectl, [name = ""], flags) =>
+    listChanges(await createIo(kubectl, flags), getCluster(kubectl, name), flags),
 });

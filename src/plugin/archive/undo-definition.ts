@@ -2,19 +2,16 @@
 
 import process from "node:process";
 import { text as readText } from "node:stream/consumers";
-import { systemClock as clock } from "../../base/clock.ts";
 import {
   CommandLineError,
   defineCommand,
   type PluginCommandResult,
   YES_FLAG,
 } from "../cli/command.ts";
-import { terminalConfirm } from "../cli/terminal.ts";
-import { wrap } from "../cli/wrap.ts";
 import { getCluster } from "../cluster-commands.ts";
-import { type Kubectl, KubectlError } from "../kubectl.ts";
+import { KubectlError } from "../kubectl.ts";
 import { applyUndo } from "./undo/apply.ts";
-import type { UndoIo, UndoJobs } from "./undo/io.ts";
+import { createIo, type UndoIo } from "./undo/io.ts";
 import {
   describeImpossibleTarget,
   hasKnownStart,
@@ -23,7 +20,6 @@ import {
 } from "./undo/request.ts";
 import { restoreCopy, restoreInPlace } from "./undo/restore.ts";
 
-const SIGNAL_EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
 const GTIDS = "3e11fa47-71ca-11e1-9e33-c80aa9429562:4711";
 
 export const UNDO_COMMAND = defineCommand({
@@ -50,9 +46,8 @@ export const UNDO_COMMAND = defineCommand({
     "Discard all writes since a time": "undo main 2026-01-02T03:04:05Z --in-place",
   },
   async run(kubectl, [name = "", target = ""], flags) {
-    const { loadUndoJobs } = flags as UndoFlags & { loadUndoJobs: () => Promise<UndoJobs> };
     const text = target === "-" ? await readText(process.stdin) : target;
-    return await undo(createIo(kubectl, await loadUndoJobs()), [name, text], flags);
+    return await undo(await createIo(kubectl, flags), [name, text], flags);
   },
 });
 
@@ -63,7 +58,8 @@ export async function undo(
   flags: UndoFlags,
 ): Promise<PluginCommandResult> {
   if ([flags.apply, flags.into, flags["in-place"]].filter(Boolean).length > 1) {
-    throw new CommandLineError("give only one of --apply, --into and --in-place");
+    // Release 0.4.0 exits with 1 here.
+    throw new KubectlError("give only one of --apply, --into and --in-place");
   }
   const target = parseUndoTarget(text, io.clock.now());
   if (flags.apply && target.gtids === undefined) {
@@ -86,27 +82,4 @@ export async function undo(
     );
   }
   return await (flags["in-place"] ? restoreInPlace : restoreCopy)(io, { cluster, flags, target });
-}
-
-function createIo(kubectl: Kubectl, jobs: UndoJobs): UndoIo {
-  let shown = "";
-  let cleanUp = (): void => {};
-  for (const [signal, code] of Object.entries(SIGNAL_EXIT_CODES)) {
-    process.once(signal, () => {
-      cleanUp();
-      process.exit(code);
-    });
-  }
-  return {
-    kubectl,
-    jobs,
-    clock,
-    confirm: terminalConfirm(),
-    print: (text) => process.stdout.write(text),
-    progress(line) {
-      if (line !== shown) process.stderr.write(`${wrap(line)}\n`);
-      shown = line;
-    },
-    onInterrupt: (next) => cleanUp = next,
-  };
 }

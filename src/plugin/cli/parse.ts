@@ -30,9 +30,9 @@ type Tokens = { readonly positionals: string[]; readonly options: Option[] };
 type Scan = Tokens & { readonly name: string; readonly command: Command | undefined };
 
 /** Up to release 0.4, these commands ignored these flags, so scripts may still pass them. */
-const TOLERANT_COMMANDS = /^(status|connect|top|primary|plan approve|backup now|logs)$/;
+const TOLERANT_COMMANDS = /^(status|connect|top|verify|primary|plan approve|backup now|logs)$/;
 const TOLERATED_FLAGS =
-  /^(replica|member|yes|follow|schedule|database|rename|strict|allow-incomplete|allow-inexact|definer|load|keep|since|match|into|in-place)$/;
+  /^(replica|yes|follow|schedule|database|rename|strict|allow-incomplete|allow-inexact|definer|load|since|match|into|in-place)$/;
 
 /** @throws CommandLineError */
 export function parseCommandLine(

@@ -23,6 +23,7 @@ import {
   poll,
   readExecutedGtids,
   type UndoIo,
+  USAGE_EXIT_CODE,
   waitForNextUpload,
 } from "./io.ts";
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
@@ -36,7 +37,6 @@ type Request = {
 
 /** Only Applied and Stopped may follow a write. */
 const EXIT_CODES = { Planned: 0, Applied: 0, Refused: 1, Conflicts: 3, Stopped: 4 } as const;
-const USAGE_EXIT_CODE = 2;
 /** Linux limits an argument to 128 KiB. */
 const MAX_SET_LENGTH = 130_000;
 const START_TIMEOUT_MS = 600_000;

@@ -1,15 +1,23 @@
-// What the kinds of `kubectl mysql undo` share: their inputs and outputs, and polling.
+// What `kubectl mysql changes` and `undo` share: their inputs and outputs, and polling.
 
+import process from "node:process";
 import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../../api/kinds.ts";
-import type { Clock } from "../../../base/clock.ts";
+import { type Clock, systemClock } from "../../../base/clock.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
+import { terminalConfirm } from "../../cli/terminal.ts";
+import { wrap } from "../../cli/wrap.ts";
 import { type Kubectl, KubectlError } from "../../kubectl.ts";
 import { prepareMysqlClient } from "../../mysql-client.ts";
 
 /** The operator's code for Jobs, which the plugin's entry point supplies. */
 export type UndoJobs = {
+  readonly renderSearchJob: (
+    cluster: Cluster,
+    statefulSet: StatefulSet,
+    flags: readonly string[],
+  ) => Job | undefined;
   readonly renderTargetCheckJob: (
     cluster: Cluster,
     statefulSet: StatefulSet,
@@ -46,10 +54,38 @@ export type UndoIo = {
   readonly onInterrupt: (cleanUp: () => void) => void;
 };
 
+/** A Job's exit code if its image does not know a flag. */
+export const USAGE_EXIT_CODE = 2;
 const POLL_INTERVAL_MS = 1_000;
 const OUTAGE_TIMEOUT_MS = 120_000;
 const UPLOAD_MARGIN_SECONDS = 5;
 const NEVER = new AbortController().signal;
+const SIGNAL_EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
+
+/** `flags` includes the entry point's wiring. */
+export async function createIo(kubectl: Kubectl, flags: object): Promise<UndoIo> {
+  const jobs = await (flags as { loadUndoJobs: () => Promise<UndoJobs> }).loadUndoJobs();
+  let shown = "";
+  let cleanUp = (): void => {};
+  for (const [signal, code] of Object.entries(SIGNAL_EXIT_CODES)) {
+    process.once(signal, () => {
+      cleanUp();
+      process.exit(code);
+    });
+  }
+  return {
+    kubectl,
+    jobs,
+    clock: systemClock,
+    confirm: terminalConfirm(),
+    print: (text) => process.stdout.write(text),
+    progress(line) {
+      if (line !== shown) process.stderr.write(`${wrap(line)}\n`);
+      shown = line;
+    },
+    onInterrupt: (next) => cleanUp = next,
+  };
+}
 
 /** Repeats `read` until it returns a value, also through a short outage of the API server. */
 export async function poll<T>({ clock, progress }: UndoIo, read: () => T | undefined): Promise<T> {
@@ -93,17 +129,24 @@ export function deleteJob(io: UndoIo, job: Job): void {
   io.kubectl.run(["delete", "job", job.metadata.name, "--wait=false", "--ignore-not-found"]);
 }
 
-/** `log` is the end of the working container's log. */
-export function observeJob(io: UndoIo, created: Job): JobState & { readonly log: string } {
+/** `log` has the last `tail` lines of the working container's log, or all for -1. */
+export function observeJob(
+  io: UndoIo,
+  created: Job,
+  tail = 100,
+): JobState & { readonly log: string } {
   const { jobs, kubectl } = io;
   const { name, uid } = created.metadata;
   const job = findJob(io, created);
   if (job === undefined) return { state: "failed", failure: `Job ${name} was deleted`, log: "" };
   const selector = `--selector=batch.kubernetes.io/controller-uid=${uid}`;
   const state = jobs.deriveJobState(job, kubectl.get<{ items: Pod[] }>("pods", selector).items);
-  const { container, pod } = state;
+  const { container } = state;
+  // Naming the Pod would need the further permission to get Pods.
   const read = (): string =>
-    pod && container ? kubectl.run(["logs", pod, `--container=${container}`, "--tail=100"]) : "";
+    container
+      ? kubectl.run(["logs", `job/${name}`, `--container=${container}`, `--tail=${tail}`])
+      : "";
   // An evicted Pod has no log.
   return { ...state, log: state.state === "failed" ? optional(read) ?? "" : read() };
 }

@@ -153,6 +153,7 @@ t.test("an impossible request creates nothing", async (t) => {
   await t.rejects(world.undo({}, `${UUID}:5:1000007`), /order of these GTIDs/);
   await t.rejects(world.undo({ into: "main" }), /already exists.*--into/);
   await t.rejects(world.undo({ ...APPLY, "in-place": true }), /only one of/);
+  await t.rejects(world.undo({ into: "a", "in-place": true }), { code: "KUBECTL" });
   await t.rejects(world.undo(APPLY, IN_WINDOW), /needs GTIDs/);
   await t.rejects(world.undo({ apply: true }), /needs --yes/);
   await t.rejects(world.undo(APPLY, `${UUID}:99-101`), /has not executed \S+:101/);

@@ -52,6 +52,10 @@ t.test("command lines of release 0.4 and kubectl's spellings are accepted", asyn
     },
     "plan -y approve main abc": { args: ["main", "abc"], flags: { yes: true } },
     "primary main-1 --yes": { warnings: "Warning: primary ignores --yes.\n" },
+    "verify main --load 5 --follow": {
+      flags: { load: "5" },
+      warnings: "Warning: verify ignores --follow.\n",
+    },
     "backup now main --database x -f": { args: ["main"] },
     "export main - --database a --database=b": {
       args: ["main", "-"],
