@@ -62,6 +62,7 @@ async function measureCost(stage: UndoStage, rows: number): Promise<Cost> {
   const place = await stage.prepare(await stage.write("USE shop", MISTAKE));
   if (await readChecksums() === right) throw new Error("the mistake changed no row");
   await scratch.restart(); // resets its peak memory
+  await scratch.query("ALTER INSTANCE DISABLE INNODB REDO_LOG"); // as in the Job
   const args = [
     ...NODE_OPTIONS,
     join(import.meta.dirname, "undo-process.ts"),
@@ -74,6 +75,7 @@ async function measureCost(stage: UndoStage, rows: number): Promise<Cost> {
   );
   if (await readChecksums() !== right) throw new Error("the rows differ after the undo");
   const scratchMb = residentMb(Number(scratch.pid)).most;
+  await scratch.query("ALTER INSTANCE ENABLE INNODB REDO_LOG");
   return { ...JSON.parse(result.stdout), scratchMb, writes, errors: errors.length };
 }
 

@@ -3,10 +3,12 @@
 // UNDO_SERIES=8.4 runs that series, which needs micromamba.
 
 import t from "tap";
+import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";
 import type { Series } from "./application-sql/stage.ts";
 import { CASES } from "./undo-apply/cases.ts";
+import { runUndo } from "./undo-apply/run.ts";
 import { asRoot, readDatabase, UndoStage } from "./undo-apply/stage.ts";
 
 const timeout = 1_500_000;
@@ -59,4 +61,79 @@ await t.test(safety("rows of four times the group's transaction limit"), { timeo
   const right = await setUp(["CREATE TABLE t (body BLOB)", ...Array(40).fill(insert)]);
   t.match(await stage.undo(await stage.write("TRUNCATE app.t")), { outcome: "Applied" });
   t.equal(findDifference("the original", right, await read()).length, 0);
+});
+
+const ROWS = [
+  "CREATE TABLE t (id INT PRIMARY KEY, n INT)",
+  "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
+];
+const EDITS = [
+  "DELETE FROM app.t WHERE id = 1",
+  "UPDATE app.t SET n = 0",
+  "INSERT INTO app.t VALUES (4, 4)",
+];
+
+await t.test(safety("a repeated run keeps later writes to its rows"), { timeout }, async (t) => {
+  const original = await setUp(ROWS);
+  const gtids = await stage.write(...EDITS);
+  const { logs } = await stage.prepare(gtids);
+  t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ applied: 4 }] });
+  const again = await stage.write(...EDITS, "UPDATE app.t SET n = 9 WHERE id = 3");
+  const right = await read();
+  t.match(await runUndo({ ...await stage.prepare(gtids), logs }), {
+    outcome: "Refused",
+    message: /the archive has no transaction \S+ of an earlier undo yet/,
+  });
+  t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 4, applied: 0 }] });
+  t.strictSame(await read(), right);
+  t.match(await stage.undo(again), { outcome: "Applied", tables: [{ done: 0, applied: 4 }] });
+  t.strictSame(await read(), original, "the same mistake can be undone a second time");
+});
+
+await t.test(
+  safety("two mistakes in the same rows, one after the other"),
+  { timeout },
+  async (t) => {
+    const right = await setUp(ROWS);
+    const first = await stage.write(...EDITS);
+    await stage.undo(await stage.write("DELETE FROM app.t"));
+    t.match(await stage.undo(first), { outcome: "Applied", tables: [{ done: 0, applied: 4 }] });
+    t.strictSame(await read(), right);
+  },
+);
+
+/** Row 3 needs row 2 of the same batch, so both are written without foreign key checks. */
+const TREE = [
+  `CREATE TABLE tree (id INT PRIMARY KEY, ref INT,
+    FOREIGN KEY (ref) REFERENCES tree (id) ON DELETE CASCADE)`,
+  "INSERT INTO tree VALUES (1, NULL), (2, 1), (3, 2)",
+];
+
+await t.test(safety("a cascade does not overtake restored rows"), { timeout }, async (t) => {
+  await setUp([...ROWS, ...TREE]);
+  const gtids = await stage.write("DELETE FROM app.t", "DELETE FROM app.tree WHERE id = 2");
+  await stage.catchUp();
+  const secondary = stage.group.members[1];
+  await asRoot(secondary, async (reader) => {
+    await reader.query("LOCK TABLES app.t READ");
+    t.match(await stage.undo(gtids), { outcome: "Applied", warnings: { length: 0 } });
+    await stage.write("DELETE FROM app.tree WHERE id = 1");
+    const waiting = `SELECT state FROM performance_schema.processlist
+      WHERE state RLIKE 'Waiting for (preceding|dependent) transaction'`;
+    await waitFor(
+      "the DELETE on the secondary",
+      60_000,
+      async () => (await secondary.query(waiting)).length > 0 || "no applier waits",
+    );
+  });
+  await stage.catchUp();
+  t.strictSame(await secondary.query("SELECT id FROM app.tree"), []);
+});
+
+await t.test(safety("a cascade that may overtake them is reported"), { timeout }, async (t) => {
+  await setUp(TREE);
+  const report = await stage.undo(await stage.write("DELETE FROM app.tree WHERE id = 2"), {
+    afterWrite: ({ sql }) => sql.startsWith("COMMIT") && stage.write("DELETE FROM app.tree"),
+  });
+  t.match(report, { outcome: "Applied", warnings: [/kubectl mysql verify/] });
 });

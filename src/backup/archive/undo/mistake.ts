@@ -1,9 +1,8 @@
 // Replays binary logs on the scratch server up to the last named transaction, and records what the
-// named ones change. Later logs are only searched for schema changes.
+// named ones change. Later logs are only searched for schema changes and for earlier runs.
 
 import { createReadStream } from "node:fs";
-import { appendFile, writeFile } from "node:fs/promises";
-import { buffer } from "node:stream/consumers";
+import { writeFile } from "node:fs/promises";
 import { TerminalError } from "../../../base/errors.ts";
 import { silentLogger } from "../../../base/log.ts";
 import { createProgressLogger } from "../../../base/progress.ts";
@@ -22,6 +21,7 @@ import { formatGtid, type Gtid, gtidOfEvent, GtidSet } from "../../../mysql/repl
 import type { Session } from "../../../mysql/session.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
 import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
+import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
 import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
 import { parseListedStatement, parseTableStatement } from "./statements.ts";
 import { Step } from "./step.ts";
@@ -93,6 +93,7 @@ export class Mistake {
   async readLog(file: string): Promise<void> {
     let run: Run | undefined;
     let headBytes: number | undefined;
+    let batches: GtidSet | undefined;
     for await (const transaction of readTransactions(file)) {
       const { at, bytes, gtid } = transaction;
       headBytes ??= at;
@@ -109,6 +110,10 @@ export class Mistake {
         run = undefined;
       }
       if (statement && !isNamed) this.#assertUnaffected(statement, formatGtid(gtid));
+      if (!isNamed && this.#found > 0 && (batches ??= await findBatches(file)).has(gtid)) {
+        const batch = readExcerpt(file, { headBytes, first: transaction, end: at + bytes });
+        await recordBatch(this.#work, batch, (name) => this.find(name));
+      }
       if (this.#found === this.#total) continue;
       if (isNamed) this.#found++;
       run ??= {
@@ -144,6 +149,11 @@ export class Mistake {
       for await (const { info, type } of readBinaryLogEvents(live, name)) {
         if (type.startsWith("Gtid")) gtid = gtidOfEvent(info) ?? "";
         else if (type === "Query" && info !== "BEGIN" && !this.seen.contains(new GtidSet(gtid))) {
+          if (isBatchMark(info)) {
+            throw new TerminalError(
+              `the archive has no transaction ${gtid} of an earlier undo yet`,
+            );
+          }
           this.#assertUnaffected(parseListedStatement(info), gtid);
         }
       }
@@ -179,10 +189,7 @@ export class Mistake {
   async #replay(file: string, run: Run): Promise<void> {
     const { dataDirectory, scratch, signal } = this.#work;
     const relayLog = `${dataDirectory}/${relayLogName(1)}`;
-    await writeFile(relayLog, await buffer(createReadStream(file, { end: run.headBytes - 1 })));
-    for await (const bytes of createReadStream(file, { start: run.first.at, end: run.end - 1 })) {
-      await appendFile(relayLog, bytes);
-    }
+    await writeFile(relayLog, readExcerpt(file, run));
     const options = { ...this.#work, log: silentLogger, pollIntervalMs: POLL_INTERVAL_MS };
     const apply = (): Promise<void> =>
       applyBinaryLogs(scratch, { ...run, count: 1 }, options, signal);
@@ -239,6 +246,15 @@ export class Mistake {
       );
     }
   }
+}
+
+/** Yields a binary log that has only these transactions. */
+async function* readExcerpt(
+  file: string,
+  { end, first, headBytes }: Pick<Run, "end" | "first" | "headBytes">,
+): AsyncGenerator<Buffer> {
+  yield* createReadStream(file, { end: headBytes - 1 });
+  yield* createReadStream(file, { start: first.at, end: end - 1 });
 }
 
 async function* readTransactions(file: string): AsyncGenerator<BinlogTransaction> {

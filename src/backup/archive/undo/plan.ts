@@ -77,6 +77,8 @@ export async function writePlan(
       FROM ${BLOCKED} b LEFT JOIN ${PLAN} p ON p.tbl = b.tbl AND p.id = b.blocker GROUP BY 1, 2) b
     STRAIGHT_JOIN ${PLAN} p ON p.tbl = b.tbl AND p.id = b.id
     SET needs = IFNULL(last, 0), conflict = IF(claims > 1, 'KeyReused', conflict)`);
+  // With the statistics of the empty tables, each batch could scan them.
+  await scratch.query(`ANALYZE TABLE ${[PLAN, ...tables.map(({ images }) => images)]}`);
   return Number((await scratch.query(`SELECT MAX(position) count FROM ${PLAN}`))[0]?.count);
 }
 

@@ -1,5 +1,5 @@
-// Checks the plan against the live Cluster, and writes it. No progress is stored: a row or object
-// that is already as it was before the mistake is passed over, so a run can be repeated.
+// Checks the plan against the live Cluster, and writes it. A row or object that is already as it was
+// before the mistake is passed over.
 
 import type { UndoReport } from "../../../api/backup/undo-report.ts";
 import { TerminalError } from "../../../base/errors.ts";
@@ -9,6 +9,7 @@ import type { OpenSession } from "../../../mysql/dump/session.ts";
 import type { Definition } from "../../../mysql/dump/write/definitions.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import { GroupCheck } from "./conflicts.ts";
+import { BATCH_MARK } from "./earlier-runs.ts";
 import type { Mistake } from "./mistake.ts";
 import {
   createObject,
@@ -21,7 +22,7 @@ import {
 } from "./objects.ts";
 import { type BatchLimits, type Group, readBatches } from "./plan.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
-import { acceptRowEvents, encodeRows, type Workspace } from "./workspace.ts";
+import { acceptRowEvents, encodeRows, WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
 export type RevertOptions = Workspace & {
   readonly live: Session;
@@ -29,6 +30,8 @@ export type RevertOptions = Workspace & {
   readonly mistake: Mistake;
   readonly limits: BatchLimits;
   readonly total: number;
+  /** How many rows earlier runs have reverted, by the table's number. The plan omits them. */
+  readonly reverted: ReadonlyMap<number, number>;
   /** It is kept up to date, so that it is also right after an error. */
   readonly report: UndoReport;
   readonly onStep: ((step: string) => Promise<void> | void) | undefined;
@@ -40,6 +43,10 @@ const RACES = [1062, 1205, 1213];
 const MAX_ATTEMPTS = 10;
 const RETRY_DELAY_MS = 500;
 const IMAGES = { insert: ["old"], update: ["new", "old"], delete: ["new"] } as const;
+/** It changes nothing, but no transaction overtakes DDL on a secondary. */
+const BARRIER_SQL = `DROP TABLE IF EXISTS mysql.${WORK_SCHEMA}`;
+const RACE_WARNING = "a client may have changed reverted rows through a cascade that a secondary " +
+  "applies too early; compare the members with `kubectl mysql verify`";
 
 /** Root could write to a standby, which would then differ from its source. Returns the server's ID. */
 export async function assertTakesWrites(live: Session): Promise<number> {
@@ -49,6 +56,10 @@ export async function assertTakesWrites(live: Session): Promise<number> {
     "the primary is read-only, as in a standby or during a change of primary",
   );
 }
+
+/** Rows can exchange unique values only if they all give them up first. */
+const isExchange = ({ change, rows }: Group): boolean =>
+  change === "update" && rows.some(({ needs, position }) => needs > position);
 
 export class Revert {
   readonly #options: RevertOptions;
@@ -64,7 +75,7 @@ export class Revert {
 
   /** Fills the report, without a write or a lock. @throws TerminalError */
   async check(): Promise<void> {
-    const { live, mistake, report } = this.#options;
+    const { live, mistake, report, reverted } = this.#options;
     await mistake.readLiveLogs(live);
     for (const { definition } of mistake.tables.values()) await this.#exists(definition);
     this.#missing = [];
@@ -80,6 +91,10 @@ export class Revert {
     this.#foreignKeys = [...await readForeignKeys(live), ...mistake.droppedKeys];
     this.#counts.clear();
     report.tables = [];
+    for (const table of mistake.tables.values()) {
+      const done = reverted.get(table.number);
+      if (done) this.#countsOf(table).done = done;
+    }
     for await (const batch of this.#batches("checking for conflicts")) {
       for (const group of batch) {
         const { conflicts, due } = await this.#checkGroup(group, false);
@@ -184,8 +199,9 @@ export class Revert {
   }
 
   async #writeBatch(batch: readonly Group[], serverId: number): Promise<void> {
-    const { live } = this.#options;
+    const { live, mistake } = this.#options;
     const written: Group[] = [];
+    const unchecked: GroupCheck[] = [];
     await live.query("BEGIN");
     for (const group of batch) {
       const check = await this.#checkGroup(group, true);
@@ -194,7 +210,10 @@ export class Revert {
       // The check's metadata lock keeps the definition until the commit.
       await this.#exists(group.table.definition);
       const due = { ...group, rows: check.due };
-      await this.#writeGroup(due, serverId, check.passesForeignKeys);
+      const checksForeignKeys = check.passesForeignKeys && !isExchange(due);
+      await this.#writeGroup(due, serverId, checksForeignKeys);
+      const isChild = this.#foreignKeys.some(({ child }) => mistake.find(child) === group.table);
+      if (isChild && !checksForeignKeys) unchecked.push(check);
       if (!await check.isReverted()) {
         throw new Error(
           `rows of ${group.table.label} were read back with other values, so their batch is rolled back`,
@@ -202,21 +221,30 @@ export class Revert {
       }
       written.push(due);
     }
-    await live.query("COMMIT");
+    await live.query(BATCH_MARK);
+    // Without foreign key checks, nothing tells a secondary that the rows depend on their parents. It
+    // could run a parent's later cascade first, and keep the rows. So a barrier follows at once.
+    await live.query(unchecked.length > 0 ? `COMMIT; ${BARRIER_SQL}` : "COMMIT");
     for (const { rows, table } of written) this.#countsOf(table).applied += rows.length;
+    for (const check of unchecked) await this.#warnOfRace(check);
+  }
+
+  /** If the rows are unchanged after the barrier, no cascade has come between them and it. */
+  async #warnOfRace(check: GroupCheck): Promise<void> {
+    const { warnings } = this.#options.report;
+    if (warnings.includes(RACE_WARNING)) return;
+    warnings.push(RACE_WARNING); // it stays if the read fails
+    if (await check.isReverted()) warnings.pop();
   }
 
   async #writeGroup(
-    { change, rows, table }: Group,
+    group: Group,
     serverId: number,
-    passesForeignKeys: boolean,
+    checksForeignKeys: boolean,
   ): Promise<void> {
     const { clock, live } = this.#options;
-    // Rows can exchange unique values only if they all give them up first.
-    const isExchange = change === "update" && rows.some(({ needs, position }) => needs > position);
-    // With the checks, the write set names the parents, by which secondaries order transactions.
-    const checksForeignKeys = passesForeignKeys && !isExchange;
-    const changes: RowChange[] = isExchange ? ["delete", "insert"] : [change];
+    const { change, rows, table } = group;
+    const changes: RowChange[] = isExchange(group) ? ["delete", "insert"] : [change];
     for (const change of changes) {
       // The join keeps this order. With ORDER BY, large rows could exceed the sort buffer.
       const numbers = rows.flatMap((row) => IMAGES[change].map((image) => `ROW(${row[image]})`));

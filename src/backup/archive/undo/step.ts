@@ -3,23 +3,12 @@
 // their descendants. These rows are copied before and after the step, and the copies are compared.
 
 import { createReadStream } from "node:fs";
-import { TerminalError } from "../../../base/errors.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
-import { forEachEvent } from "../../../mysql/archive/event-stream.ts";
-import {
-  BINLOG_EVENT_TYPES,
-  decodeQueryEvent,
-  readTableId,
-} from "../../../mysql/archive/events.ts";
-import { copyLayout, copyWholeRows, renderRowChange } from "../../../mysql/archive/row-events.ts";
-import {
-  decodeTableMap,
-  rowChangeOf,
-  type TableMap,
-  walkRows,
-} from "../../../mysql/archive/rows.ts";
+import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
+import { type TableMap, walkRows } from "../../../mysql/archive/rows.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
+import { forEachRowEvent, loadRows } from "./logged-rows.ts";
 import {
   columnsOf,
   type ForeignKey,
@@ -28,13 +17,12 @@ import {
   ignoreMissingTable,
   IS_NEW,
   listSql,
-  loggedName,
   type Part,
   SEQ,
   STEP,
   type TrackedTable,
 } from "./tables.ts";
-import { CHANGES, ORPHANS, WORK_SCHEMA, type Workspace } from "./workspace.ts";
+import { CHANGES, ORPHANS, type Workspace } from "./workspace.ts";
 
 /** What a step may do to a table. */
 type Effect = {
@@ -52,7 +40,6 @@ type Selection = {
   readonly from: string;
 };
 
-const TRANSACTION_CONTROL = /^(BEGIN|COMMIT|SAVEPOINT|ROLLBACK)\b/;
 const LOAD_BYTES = 1 << 19;
 /** InnoDB rejects deeper cascades. The SQL layer logs its own. */
 const MAX_CASCADE_DEPTH = 15;
@@ -116,41 +103,14 @@ export class Step {
 
   /** Inserts the old and new rows of all events into the tables' `logged` copies. */
   async #loadEvents(file: string): Promise<void> {
-    const { clock, scratch } = this.#work;
-    const maps = new Map<number, { map: TableMap; layout: Buffer }>();
     const waiting = new Map<TrackedTable, { layout: Buffer; rows: Buffer[] }>();
     let bytes = 0;
     const flush = async (): Promise<void> => {
-      for (const [{ number }, images] of waiting) {
-        const target = {
-          schema: WORK_SCHEMA,
-          name: loggedName(number),
-          serverId: 0,
-          time: clock.now(),
-        };
-        // MySQL garbles its answer if another statement follows BINLOG in one request.
-        const insert = renderRowChange(images, { ...target, change: "insert" });
-        for (const sql of ["BEGIN", insert, "COMMIT"]) await scratch.query(sql);
-      }
+      for (const [table, images] of waiting) await loadRows(this.#work, table, images);
       waiting.clear();
       bytes = 0;
     };
-    await forEachEvent(createReadStream(file), async (event, type) => {
-      if (type === BINLOG_EVENT_TYPES.tableMap) {
-        maps.set(readTableId(event), { map: decodeTableMap(event), layout: copyLayout(event) });
-      }
-      // CREATE TABLE ... SELECT is logged inside a transaction.
-      if (
-        type === BINLOG_EVENT_TYPES.query && !TRANSACTION_CONTROL.test(decodeQueryEvent(event).text)
-      ) {
-        throw new TerminalError(
-          "a transaction has a statement that is not a DELETE, UPDATE or INSERT",
-        );
-      }
-      const change = rowChangeOf(type);
-      if (change === undefined) return;
-      const { layout, map } = maps.get(readTableId(event)) ?? {};
-      if (!layout || !map) throw new Error("the archive has a row event without a table");
+    await forEachRowEvent(createReadStream(file), async ({ change, event, layout, map }) => {
       const table = await this.#track({ schema: map.schema, name: map.table });
       const effect = this.#effectOn(table);
       const rows = copyWholeRows(event);
@@ -283,7 +243,7 @@ export class Step {
     const both = (column: string): string =>
       `MAX(IF(${IS_NEW}, NULL, ${column})), MAX(IF(${IS_NEW}, ${column}, NULL))`;
     await this.#work.scratch.query(`INSERT INTO ${CHANGES}
-      SELECT ${number}, s.*, NULL FROM (
+      SELECT ${number}, s.*, NULL, FALSE FROM (
         SELECT ${ID}, ${both(SEQ)}, ${both(HASH)}, MIN(${SEQ}), SUM(${
       lengths.join(" + ")
     } + ${overhead})
@@ -292,7 +252,7 @@ export class Step {
     } GROUP BY ${ID}) s (rowId, earlier, later, earlierHash, laterHash, image, size)
       WHERE NOT earlierHash <=> laterHash
       ON DUPLICATE KEY UPDATE conflict = IF(newHash <=> earlierHash, conflict, 'RowChanged'),
-        new = later, newHash = laterHash, bytes = GREATEST(bytes, size)`);
+        new = later, newHash = laterHash, bytes = GREATEST(bytes, size), isReverted = FALSE`);
   }
 }
 

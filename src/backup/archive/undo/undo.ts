@@ -15,6 +15,7 @@ import { keyOf, readTarget, type Target } from "../../../mysql/dump/target.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { describeGtidSet, GtidSet } from "../../../mysql/replication/gtid.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import { removeReverted } from "./earlier-runs.ts";
 import { Mistake } from "./mistake.ts";
 import {
   createObject,
@@ -148,6 +149,7 @@ async function run(
   const mistake = await readMistake(options, work, live);
   report.warnings = mistake.warnings;
   await rehearseObjects(options, work, mistake);
+  const reverted = await removeReverted(work);
   const total = await writePlan(work, mistake, [
     ...await readForeignKeys(live),
     ...mistake.droppedKeys,
@@ -159,13 +161,14 @@ async function run(
     mistake,
     limits,
     total,
+    reverted,
     report,
     onStep,
   });
   await revert.check();
   if (report.tables.some(({ done }) => done > 0)) {
     report.warnings.push(
-      "an earlier run or a later write has already reverted some rows, which stay as they are",
+      "an earlier run or a later write has already reverted some rows, which stay as they are now",
     );
   }
   const checked = await readExecutedGtids(live);
