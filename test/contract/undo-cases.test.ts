@@ -3,6 +3,7 @@
 // UNDO_SERIES=8.4 runs that series, which needs micromamba.
 
 import t from "tap";
+import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";
@@ -113,7 +114,7 @@ await t.test(safety("a cascade does not overtake restored rows"), { timeout }, a
   await setUp([...ROWS, ...TREE]);
   const gtids = await stage.write("DELETE FROM app.t", "DELETE FROM app.tree WHERE id = 2");
   await stage.catchUp();
-  const secondary = stage.group.members[1];
+  const secondary = stage.group.members[1] as Mysqld;
   await asRoot(secondary, async (reader) => {
     await reader.query("LOCK TABLES app.t READ");
     t.match(await stage.undo(gtids), { outcome: "Applied", warnings: { length: 0 } });
