@@ -43,7 +43,6 @@ async function openShop(t: Test, port: number, isNative: boolean) {
   };
   const recovery = Object.assign(new Recovery(folder, port + 1), { like });
   const { place } = recovery;
-  await primary.query("DROP USER shop_owner");
   await stage.clear();
   runFile("shop.sql");
   await recovery.archive(primary);
