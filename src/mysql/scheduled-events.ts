@@ -10,7 +10,6 @@ import type { Session } from "./session.ts";
 const DISABLED_EVENTS_TAG = "operator_events_off";
 const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
-      CHARACTER_SET_CLIENT charset, COLLATION_CONNECTION collation,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
 const DISABLED_EVENTS_SQL =
@@ -32,7 +31,7 @@ export async function reenableScheduledEventsOnPrimary(session: Session): Promis
   const toEnable = record === undefined
     ? []
     : events.filter((event) => isReplicaSideDisabled(event) && !record.includes(event.id));
-  for (const event of toEnable) await setEventStatus(session, event, "ENABLE");
+  for (const event of toEnable) await enable(session, event);
   const disabled = events.filter((event) => event.status !== "ENABLED" && !toEnable.includes(event))
     .map(({ id }) => id);
   if (JSON.stringify(disabled) !== JSON.stringify(record)) {
@@ -50,7 +49,7 @@ export async function disableRecordedEvents(session: Session): Promise<void> {
   const record = await readDisabledEventsTag(session) ?? [];
   for (const event of await readEvents(session)) {
     if (event.status !== "ENABLED" || !record.includes(event.id)) continue;
-    await setEventStatus(session, event, "DISABLE");
+    await session.query(alterEventStatement(event, "DISABLE"));
   }
 }
 
@@ -64,9 +63,7 @@ export async function enableScheduledEvents(
   ids: readonly string[],
 ): Promise<void> {
   for (const event of await readEvents(session)) {
-    if (isReplicaSideDisabled(event) && ids.includes(event.id)) {
-      await setEventStatus(session, event, "ENABLE");
-    }
+    if (isReplicaSideDisabled(event) && ids.includes(event.id)) await enable(session, event);
   }
 }
 
@@ -80,8 +77,6 @@ export type UserEvent = {
   readonly executeAt: number | undefined;
   readonly definer: string;
   readonly status: string;
-  readonly charset: string;
-  readonly collation: string;
 };
 
 /** True if the event is disabled only because it arrived by replication. */
@@ -97,44 +92,21 @@ export async function readEvents(session: Session): Promise<UserEvent[]> {
     name: quoteIdentifier(row.schema, row.name),
     definer: quoteDefiner(String(row.definer)),
     status: String(row.status),
-    charset: String(row.charset),
-    collation: String(row.collation),
   }));
 }
 
-/**
- * Changes only an event's status. ALTER EVENT also stores the session's account, character set and
- * collation, with which the server then reads the unchanged body, so this repeats the event's own.
- * The SQL mode and the time zone change only with the body and the schedule.
- * @throws SqlError
- */
-export async function setEventStatus(
-  session: Session,
-  { charset, collation, definer, name }: UserEvent,
-  status: "ENABLE" | "DISABLE",
-): Promise<void> {
-  const statement = `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
-  const text = Buffer.from(statement);
-  const converted = `CONVERT(_utf8mb4 X'${text.toString("hex")}' USING ${
-    quoteIdentifier(charset)
-  })`;
-  const [row = {}] = await session.query(
-    `SELECT HEX(${converted}) encoded, CONVERT(${converted} USING utf8mb4) decoded,
-      @@character_set_client charset, @@collation_connection collation`,
-  );
-  const use = (client: unknown, connection: unknown): Promise<unknown> =>
-    session.query(Buffer.from(
-      `SET character_set_client = '${client}', collation_connection = '${connection}'`,
-    ));
-  // The event's character set may lack a character of its schema's or definer's name.
-  const fits = row.decoded === statement;
-  await use(fits ? charset : "utf8mb4", collation);
-  try {
-    await session.query(fits ? Buffer.from(String(row.encoded), "hex") : text);
-  } finally {
-    if (!session.broken) await use(row.charset, row.collation);
-  }
+async function enable(session: Session, event: UserEvent): Promise<void> {
+  await session.query(alterEventStatement(event, "ENABLE"));
 }
+
+/**
+ * Builds an ALTER EVENT statement. It repeats the event's DEFINER, because otherwise the session's
+ * account would become the definer.
+ */
+export const alterEventStatement = (
+  { definer, name }: UserEvent,
+  status: "ENABLE" | "DISABLE",
+): string => `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
 
 /** Lists the events that are not enabled; undefined if the account cannot see all. @throws SqlError */
 export async function readDisabledEvents(session: Session): Promise<string[] | undefined> {

@@ -83,7 +83,6 @@ const SESSION_SETTINGS = [
   // exists only if the Group Replication plugin is loaded.
   "group_replication_consistency = 'EVENTUAL'",
 ];
-const BINARY_CHARSET = 63;
 const ER_UNKNOWN_SYSTEM_VARIABLE = 1193;
 export const ACCESS_DENIED = 1045;
 export const ACCOUNT_LOCKED = 3118;
@@ -149,16 +148,8 @@ export class Session {
     return this.#broken;
   }
 
-  /**
-   * Runs one statement; `values` replace its question marks. A Buffer is sent unchanged, and must
-   * not overlap with another statement.
-   * @throws SqlError
-   */
-  async query(
-    sql: string | Buffer,
-    values: readonly SqlValue[] = [],
-    timeoutMs?: number,
-  ): Promise<Row[]> {
+  /** Runs one statement; `values` replace its question marks. @throws SqlError */
+  async query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
     if (this.#broken) throw new SqlError("the connection is closed", {});
     const effectiveTimeoutMs = timeoutMs ?? this.#options.queryTimeoutMs;
     return await new Promise<Row[]>((resolve, reject) => {
@@ -180,13 +171,7 @@ export class Session {
         this.#options.isBinary && typeof one === "string" ? toBinaryText(one) : one;
       // With an empty array instead of null, mysql2 would still parse placeholders.
       const given = values.length === 0 ? null : values.map(encode);
-      const { config } = this.#connection;
-      const { charsetNumber } = config;
-      const isText = typeof sql === "string";
-      if (!isText) config.charsetNumber = BINARY_CHARSET;
-      const text = isText ? encode(sql) : sql.toString("latin1");
-      this.#connection.query(text, given, (error: QueryError | null, rows: unknown) => {
-        if (!isText) Object.assign(config, { charsetNumber });
+      this.#connection.query(encode(sql), given, (error: QueryError | null, rows: unknown) => {
         if (error !== null) return finish(toSqlError(error, this.#options));
         finish();
         resolve(Array.isArray(rows) ? rows : []);

@@ -43,7 +43,7 @@ function observeWrites(open: OpenSession, afterWrite: AfterWrite): OpenSession {
     const [query, stream] = [session.query.bind(session), session.stream.bind(session)];
     session.query = async (sql, ...rest) => {
       const rows = await query(sql, ...rest);
-      await after(String(sql));
+      await after(sql);
       return rows;
     };
     session.stream = async function* (sql, ...rest) {
