@@ -92,7 +92,7 @@ await t.test(safety("a repeated run keeps later writes to its rows"), { timeout 
 });
 
 await t.test(
-  safety("two mistakes in the same rows, one after the other"),
+  safety("two mistakes in the same rows are undone in reverse order"),
   { timeout },
   async (t) => {
     const right = await setUp(ROWS);
