@@ -138,3 +138,22 @@ await t.test(safety("a cascade that may overtake them is reported"), { timeout }
   });
   t.match(report, { outcome: "Applied", warnings: [/kubectl mysql verify/] });
 });
+
+await t.test(
+  safety("a blocked barrier stops the run with that warning"),
+  { timeout },
+  async (t) => {
+    const right = await setUp(TREE);
+    const gtids = await stage.write("DELETE FROM app.tree WHERE id = 2");
+    await asRoot(stage.group.members[0] as Mysqld, async (backup) => {
+      await backup.query("LOCK INSTANCE FOR BACKUP");
+      t.match(await stage.undo(gtids), {
+        outcome: "Stopped",
+        message: /Lock wait timeout/,
+        warnings: [/kubectl mysql verify/],
+      });
+    });
+    t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 2, applied: 0 }] });
+    t.strictSame(await read(), right);
+  },
+);

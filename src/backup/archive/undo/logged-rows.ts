@@ -8,13 +8,18 @@ import {
   readTableId,
 } from "../../../mysql/archive/events.ts";
 import { copyLayout, renderRowChange, type RowImages } from "../../../mysql/archive/row-events.ts";
-import { decodeTableMap, rowChangeOf, type TableMap } from "../../../mysql/archive/rows.ts";
+import {
+  decodeTableMap,
+  type RowChange,
+  rowChangeOf,
+  type TableMap,
+} from "../../../mysql/archive/rows.ts";
 import { loggedName, type TrackedTable } from "./tables.ts";
 import { WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
 export type RowEvent = {
   readonly event: Buffer;
-  readonly change: NonNullable<ReturnType<typeof rowChangeOf>>;
+  readonly change: RowChange;
   readonly map: TableMap;
   readonly layout: Buffer;
 };

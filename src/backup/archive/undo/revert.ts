@@ -37,6 +37,12 @@ export type RevertOptions = Workspace & {
   readonly onStep: ((step: string) => Promise<void> | void) | undefined;
 };
 
+type OpenBatch = {
+  readonly written: readonly Group[];
+  /** The child rows that were written without foreign key checks. */
+  readonly unchecked: readonly GroupCheck[];
+};
+
 const MAX_LISTED_CONFLICTS = 100;
 /** A duplicate key, which the next check names, a lock wait timeout and a deadlock. */
 const RACES = [1062, 1205, 1213];
@@ -107,7 +113,7 @@ export class Revert {
 
   /** Ends at the first batch with a conflict. */
   async write(): Promise<void> {
-    const { live, mistake, onStep, report } = this.#options;
+    const { live, mistake, onStep } = this.#options;
     // Triggers and counters precede the rows, because the applications can write at once.
     const isLate = ({ kind }: DroppedObject): boolean => kind === "VIEW" || kind === "EVENT";
     for (const object of this.#missing) if (!isLate(object)) await this.#create(object);
@@ -120,8 +126,9 @@ export class Revert {
     this.#foreignKeys = await readForeignKeys(live);
     await acceptRowEvents(this.#options, live);
     for await (const batch of this.#batches("reverting rows")) {
-      await this.#attempt("batch", (serverId) => this.#writeBatch(batch, serverId));
-      if (report.conflictCount > 0) return;
+      const written = await this.#attempt("batch", (serverId) => this.#writeBatch(batch, serverId));
+      if (written === undefined) return;
+      await this.#commit(written);
       await onStep?.("committed");
     }
     for (const object of this.#missing) if (isLate(object)) await this.#create(object);
@@ -168,7 +175,7 @@ export class Revert {
     if (!await this.#exists(object)) throw new Error(`${describeObject(object)} was dropped again`);
   }
 
-  async #attempt(step: string, write: (serverId: number) => Promise<void>): Promise<void> {
+  async #attempt<T>(step: string, write: (serverId: number) => Promise<T>): Promise<T> {
     const { clock, live, log, onStep, signal } = this.#options;
     await onStep?.(step);
     for (let attempt = 1;; attempt++) {
@@ -198,7 +205,8 @@ export class Revert {
     return check;
   }
 
-  async #writeBatch(batch: readonly Group[], serverId: number): Promise<void> {
+  /** Leaves the transaction open, unless there is a conflict. */
+  async #writeBatch(batch: readonly Group[], serverId: number): Promise<OpenBatch | undefined> {
     const { live, mistake } = this.#options;
     const written: Group[] = [];
     const unchecked: GroupCheck[] = [];
@@ -222,19 +230,24 @@ export class Revert {
       written.push(due);
     }
     await live.query(BATCH_MARK);
-    // Without foreign key checks, nothing tells a secondary that the rows depend on their parents. It
-    // could run a parent's later cascade first, and keep the rows. So a barrier follows at once.
-    await live.query(unchecked.length > 0 ? `COMMIT; ${BARRIER_SQL}` : "COMMIT");
-    for (const { rows, table } of written) this.#countsOf(table).applied += rows.length;
-    for (const check of unchecked) await this.#warnOfRace(check);
+    return { written, unchecked };
   }
 
-  /** If the rows are unchanged after the barrier, no cascade has come between them and it. */
-  async #warnOfRace(check: GroupCheck): Promise<void> {
-    const { warnings } = this.#options.report;
-    if (warnings.includes(RACE_WARNING)) return;
-    warnings.push(RACE_WARNING); // it stays if the read fails
-    if (await check.isReverted()) warnings.pop();
+  /**
+   * Without foreign key checks, nothing tells a secondary that rows depend on their parents. It could
+   * run a parent's later cascade first, and keep the rows. So a barrier follows in the same request.
+   * If the rows are unchanged after it, no cascade has come between. An error may follow the commit,
+   * so it ends the run, and leaves the warning.
+   */
+  async #commit({ unchecked, written }: OpenBatch): Promise<void> {
+    const { live, report: { warnings } } = this.#options;
+    const isNewRisk = unchecked.length > 0 && !warnings.includes(RACE_WARNING);
+    if (isNewRisk) warnings.push(RACE_WARNING);
+    await live.query(unchecked.length > 0 ? `COMMIT; ${BARRIER_SQL}` : "COMMIT");
+    for (const { rows, table } of written) this.#countsOf(table).applied += rows.length;
+    if (!isNewRisk) return;
+    for (const check of unchecked) if (!await check.isReverted()) return;
+    warnings.pop();
   }
 
   async #writeGroup(
