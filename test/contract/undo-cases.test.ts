@@ -157,3 +157,49 @@ await t.test(
     t.strictSame(await read(), right);
   },
 );
+
+await t.test(
+  safety("a row that was changed and changed back is a conflict"),
+  { timeout },
+  async (t) => {
+    await setUp(ROWS);
+    const gtids = await stage.write(...EDITS);
+    await stage.write(
+      "UPDATE app.t SET n = 7 WHERE id = 2",
+      "CREATE TABLE app.other (id INT PRIMARY KEY)",
+      "UPDATE app.t SET n = 0 WHERE id = 2",
+      "DELETE FROM app.t WHERE id = 4",
+      "INSERT INTO app.t VALUES (4, 4), (1, 9)",
+      "UPDATE app.t SET id = 9 WHERE id = 1",
+    );
+    const { conflicts } = await stage.undo(gtids);
+    t.strictSame(conflicts.map(({ key, kind }) => `${key}: ${kind}`), [
+      "id = 2: RowChanged",
+      "id = 4: RowChanged",
+    ]);
+    await stage.write("UPDATE app.t SET n = 2 WHERE id = 2", "DELETE FROM app.t WHERE id = 4");
+    t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 2, applied: 2 }] });
+  },
+);
+
+await t.test("the plan warns of a parent that may have been replaced", { timeout }, async (t) => {
+  await setUp(TREE);
+  const gtids = await stage.write("DELETE FROM app.tree WHERE id = 3");
+  await stage.write("DELETE FROM app.tree WHERE id = 2", "INSERT INTO app.tree VALUES (2, NULL)");
+  t.match(await stage.undo(gtids, { confirm: () => Promise.resolve(false) }), {
+    outcome: "Planned",
+    warnings: [/rows of app.tree were deleted and inserted/],
+  });
+});
+
+await t.test("a range may include the operator's own statements", { timeout }, async (t) => {
+  const right = await setUp(ROWS);
+  const gtids = await stage.write(
+    "DELETE FROM app.t WHERE id = 3",
+    "FLUSH /* GTID probe 1 */ OPTIMIZER_COSTS",
+    "DROP TABLE IF EXISTS mysql.undo_of_mysql_operator",
+    ...EDITS,
+  );
+  t.match(await stage.undo(gtids), { outcome: "Applied" });
+  t.strictSame(await read(), right);
+});

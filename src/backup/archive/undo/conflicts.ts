@@ -156,7 +156,7 @@ export class GroupCheck {
     for (const row of this.#group.rows) {
       const hash = hashes.get(row) ?? null;
       if (row.conflict !== null) this.#add(row, row.conflict);
-      else if (hash === row.newHash) this.due.push(row);
+      else if (hash === row.newHash && !row.isRewritten) this.due.push(row);
       else if (hash !== row.oldHash) {
         this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
       }

@@ -41,7 +41,10 @@ export async function findBatches(file: string): Promise<GtidSet> {
   return batches;
 }
 
-/** Notes for each changed row in the batch whether it got its value from before the mistake. */
+/**
+ * Notes for each changed row in the batch whether it got its value from before the mistake. The batch
+ * may instead undo a later mistake, which then no longer counts as a later write.
+ */
 export async function recordBatch(
   work: Workspace,
   batch: AsyncIterable<Buffer>,
@@ -69,7 +72,7 @@ export async function recordBatch(
         ROW_NUMBER() OVER (PARTITION BY ${idSql} ORDER BY ${SEQ} DESC)
         FROM ${logged} t) written (rowId, hash, age)
       STRAIGHT_JOIN ${CHANGES} ON tbl = ${number} AND id = rowId AND age = 1
-      SET isReverted = (hash <=> oldHash AND conflict IS NULL);
+      SET isReverted = (hash <=> oldHash AND conflict IS NULL), isRewritten = FALSE;
       DELETE FROM ${logged}`);
   }
 }

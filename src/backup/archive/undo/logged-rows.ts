@@ -1,6 +1,5 @@
 // Reads the row events of a binary log, and loads their rows into a table's `logged` copy.
 
-import { TerminalError } from "../../../base/errors.ts";
 import { forEachEvent } from "../../../mysql/archive/event-stream.ts";
 import {
   BINLOG_EVENT_TYPES,
@@ -24,26 +23,19 @@ export type RowEvent = {
   readonly layout: Buffer;
 };
 
-const TRANSACTION_CONTROL = /^(BEGIN|COMMIT|SAVEPOINT|ROLLBACK)\b/;
+const LOAD_BYTES = 1 << 19;
 
-/** @throws TerminalError if the log has another kind of change */
 export async function forEachRowEvent(
   log: AsyncIterable<Buffer>,
   visit: (event: RowEvent) => void | Promise<void>,
+  onStatement?: (text: string) => void,
 ): Promise<void> {
   const maps = new Map<number, Pick<RowEvent, "layout" | "map">>();
   await forEachEvent(log, (event, type) => {
     if (type === BINLOG_EVENT_TYPES.tableMap) {
       maps.set(readTableId(event), { map: decodeTableMap(event), layout: copyLayout(event) });
     }
-    // CREATE TABLE ... SELECT is logged inside a transaction.
-    if (
-      type === BINLOG_EVENT_TYPES.query && !TRANSACTION_CONTROL.test(decodeQueryEvent(event).text)
-    ) {
-      throw new TerminalError(
-        "a transaction has a statement that is not a DELETE, UPDATE or INSERT",
-      );
-    }
+    if (type === BINLOG_EVENT_TYPES.query) onStatement?.(decodeQueryEvent(event).text);
     const change = rowChangeOf(type);
     if (change === undefined) return;
     const table = maps.get(readTableId(event));
@@ -61,4 +53,32 @@ export async function loadRows(
   // MySQL garbles its answer if another statement follows BINLOG in one request.
   const insert = renderRowChange(images, { ...target, change: "insert" });
   for (const sql of ["BEGIN", insert, "COMMIT"]) await scratch.query(sql);
+}
+
+/** Collects the rows of many events for each call of loadRows(). */
+export class RowLoader {
+  readonly #work: Workspace;
+  readonly #onLoaded: ((table: TrackedTable) => Promise<unknown>) | undefined;
+  readonly #waiting = new Map<TrackedTable, { layout: Buffer; rows: Buffer[] }>();
+  #bytes = 0;
+
+  constructor(work: Workspace, onLoaded?: (table: TrackedTable) => Promise<unknown>) {
+    this.#work = work;
+    this.#onLoaded = onLoaded;
+  }
+
+  async add(table: TrackedTable, layout: Buffer, rows: Buffer): Promise<void> {
+    if (!this.#waiting.has(table)) this.#waiting.set(table, { layout, rows: [] });
+    this.#waiting.get(table)?.rows.push(rows);
+    if ((this.#bytes += rows.length) >= LOAD_BYTES) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    for (const [table, images] of this.#waiting) {
+      await loadRows(this.#work, table, images);
+      await this.#onLoaded?.(table);
+    }
+    this.#waiting.clear();
+    this.#bytes = 0;
+  }
 }

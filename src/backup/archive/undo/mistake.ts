@@ -1,5 +1,5 @@
 // Replays binary logs on the scratch server up to the last named transaction, and records what the
-// named ones change. Later logs are only searched for schema changes and for earlier runs.
+// named ones change. Later logs are only searched for schema changes, writes and earlier runs.
 
 import { createReadStream } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -22,25 +22,31 @@ import type { Session } from "../../../mysql/session.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
 import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
 import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
+import { LaterWrites } from "./later-writes.ts";
 import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
 import { parseListedStatement, parseTableStatement } from "./statements.ts";
 import { Step } from "./step.ts";
 import { type ForeignKey, readForeignKeys, type TrackedTable, trackTable } from "./tables.ts";
 import type { Workspace } from "./workspace.ts";
 
-/** Adjacent transactions of one log, which are either all named or all not. */
-type Run = {
+/** Adjacent transactions of one log. */
+type Excerpt = {
   /** The size of the events with which the log begins. */
   readonly headBytes: number;
   readonly first: BinlogTransaction;
+  end: number;
+};
+/** Its transactions are either all named or all not. */
+type Run = Excerpt & {
   readonly isNamed: boolean;
   readonly target: GtidSet;
   readonly skipped: Gtid[];
-  end: number;
 };
 
 /** The scanner cuts off longer statements. */
 const MAX_STATEMENT_BYTES = 128 * 1024;
+/** These change no data. The agents write FLUSH statements, which can lie in any range. */
+const WITHOUT_EFFECT = /^(FLUSH|ANALYZE|OPTIMIZE)\b/i;
 const POLL_INTERVAL_MS = 10;
 
 const statementOf = ({ statement }: BinlogTransaction): QueryEvent | undefined =>
@@ -56,6 +62,7 @@ export class Mistake {
   readonly warnings: string[] = [];
   /** The transactions that were restored or read. */
   readonly seen: GtidSet;
+  readonly laterWrites: LaterWrites;
 
   readonly #work: Workspace;
   readonly #named: GtidSet;
@@ -76,6 +83,7 @@ export class Mistake {
     this.#named = named;
     this.#total = named.size;
     this.seen = restored.gtids;
+    this.laterWrites = new LaterWrites(work);
     this.#events = { before: restored.events, eventChanges: [] };
     this.#report = createProgressLogger({
       ...work,
@@ -93,6 +101,7 @@ export class Mistake {
   async readLog(file: string): Promise<void> {
     let run: Run | undefined;
     let headBytes: number | undefined;
+    let later: Excerpt | undefined;
     let batches: GtidSet | undefined;
     for await (const transaction of readTransactions(file)) {
       const { at, bytes, gtid } = transaction;
@@ -110,20 +119,18 @@ export class Mistake {
         run = undefined;
       }
       if (statement && !isNamed) this.#assertUnaffected(statement, formatGtid(gtid));
-      if (!isNamed && this.#found > 0 && (batches ??= await findBatches(file)).has(gtid)) {
-        const batch = readExcerpt(file, { headBytes, first: transaction, end: at + bytes });
-        await recordBatch(this.#work, batch, (name) => this.find(name));
+      const isLater = !isNamed && this.#found > 0;
+      const isBatch = isLater && (batches ??= await findBatches(file)).has(gtid);
+      if (later && (isNamed || isBatch || later.end !== at)) {
+        await this.#recordLater(file, later);
+        later = undefined;
       }
+      const own = { headBytes, first: transaction, end: at + bytes };
+      if (isBatch) await recordBatch(this.#work, readExcerpt(file, own), (name) => this.find(name));
+      else if (isLater) later = { ...later ?? own, end: own.end };
       if (this.#found === this.#total) continue;
       if (isNamed) this.#found++;
-      run ??= {
-        headBytes,
-        first: transaction,
-        isNamed,
-        target: new GtidSet(),
-        skipped: [],
-        end: 0,
-      };
+      run ??= { ...own, isNamed, target: new GtidSet(), skipped: [] };
       run.target.add(gtid);
       run.end = at + bytes;
       if (statement === undefined || isNamed) continue;
@@ -133,6 +140,15 @@ export class Mistake {
       else if (special) this.#events.eventChanges.push(special);
     }
     if (run) await this.#replay(file, run);
+    if (later) await this.#recordLater(file, later);
+  }
+
+  /** A dropped table's name may now stand for a table with other columns. */
+  #recordLater(file: string, excerpt: Excerpt): Promise<void> {
+    return this.laterWrites.record(readExcerpt(file, excerpt), (name) => {
+      const table = this.find(name);
+      return table && !this.#gone.has(table) ? table : undefined;
+    });
   }
 
   /** Searches the transactions that the archive does not have yet. @throws TerminalError */
@@ -216,6 +232,7 @@ export class Mistake {
     const refuse = (cause: string): never => {
       throw new TerminalError(`transaction ${formatGtid(gtid)} ${cause}`);
     };
+    if (WITHOUT_EFFECT.test(statement.text)) return;
     if (statement.text.startsWith("XA ")) refuse("is part of an XA transaction");
     if (verb !== "DROP" && verb !== "TRUNCATE") {
       refuse("is not a DELETE, UPDATE, INSERT, TRUNCATE, DROP TABLE or DROP DATABASE");
@@ -251,7 +268,7 @@ export class Mistake {
 /** Yields a binary log that has only these transactions. */
 async function* readExcerpt(
   file: string,
-  { end, first, headBytes }: Pick<Run, "end" | "first" | "headBytes">,
+  { end, first, headBytes }: Excerpt,
 ): AsyncGenerator<Buffer> {
   yield* createReadStream(file, { end: headBytes - 1 });
   yield* createReadStream(file, { start: first.at, end: end - 1 });

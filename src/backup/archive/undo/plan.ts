@@ -23,6 +23,8 @@ export type PlannedRow = {
   /** The last position that holds a unique value of this row's old image, or 0. */
   readonly needs: number;
   readonly conflict: UndoConflict["kind"] | null;
+  /** 1 if the archive has a later write to the row. */
+  readonly isRewritten: number;
 };
 
 /** Adjacent rows of the plan that one statement reverts. */
@@ -127,7 +129,7 @@ export async function* readBatches(
   let [position, needs, count, bytes] = [0, 0, 0, 0];
   for (;;) {
     const page = await scratch.query(
-      `SELECT position, tbl, HEX(id) id, old, new, oldHash, newHash, bytes, needs, conflict
+      `SELECT position, tbl, HEX(id) id, old, new, oldHash, newHash, bytes, needs, conflict, isRewritten
       FROM ${PLAN} WHERE position > ${position} ORDER BY position LIMIT ${PAGE_ROWS}`,
     ) as PlannedRow[];
     if (page.length === 0) break;

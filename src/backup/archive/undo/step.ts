@@ -3,12 +3,13 @@
 // their descendants. These rows are copied before and after the step, and the copies are compared.
 
 import { createReadStream } from "node:fs";
+import { TerminalError } from "../../../base/errors.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
 import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
 import { type TableMap, walkRows } from "../../../mysql/archive/rows.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
-import { forEachRowEvent, loadRows } from "./logged-rows.ts";
+import { forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import {
   columnsOf,
   type ForeignKey,
@@ -40,7 +41,6 @@ type Selection = {
   readonly from: string;
 };
 
-const LOAD_BYTES = 1 << 19;
 /** InnoDB rejects deeper cascades. The SQL layer logs its own. */
 const MAX_CASCADE_DEPTH = 15;
 /** A row's share of the write set, and a value's length field. */
@@ -103,13 +103,7 @@ export class Step {
 
   /** Inserts the old and new rows of all events into the tables' `logged` copies. */
   async #loadEvents(file: string): Promise<void> {
-    const waiting = new Map<TrackedTable, { layout: Buffer; rows: Buffer[] }>();
-    let bytes = 0;
-    const flush = async (): Promise<void> => {
-      for (const [table, images] of waiting) await loadRows(this.#work, table, images);
-      waiting.clear();
-      bytes = 0;
-    };
+    const loader = new RowLoader(this.#work);
     await forEachRowEvent(createReadStream(file), async ({ change, event, layout, map }) => {
       const table = await this.#track({ schema: map.schema, name: map.table });
       const effect = this.#effectOn(table);
@@ -122,12 +116,9 @@ export class Step {
           changed?.has(at) === false || effect.updated.add(name)
         );
       }
-      if (rows === undefined) return;
-      if (!waiting.has(table)) waiting.set(table, { layout, rows: [] });
-      waiting.get(table)?.rows.push(rows);
-      if ((bytes += rows.length) >= LOAD_BYTES) await flush();
-    });
-    await flush();
+      if (rows !== undefined) await loader.add(table, layout, rows);
+    }, assertIsTransactionControl);
+    await loader.flush();
   }
 
   async #findCascades(foreignKeys: readonly ForeignKey[]): Promise<void> {
@@ -243,7 +234,7 @@ export class Step {
     const both = (column: string): string =>
       `MAX(IF(${IS_NEW}, NULL, ${column})), MAX(IF(${IS_NEW}, ${column}, NULL))`;
     await this.#work.scratch.query(`INSERT INTO ${CHANGES}
-      SELECT ${number}, s.*, NULL, FALSE FROM (
+      SELECT ${number}, s.*, NULL, FALSE, FALSE FROM (
         SELECT ${ID}, ${both(SEQ)}, ${both(HASH)}, MIN(${SEQ}), SUM(${
       lengths.join(" + ")
     } + ${overhead})
@@ -254,6 +245,12 @@ export class Step {
       ON DUPLICATE KEY UPDATE conflict = IF(newHash <=> earlierHash, conflict, 'RowChanged'),
         new = later, newHash = laterHash, bytes = GREATEST(bytes, size), isReverted = FALSE`);
   }
+}
+
+/** CREATE TABLE ... SELECT is logged inside a transaction. */
+function assertIsTransactionControl(statement: string): void {
+  if (/^(BEGIN|COMMIT|SAVEPOINT|ROLLBACK)\b/.test(statement)) return;
+  throw new TerminalError("a transaction has a statement that is not a DELETE, UPDATE or INSERT");
 }
 
 function findChangedColumns(event: Buffer, map: TableMap): Set<number> {

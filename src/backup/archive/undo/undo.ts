@@ -150,10 +150,11 @@ async function run(
   report.warnings = mistake.warnings;
   await rehearseObjects(options, work, mistake);
   const reverted = await removeReverted(work);
-  const total = await writePlan(work, mistake, [
-    ...await readForeignKeys(live),
-    ...mistake.droppedKeys,
-  ]);
+  const foreignKeys = [...await readForeignKeys(live), ...mistake.droppedKeys];
+  const total = await writePlan(work, mistake, foreignKeys);
+  report.warnings.push(
+    ...mistake.laterWrites.listWarnings(foreignKeys.filter(({ child }) => mistake.find(child))),
+  );
   const limits = deriveLimits(target, batchRows);
   const revert = new Revert({
     ...work,

@@ -41,7 +41,7 @@ export const ORPHANS: string = `${WORK_SCHEMA}.orphans`;
 
 const CHANGE_COLUMNS = `tbl INT, id VARBINARY(64), old BIGINT, new BIGINT,
   oldHash CHAR(16), newHash CHAR(16), first BIGINT, bytes BIGINT, conflict VARCHAR(16),
-  isReverted BOOL`;
+  isReverted BOOL, isRewritten BOOL`;
 const CREATE_SQL = `DROP SCHEMA IF EXISTS ${WORK_SCHEMA};
   CREATE SCHEMA ${WORK_SCHEMA} COLLATE ascii_bin;
   CREATE TABLE ${CHANGES} (${CHANGE_COLUMNS}, PRIMARY KEY (tbl, id));
