@@ -32,11 +32,17 @@ export const PLUGIN_COMMANDS: Commands = {
       "audit log, so they must not contain a password.",
     flags: {
       ...MEMBER_FLAGS,
-      execute: { short: "e", value: "SQL", multiple: true, help: "Run the statements, and exit" },
+      execute: {
+        short: "e",
+        value: "SQL",
+        multiple: true,
+        help: "Run SQL, and exit. Repeated values are joined, so end each with ;",
+      },
     },
     examples: {
       "Open a prompt on the primary, in the database shop": "connect main shop",
       "Query a secondary": "connect main --replica -e 'SHOW DATABASES'",
+      "Print one column per line": "connect main -e 'SHOW PROCESSLIST' -- --vertical",
       "Run a file, and print the results as tables": "connect main shop -- --table < report.sql",
     },
     run: connect,

@@ -34,6 +34,9 @@ const TOLERANT_COMMANDS = /^(status|connect|top|verify|primary|plan approve|back
 const TOLERATED_FLAGS =
   /^(replica|yes|follow|schedule|database|rename|strict|allow-incomplete|allow-inexact|definer|load|since|match|into|in-place)$/;
 
+/** As in the output of `kubectl get -o name`. */
+const RESOURCE_PREFIX = /^(pods?|myc|(mysql)?clusters?(\.mysql\.oracle\.com)?)\//i;
+
 /** @throws CommandLineError */
 export function parseCommandLine(
   commands: Commands,
@@ -42,7 +45,9 @@ export function parseCommandLine(
   const { command, name, options, positionals } = scanCommandLine(commands, argv);
   const has = (flag: string): boolean => options.some((option) => option.name === flag);
   if (has("help")) {
-    return { help: command ? renderCommandHelp(name, command) : renderOverview(commands) };
+    const topic = Object.entries(commands)
+      .find(([one]) => command ? one === name : one.startsWith(`${positionals[0]} `));
+    return { help: topic ? renderCommandHelp(...topic) : renderOverview(commands) };
   }
   if (command === undefined) {
     if (positionals[0] === "help") {
@@ -76,12 +81,17 @@ export function parseCommandLine(
   if (positionals.length > command.args.length && !command.args.at(-1)?.includes("...")) {
     refuse(`unexpected argument "${positionals[command.args.length]}"`);
   }
+  const args = positionals.map((value, at) =>
+    /CLUSTER|POD/.test(command.args[at] ?? "") ? value.replace(RESOURCE_PREFIX, "") : value
+  );
   // kubectl would take an empty name for all objects, and a leading dash for a flag.
-  positionals.forEach((value, at) => {
+  args.forEach((value, at) => {
     const arg = command.args[at] ?? "";
-    if (/CLUSTER|POD/.test(arg) && /^(-|$)/.test(value)) refuse(`"${value}" is not a valid ${arg}`);
+    if (/CLUSTER|POD/.test(arg) && /^(-|$)|\//.test(value)) {
+      refuse(`"${value}" is not a valid ${arg}`);
+    }
   });
-  return { command, args: positionals, flags, kubectlFlags: kubectlFlagsOf(options), warnings };
+  return { command, args, flags, kubectlFlags: kubectlFlagsOf(options), warnings };
 }
 
 /** Finds the command, which flags may precede, and refuses nothing. */

@@ -71,6 +71,9 @@ t.test("command lines of release 0.4 and kubectl's spellings are accepted", asyn
       args: ["main", "shop", "-t", "--help"],
       flags: { execute: ["SQL"] },
     },
+    "status cluster.mysql.oracle.com/main": { args: ["main"] },
+    "logs pod/main-0": { args: ["main-0"] },
+    "help plan": parse("plan approve -h"),
     "logs main --tail -1": { flags: { tail: "-1" } },
     "stop main --wait=false": { flags: { wait: false } },
     "--version": { flags: { client: true } },
@@ -93,6 +96,7 @@ t.test("an error names the mistake", async (t) => {
     "export a b --replica": /^export does not take --replica/,
     "stop a --dry-run": /^stop does not take --dry-run/,
     "stop a --yes=no": /^--yes takes true, false or no value/,
+    "stop db/main": /^"db\/main" is not a valid CLUSTER/,
     "stop -- --all": /^"--all" is not a valid CLUSTER/,
   };
   for (const [line, message] of Object.entries(rows)) {
