@@ -176,6 +176,54 @@ await t.test("a table that is filled before it gets its key", LIMIT, async (t) =
   }
 });
 
+await t.test("a cascade can overtake a write without foreign key checks", LIMIT, async (t) => {
+  const waiting = `SELECT 1 FROM performance_schema.processlist
+    WHERE STATE RLIKE 'Waiting for (preceding transaction|dependent transaction|replica workers)'`;
+  /** A lock delays the write on the secondary until a later transaction waits for it. */
+  async function race(action: string, checks: string, write: string, ...later: string[]) {
+    await startOver(
+      ...POSTS.map((sql) => sql.replace("ON DELETE CASCADE", action)),
+      "CREATE TABLE gate (id INT PRIMARY KEY)",
+    );
+    await catchUp(secondary, primary);
+    const unlock = await second.hold("LOCK TABLES app.gate READ");
+    const delayed = ["BEGIN", "INSERT INTO gate VALUES (1)", write, "COMMIT"];
+    await run(first, "USE app", `SET foreign_key_checks = ${checks}`, ...delayed);
+    await run(first, "USE app", ...later);
+    const isWaiting = async () => (await secondary.query(waiting)).length > 0 || "none waits";
+    await waitFor("a later transaction", 30_000, isWaiting, 100).finally(unlock);
+    t.equal(await catchUp(secondary, primary), undefined, "no applier error");
+    return await secondary.query("SELECT * FROM app.comments ORDER BY id");
+  }
+  async function setWorkers(value: string): Promise<void> {
+    await run(second, "STOP GROUP_REPLICATION", `SET GLOBAL replica_parallel_workers = ${value}`);
+    await join(second);
+  }
+  const insert = "INSERT INTO comments VALUES (30, 1)";
+  const remove = "DELETE FROM posts WHERE id = 1";
+  const renumber = "UPDATE posts SET id = 3 WHERE id = 1";
+  const barrier = "DROP TABLE IF EXISTS no_such_table";
+  const cases = [
+    ["ON DELETE CASCADE", insert, remove, [["20", "2"]]],
+    ["ON DELETE CASCADE", "UPDATE comments SET post = 1", remove, []],
+    ["ON DELETE SET NULL", insert, remove, [["10", null], ["20", "2"], ["30", null]]],
+    ["ON UPDATE CASCADE", insert, renumber, [["10", "3"], ["20", "2"], ["30", "3"]]],
+  ] as const;
+  for (const [action, write, cascade, right] of cases) {
+    t.strictSame(await race(action, "ON", write, cascade), right, "with checks");
+    t.strictSame(await race(action, "OFF", write, barrier, cascade), right, "with DDL in between");
+    await race(action, "OFF", write, cascade);
+    t.strictSame(await primary.query("SELECT * FROM app.comments ORDER BY id"), right);
+    const found = linesOf(await verify(group.members));
+    t.match(found, [/app\.comments: rows differ/], `verify finds ${action} after ${write}`);
+  }
+  await setWorkers("1");
+  for (const [action, write, cascade, right] of cases) {
+    t.strictSame(await race(action, "OFF", write, cascade), right, "with one worker");
+  }
+  await setWorkers("DEFAULT");
+});
+
 await t.test(
   "an insert can overtake a cascade, unless there is one applier worker",
   LIMIT,
