@@ -149,7 +149,7 @@ await t.test(
       await backup.query("LOCK INSTANCE FOR BACKUP");
       t.match(await stage.undo(gtids), {
         outcome: "Stopped",
-        message: /Lock wait timeout/,
+        message: /another client holds a lock/,
         warnings: [/kubectl mysql verify/],
       });
     });
@@ -170,7 +170,7 @@ await t.test(
       "UPDATE app.t SET n = 0 WHERE id = 2",
       "DELETE FROM app.t WHERE id = 4",
       "INSERT INTO app.t VALUES (4, 4), (1, 9)",
-      "UPDATE app.t SET id = 9 WHERE id = 1",
+      "DELETE FROM app.t WHERE id = 1",
     );
     const { conflicts } = await stage.undo(gtids);
     t.strictSame(conflicts.map(({ key, kind }) => `${key}: ${kind}`), [
@@ -202,4 +202,24 @@ await t.test("a range may include the operator's own statements", { timeout }, a
   );
   t.match(await stage.undo(gtids), { outcome: "Applied" });
   t.strictSame(await read(), right);
+});
+
+await t.test(safety("a row that has left its new key is a conflict"), { timeout }, async (t) => {
+  const [moveAll, moveOn] = [
+    "UPDATE app.t SET id = id + 100",
+    "UPDATE app.t SET id = 9 WHERE id = 101",
+  ];
+  const histories = [
+    [moveAll, "DELETE FROM app.t WHERE id = 101"],
+    [moveAll, moveOn],
+    ["INSERT INTO app.t VALUES (101, 0)", moveOn],
+  ] as const;
+  for (const [mistake, later] of histories) {
+    const right = await setUp(ROWS);
+    const gtids = await stage.write(mistake);
+    const both = `${gtids},${await stage.write(later)}`;
+    t.match(await stage.undo(gtids), { conflictCount: 1, conflicts: [{ key: "id = 101" }] }, later);
+    await stage.undo(both);
+    t.strictSame(await read(), right, "both can be undone together");
+  }
 });

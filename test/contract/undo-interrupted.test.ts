@@ -121,11 +121,12 @@ await t.test(safety("a conflict in a later batch stops the run"), { timeout }, a
   const { gtids, right } = await makeMistake(["UPDATE app.orders SET state = 'lost'"]);
   const countOrders = async (state: string) =>
     (await stage.primary.query(`SELECT id FROM app.orders WHERE state = '${state}'`)).length;
+  let later = "";
   const report = await stage.undo(gtids, {
     batchRows,
     afterWrite: async () =>
       await countOrders("shipped") > 0 &&
-      await stage.write("UPDATE app.orders SET state = 'later' WHERE state = 'lost'"),
+      (later ||= await stage.write("UPDATE app.orders SET state = 'later' WHERE state = 'lost'")),
   });
   t.match(report, {
     outcome: "Stopped",
@@ -133,8 +134,7 @@ await t.test(safety("a conflict in a later batch stops the run"), { timeout }, a
     conflicts: [{ kind: "RowChanged" }],
   });
   t.strictSame([await countOrders("shipped"), await countOrders("later")], [4, 6]);
-  await stage.write("UPDATE app.orders SET state = 'lost' WHERE state = 'later'");
-  await repeat(t, gtids);
+  await repeat(t, `${gtids},${later}`);
   await expectOnAllMembers(t, right);
 });
 

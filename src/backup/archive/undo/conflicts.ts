@@ -155,9 +155,12 @@ export class GroupCheck {
     const hashes = await this.#readHashes();
     for (const row of this.#group.rows) {
       const hash = hashes.get(row) ?? null;
+      // A changed key counts as a deleted and an inserted row. So an inserted row that is gone may
+      // have moved on, or may be about to return under its old key.
+      const isUndone = hash === row.oldHash && (hash !== null || !this.#group.table.hasChangedKeys);
       if (row.conflict !== null) this.#add(row, row.conflict);
       else if (hash === row.newHash && !row.isRewritten) this.due.push(row);
-      else if (hash !== row.oldHash) {
+      else if (!isUndone) {
         this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
       }
     }

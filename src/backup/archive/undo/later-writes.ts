@@ -3,7 +3,7 @@
 
 import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
-import { forEachRowEvent, RowLoader } from "./logged-rows.ts";
+import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import { type ForeignKey, labelOf, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";
 
@@ -40,8 +40,10 @@ export class LaterWrites {
       const table = find({ schema: map.schema, name: map.table });
       if (table === undefined) return;
       const rows = copyWholeRows(event);
-      if (rows === undefined) this.#withPartialRows.add(table);
-      else await loader.add(table, layout, rows);
+      if (rows === undefined) return void this.#withPartialRows.add(table);
+      table.hasChangedKeys ||= change === "UPDATE" && [...findChangedColumns(event, map)]
+        .some((at) => table.key.some(({ name }) => name === table.columns[at]?.name));
+      await loader.add(table, layout, rows);
     });
     await loader.flush();
   }

@@ -12,6 +12,7 @@ import {
   type RowChange,
   rowChangeOf,
   type TableMap,
+  walkRows,
 } from "../../../mysql/archive/rows.ts";
 import { loggedName, type TrackedTable } from "./tables.ts";
 import { WORK_SCHEMA, type Workspace } from "./workspace.ts";
@@ -81,4 +82,16 @@ export class RowLoader {
     this.#waiting.clear();
     this.#bytes = 0;
   }
+}
+
+/** Returns the positions of the columns that an UPDATE event with whole rows changes. */
+export function findChangedColumns(event: Buffer, map: TableMap): Set<number> {
+  const changed = new Set<number>();
+  const before: (Buffer | null)[] = [];
+  walkRows(event, map, (_row, image, column, bytes) => {
+    const old = before[column];
+    if (image === "before") before[column] = bytes;
+    else if (old && bytes ? !old.equals(bytes) : old !== bytes) changed.add(column);
+  });
+  return changed;
 }

@@ -6,10 +6,9 @@ import { createReadStream } from "node:fs";
 import { TerminalError } from "../../../base/errors.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
 import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
-import { type TableMap, walkRows } from "../../../mysql/archive/rows.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
-import { forEachRowEvent, RowLoader } from "./logged-rows.ts";
+import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import {
   columnsOf,
   type ForeignKey,
@@ -85,7 +84,8 @@ export class Step {
     await this.#copyDescendants();
     for (const table of this.#effects.keys()) await this.#noteOrphans(table, foreignKeys);
     await replay();
-    for (const table of this.#effects.keys()) {
+    for (const [table, { updated }] of this.#effects) {
+      table.hasChangedKeys ||= table.key.some(({ name }) => updated.has(name));
       await this.#copyLogged(table, true);
       if ([...this.#cascades.values()].some(({ child }) => child === table)) {
         await this.#copy(table, true, {
@@ -251,15 +251,4 @@ export class Step {
 function assertIsTransactionControl(statement: string): void {
   if (/^(BEGIN|COMMIT|SAVEPOINT|ROLLBACK)\b/.test(statement)) return;
   throw new TerminalError("a transaction has a statement that is not a DELETE, UPDATE or INSERT");
-}
-
-function findChangedColumns(event: Buffer, map: TableMap): Set<number> {
-  const changed = new Set<number>();
-  const before: (Buffer | null)[] = [];
-  walkRows(event, map, (_row, image, column, bytes) => {
-    const old = before[column];
-    if (image === "before") before[column] = bytes;
-    else if (old && bytes ? !old.equals(bytes) : old !== bytes) changed.add(column);
-  });
-  return changed;
 }

@@ -26,6 +26,8 @@ export type TrackedTable = TableName & Omit<Table, "columns" | "key"> & {
   readonly uniqueIndexes: ReadonlyMap<string, readonly Part[]>;
   readonly definition: Definition;
   readonly hasGeneratedKey: boolean;
+  /** Set once the mistake or a later write may have changed a primary key. */
+  hasChangedKeys?: boolean;
   /** Identifies a row by its key's bytes, so that 'a' and 'A' are two rows in any collation. */
   readonly idSql: string;
   /** The table's alias must be `t`. */

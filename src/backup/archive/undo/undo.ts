@@ -49,6 +49,7 @@ export type UndoOptions = {
 const BATCH_ROWS = 2_000;
 const BATCH_BYTES = 2 << 20;
 const MAX_PACKET_BYTES = 1 << 30;
+const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 /** Every failure is returned as a report, which tells what was written. */
 export async function undoTransactions(
@@ -94,7 +95,11 @@ function describeFailure(error: unknown): string {
     /(Duplicate entry|value:?|near|record) '[^]*'/,
     "$1 '…'",
   );
-  return sqlErrno(error) === undefined ? text : `MySQL error ${sqlErrno(error)}: ${text}`;
+  const errno = sqlErrno(error);
+  if (errno === ER_LOCK_WAIT_TIMEOUT) {
+    return "another client holds a lock that the undo needs; end its transaction or session";
+  }
+  return errno === undefined ? text : `MySQL error ${errno}: ${text}`;
 }
 
 function deriveEnd(
