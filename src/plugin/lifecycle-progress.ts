@@ -71,5 +71,7 @@ export function deriveProgress(
   if (isServing && [pods.length, status.members, status.onlineMembers].every((n) => n === online)) {
     return { state: "done", message: count };
   }
-  return { state: "waiting", message: reason === "Stable" ? count : `${count}. ${message}` };
+  if (reason === "Stable") return { state: "waiting", message: count };
+  const lead = online === status.members ? "The status still says: " : "";
+  return { state: "waiting", message: `${count}. ${lead}${message}` };
 }

@@ -9,6 +9,12 @@ const CONFLICTS: Record<UndoConflict["kind"], string> = {
   ParentMissing: "the parent row is missing",
   LaterChild: "a later row refers to it",
 };
+const REMEDIES: typeof CONFLICTS = {
+  RowChanged: "add the later transaction to the GTIDs, to undo it too",
+  KeyReused: "give the new row another key",
+  ParentMissing: "insert it, or add its deletion to the GTIDs",
+  LaterChild: "delete that row, or give it another parent",
+};
 
 export function renderUndoPlan({ objects, tables, warnings }: UndoReport): string {
   const rows = tables.map((one) => [one.table, one.insert, one.update, one.delete, one.done]);
@@ -35,6 +41,7 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
       ) => [table, key, CONFLICTS[kind] + (other ? ` (${other})` : "")]),
     ),
     ...unlisted > 0 ? [`and ${unlisted} more`] : [],
+    ...new Set(conflicts.map(({ kind }) => `If ${CONFLICTS[kind]}, ${REMEDIES[kind]}.`)),
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
     ...wrap(message).split("\n"),
   ]);
