@@ -232,7 +232,7 @@ t.test("each way to fail has its exit code", async (t) => {
         { log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 },
         {},
         3,
-        /id = 7 +the key is in use again\nand 2 more/,
+        /id = 7 +the key is in use again\nand 2 more\n.*give the new row another key/,
       ],
       [{ log: report("Refused"), exitCode: 3 }, {}, 1, /For a copy/],
       [{ exitCode: 2, message: "unknown flag" }, {}, 1, /upgrade the operator/],
