@@ -35,6 +35,8 @@ export type EventFacts = {
   readonly definer: AccountName;
   readonly isEnabled: boolean;
   readonly timeZone: string;
+  readonly charset: string;
+  readonly collation: string;
   /** When a one-time event is due, in its time zone. */
   readonly executeAt?: string | undefined;
 };
@@ -120,7 +122,7 @@ const PROGRAMS_SQL = [
   `${definersSql(["TRIGGERS", "TRIGGER"])} ORDER BY 2, 3`,
 ];
 const EVENTS_SQL = `SELECT EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
-    TIME_ZONE zone, EXECUTE_AT executeAt
+    TIME_ZONE zone, EXECUTE_AT executeAt, CHARACTER_SET_CLIENT charset, COLLATION_CONNECTION collation
   FROM information_schema.EVENTS WHERE ${isApplicationSchemaSql("EVENT_SCHEMA")} ORDER BY 1, 2`;
 /** These outlive a channel, which SHOW REPLICA STATUS needs. */
 const GLOBAL_FILTERS_SQL = `SELECT FILTER_NAME name, FILTER_RULE rule
@@ -201,6 +203,8 @@ async function readPrograms(
       definer: parseAccount(String(row.definer)),
       isEnabled: row.status === "ENABLED",
       timeZone: String(row.zone),
+      charset: String(row.charset),
+      collation: String(row.collation),
       executeAt: row.executeAt === null ? undefined : String(row.executeAt),
     })),
   };

@@ -6,6 +6,7 @@
 import type { CopyMethod } from "../api/backup/initial-copy.ts";
 import { quoteAccount } from "../mysql/accounts/accounts.ts";
 import { describeZoneDifference } from "../mysql/backup/time-zones.ts";
+import { setCharsetStatement } from "../mysql/client-charset.ts";
 import type { ServerFacts, SourceFacts } from "./facts.ts";
 import { when } from "./messages.ts";
 
@@ -50,13 +51,15 @@ export function defaultZoneOf({ systemZone, variables }: ServerFacts): string | 
 }
 
 export function classifyDormantEvents({ events, variables }: ServerFacts): string[] {
-  return events.flatMap(({ definer, isEnabled, name }) =>
+  return events.flatMap(({ charset, collation, definer, isEnabled, name }) =>
     when(
       isEnabled && variables.event_scheduler !== "ON",
       `The event ${name} is enabled, but does not run, because the source's scheduler is off. ` +
         "It would start to run at the cut-over. Disable it, and enable it on the Cluster if you " +
-        // Without DEFINER, the statement would make the administrator the event's definer.
-        `want it there. Run: ALTER DEFINER = ${quoteAccount(definer)} EVENT ${name} DISABLE;`,
+        `want it there. Use a separate session that sends ${charset}. ` +
+        // The statement would otherwise store the administrator's character set and account.
+        `Run: ${setCharsetStatement({ charset, collation })}; ` +
+        `ALTER DEFINER = ${quoteAccount(definer)} EVENT ${name} DISABLE;`,
     )
   );
 }

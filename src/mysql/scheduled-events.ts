@@ -3,6 +3,7 @@
 // enabled. The primary's agent therefore records the disabled events in the AdminAPI's metadata, as
 // a cluster tag. That metadata is replicated and cloned with the data.
 
+import { type ClientCharset, runInCharset } from "./client-charset.ts";
 import { quoteIdentifier } from "./quote.ts";
 import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";
@@ -10,6 +11,7 @@ import type { Session } from "./session.ts";
 const DISABLED_EVENTS_TAG = "operator_events_off";
 const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
+      CHARACTER_SET_CLIENT charset, COLLATION_CONNECTION collation,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
 const DISABLED_EVENTS_SQL =
@@ -31,7 +33,7 @@ export async function reenableScheduledEventsOnPrimary(session: Session): Promis
   const toEnable = record === undefined
     ? []
     : events.filter((event) => isReplicaSideDisabled(event) && !record.includes(event.id));
-  for (const event of toEnable) await enable(session, event);
+  for (const event of toEnable) await setEventStatus(session, event, "ENABLE");
   const disabled = events.filter((event) => event.status !== "ENABLED" && !toEnable.includes(event))
     .map(({ id }) => id);
   if (JSON.stringify(disabled) !== JSON.stringify(record)) {
@@ -49,7 +51,7 @@ export async function disableRecordedEvents(session: Session): Promise<void> {
   const record = await readDisabledEventsTag(session) ?? [];
   for (const event of await readEvents(session)) {
     if (event.status !== "ENABLED" || !record.includes(event.id)) continue;
-    await session.query(alterEventStatement(event, "DISABLE"));
+    await setEventStatus(session, event, "DISABLE");
   }
 }
 
@@ -63,11 +65,13 @@ export async function enableScheduledEvents(
   ids: readonly string[],
 ): Promise<void> {
   for (const event of await readEvents(session)) {
-    if (isReplicaSideDisabled(event) && ids.includes(event.id)) await enable(session, event);
+    if (isReplicaSideDisabled(event) && ids.includes(event.id)) {
+      await setEventStatus(session, event, "ENABLE");
+    }
   }
 }
 
-export type UserEvent = {
+export type UserEvent = ClientCharset & {
   readonly id: string;
   readonly schema: string;
   /** The event's name, quoted for SQL and qualified with its schema. */
@@ -92,21 +96,25 @@ export async function readEvents(session: Session): Promise<UserEvent[]> {
     name: quoteIdentifier(row.schema, row.name),
     definer: quoteDefiner(String(row.definer)),
     status: String(row.status),
+    charset: String(row.charset),
+    collation: String(row.collation),
   }));
 }
 
-async function enable(session: Session, event: UserEvent): Promise<void> {
-  await session.query(alterEventStatement(event, "ENABLE"));
-}
-
 /**
- * Builds an ALTER EVENT statement. It repeats the event's DEFINER, because otherwise the session's
- * account would become the definer.
+ * Changes only an event's status. ALTER EVENT also stores the session's account, character set and
+ * collation, with which the server then reads the unchanged body, so this repeats the event's own.
+ * The SQL mode and the time zone change only with the body and the schedule.
+ * @throws SqlError
  */
-export const alterEventStatement = (
-  { definer, name }: UserEvent,
+export async function setEventStatus(
+  session: Session,
+  event: UserEvent,
   status: "ENABLE" | "DISABLE",
-): string => `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
+): Promise<void> {
+  const statement = `ALTER DEFINER = ${event.definer} EVENT ${event.name} ${status}`;
+  await runInCharset(session, statement, event);
+}
 
 /** Lists the events that are not enabled; undefined if the account cannot see all. @throws SqlError */
 export async function readDisabledEvents(session: Session): Promise<string[] | undefined> {

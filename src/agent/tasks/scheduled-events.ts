@@ -24,7 +24,9 @@ export class ScheduledEventEnabler implements Task {
     writes: ["the status of scheduled events"],
     intervalMs: 15_000,
     activity: "enabling scheduled events on the primary",
-    remedy: "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event",
+    remedy:
+      "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event, " +
+      "with the event's own definer, character set and collation",
     testedBy: "contract/mysql-events.test.ts",
   };
   readonly #options: ScheduledEventOptions;

@@ -93,16 +93,30 @@ function renderEvents({ eventChanges, time }: PointInTimeRecoveryPlan): string {
 USE ${WORK_SCHEMA};
 ${eventChanges.flatMap(renderEventChange).map((statement) => `${statement};\n`).join("")}
 -- The source has run a one-time event whose time has passed, and no statement records that.
-SELECT CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
+CREATE TEMPORARY TABLE alters (id SERIAL PRIMARY KEY, encoded BLOB)
+SELECT charset, collation, CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
     ${quoted(utf8(host))},
     ' EVENT ', ${quoted(utf8("EVENT_SCHEMA"))}, '.',
-    ${quoted(utf8("EVENT_NAME"))}, IF(runs, ' ENABLE;', ' DISABLE;'))
+    ${quoted(utf8("EVENT_NAME"))}, IF(runs, ' ENABLE;', ' DISABLE;')) statement
   FROM (SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, STATUS,
+      CHARACTER_SET_CLIENT charset, COLLATION_CONNECTION collation,
       enabled AND IFNULL(${executeAt} > '${end}', TRUE) runs
     FROM information_schema.EVENTS JOIN states
       ON db = ${schemaKey(utf8("EVENT_SCHEMA"))} COLLATE utf8mb4_bin
       AND name = ${eventKey(utf8("EVENT_NAME"))} COLLATE utf8mb4_bin) known
   WHERE STATUS <> IF(runs, 'ENABLED', 'DISABLED');
+-- ALTER EVENT stores the session's character set and collation, so each statement uses its event's.
+-- If that character set cannot spell the statement, binary keeps the bytes of the body's literals.
+SET SESSION group_concat_max_len = 65536, sql_mode = '';
+SELECT IFNULL(CONCAT('UPDATE alters SET encoded = CASE', GROUP_CONCAT(DISTINCT REPLACE(
+    ' WHEN charset = ''%'' AND HEX(CONVERT(CONVERT(statement USING %) USING utf8mb4)) = HEX(statement)
+      THEN CAST(CONVERT(statement USING %) AS BINARY)', '%', charset) SEPARATOR ''), ' END'), 'DO 0')
+  FROM alters INTO @encode;
+PREPARE encode FROM @encode;
+EXECUTE encode;
+SELECT CONCAT('SET character_set_client = ', QUOTE(IF(encoded IS NULL, 'binary', charset)),
+    ', collation_connection = ', QUOTE(collation), ';'), IFNULL(encoded, CAST(statement AS BINARY))
+  FROM alters;
 SELECT 'DROP SCHEMA ${WORK_SCHEMA};';
 `;
 }

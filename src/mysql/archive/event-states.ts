@@ -1,6 +1,6 @@
 // Carries the status of scheduled events through a replay, whose applier disables them.
 
-import { alterEventStatement, readEvents, type UserEvent } from "../scheduled-events.ts";
+import { readEvents, setEventStatus, type UserEvent } from "../scheduled-events.ts";
 import type { Session } from "../session.ts";
 import {
   applyScheduledEventChanges,
@@ -42,7 +42,7 @@ export async function restoreScheduledEventStates(
   for (const { event, runs } of await readOriginalEventStates(session, history)) {
     if (runs === undefined) unknown.push(event.id);
     else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
-      await session.query(alterEventStatement(event, runs ? "ENABLE" : "DISABLE"));
+      await setEventStatus(session, event, runs ? "ENABLE" : "DISABLE");
     }
   }
   return unknown;

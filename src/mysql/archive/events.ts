@@ -1,6 +1,7 @@
 // Pure: decodes the binary log events that point-in-time recovery needs: GTIDs and statements.
 
 import type { Gtid } from "../replication/gtid.ts";
+import { decodeStatement } from "./statement-text.ts";
 
 export const EVENT_HEADER_BYTES = 19;
 
@@ -175,11 +176,11 @@ const SYSTEM_ZONE_VARIABLE = Buffer.from("\x05\x06SYSTEM");
 export function decodeQueryEvent(event: Buffer): QueryEvent {
   const schemaAt = EVENT_HEADER_BYTES + 13 + event.readUInt16LE(EVENT_HEADER_BYTES + 11);
   const schemaEnd = schemaAt + event.readUInt8(EVENT_HEADER_BYTES + 8);
+  const variables = event.subarray(EVENT_HEADER_BYTES + 13, schemaAt);
   return {
     schema: event.toString("utf8", schemaAt, schemaEnd),
-    text: event.toString("utf8", schemaEnd + 1),
-    ...event.subarray(EVENT_HEADER_BYTES + 13, schemaAt).includes(SYSTEM_ZONE_VARIABLE) &&
-      { usesSystemZone: true },
+    text: decodeStatement(event.subarray(schemaEnd + 1), variables),
+    ...variables.includes(SYSTEM_ZONE_VARIABLE) && { usesSystemZone: true },
   };
 }
 

@@ -68,7 +68,7 @@ export async function copySource(
     );
     for (const obstacle of obstacles) {
       const statement = /Run: (.*);$/.exec(obstacle)?.[1];
-      if (statement !== undefined) await run(source, [statement]);
+      if (statement !== undefined) await run(source, statement.split("; "));
       Object.assign(spec.mysqld, settingIn(obstacle));
       if (/set TZ to the name of that zone/.test(obstacle)) {
         spec.env.TZ = migration.systemZone;

@@ -61,4 +61,11 @@ export function facts(server: Partial<ServerFacts>, more: Partial<SourceFacts> =
 }
 
 export const PEER = { replica: { ...replica, peer: true } };
-export const EVENT = { name: "e", definer: ACCOUNT, isEnabled: true, timeZone: "+00:00" };
+export const EVENT = {
+  name: "e",
+  definer: ACCOUNT,
+  isEnabled: true,
+  timeZone: "+00:00",
+  charset: "latin1",
+  collation: "latin1_bin",
+};

@@ -141,10 +141,11 @@ const OBSTACLES: Record<string, SourceFacts> = {
     {},
     cluster({ ...set({ time_zone: "UTC" }), zoneNames: ["UTC"] }),
   ),
-  "Run: ALTER DEFINER = 'app'@'%' EVENT e DISABLE;": facts({
-    ...set({ event_scheduler: "OFF" }),
-    events: [EVENT],
-  }),
+  "= 'latin1', collation_connection = 'latin1_bin'; ALTER DEFINER = 'app'@'%' EVENT e DISABLE;":
+    facts({
+      ...set({ event_scheduler: "OFF" }),
+      events: [EVENT],
+    }),
   "does not run": facts({ ...set({ event_scheduler: "DISABLED" }), events: [EVENT] }),
   'log_bin_trust_function_creators: "ON"': facts(set({ log_bin_trust_function_creators: "ON" })),
   'innodb_strict_mode: "OFF"': facts(set({ innodb_strict_mode: "OFF" })),
