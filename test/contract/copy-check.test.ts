@@ -126,9 +126,15 @@ t.test("after the printed remedies, a dump stays equal to its source", LIMIT, as
   );
   await runSql(source, statementOf(obstacles[0]));
   t.notMatch((await obstaclesOf(pod, request)).join(), /GTID/);
+  const eventSql =
+    `SELECT STATUS status, DEFINER definer, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
+    FROM information_schema.EVENTS WHERE EVENT_NAME = 'old_purge'`;
+  const [event] = await runSql(source, eventSql);
+  // The mysql client sends the statements of a pasted line one by one.
+  await runSql(source, "SET NAMES latin1", ...statementOf(obstacles[3]).split("; "));
+  t.strictSame(await runSql(source, eventSql), [{ ...event, status: "DISABLED" }]);
   await runSql(
     source,
-    statementOf(obstacles[3]),
     "SET GLOBAL event_scheduler = ON, SESSION time_zone = 'Only/There'",
     "CREATE DEFINER = app EVENT shop.pay_once ON SCHEDULE AT '2037-01-01 10:00:00' DO DO 1",
   );
