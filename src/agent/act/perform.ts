@@ -153,6 +153,9 @@ async function createCluster(
       throw new ActionError("lost", "status.bootstrap shows that the group already exists");
     }
     if (bootstrap.serverUuid === server.uuid) return undefined;
+    if (bootstrap.serverUuid !== facts.cluster?.bootstrap.serverUuid) {
+      throw new ActionError("lost", "another server has just begun to create the group");
+    }
     const instance = identity.podName;
     return { instance, serverUuid: server.uuid, intentAt: now, groupName: null, at: null };
   }, context.permit.signal);

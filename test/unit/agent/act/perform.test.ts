@@ -104,6 +104,33 @@ t.test("create-cluster uses the Cluster's current spec", async (t) => {
   t.match(calls, [{ type: "create-cluster", options: { ...changed, autoRejoinTries: 0 } }]);
 });
 
+t.test("create-cluster overwrites only the intent that its decision saw", async (t) => {
+  const [own, other] = [a.uuidOf(0), a.uuidOf(7)];
+  const cases = [
+    ["no intent", {}, {}, `writes ${own}`],
+    ["its own intent", {}, { serverUuid: own }, "writes nothing"],
+    ["a known intent", { serverUuid: other }, { serverUuid: other }, `writes ${own}`],
+    ["a new intent", {}, { serverUuid: other }, "another server has just begun"],
+    ["a new group", { serverUuid: other }, { serverUuid: other, at: "now" }, "already exists"],
+  ] as const;
+  for (const [name, decided, stored, expected] of cases) {
+    const writeStatus: ActionDependencies["cluster"]["writeStatus"] = (_part, change) => {
+      const written = change(a.cluster({ bootstrap: stored }), "now");
+      return Promise.reject(new Error(`writes ${written?.serverUuid ?? "nothing"}`));
+    };
+    const options = {
+      prepareForGroupAction,
+      cluster: { writeStatus },
+      local: { withSession: async () => {} },
+      identity: { endpointOf: () => ({ host: "main-0", port: 3306 }) },
+    } as unknown as ActionDependencies;
+    const permit = permitWithoutLease(() => true, new AbortController().signal);
+    const facts = a.facts(0, { cluster: a.cluster({ bootstrap: decided }) });
+    const action = { type: "create-cluster", startOver: false } as const;
+    await t.rejects(perform(action, facts, { options, permit }), new RegExp(expected), name);
+  }
+});
+
 const CONFLICT = "error 1062: Duplicate entry '1' for key 'PRIMARY'";
 
 /**
