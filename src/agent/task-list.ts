@@ -20,6 +20,7 @@ export { ErrantTransactionObserver } from "./tasks/drift/errant-transactions.ts"
 export { GtidMismatchDetector } from "./tasks/drift/gtid-numbering.ts";
 export { MetadataDamageObserver } from "./tasks/drift/metadata.ts";
 export { SchemaDriftDetector } from "./tasks/drift/schemas.ts";
+export { ZonedColumnObserver } from "./tasks/drift/zoned-columns.ts";
 export { ElectionWeightAdjuster } from "./tasks/election-weight.ts";
 export { EventSchedulerSuspender } from "./tasks/event-scheduler.ts";
 export { MemoryAndVolumeLimitsObserver } from "./tasks/limits/granted-resources.ts";

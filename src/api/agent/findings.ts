@@ -43,6 +43,8 @@ export const FINDING_REASONS = {
   GroupRestartNeeded: "a change of spec.groupReplication needs all members stopped and started",
   ForeignKeysUnsafe:
     "tables have foreign keys, and without innodb_native_foreign_keys REPLACE and IGNORE can damage their rows",
+  GeneratedColumnsUnsafe:
+    "a stored generated column depends on the session's time zone, so MySQL can replicate it wrongly",
   MixedArchitectures: "members run on different processor architectures, so clones can fail",
   RootAccountUnusable:
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
@@ -94,6 +96,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   ShutdownKilled: "warning",
   GroupRestartNeeded: "unapplied",
   ForeignKeysUnsafe: "warning",
+  GeneratedColumnsUnsafe: "warning",
   MixedArchitectures: "warning",
   RootAccountUnusable: "warning",
   MemberLagging: "warning",

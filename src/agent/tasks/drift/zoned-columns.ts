@@ -1,0 +1,72 @@
+// Warns about generated columns that MySQL can replicate wrongly (mysql/zoned-columns.ts).
+
+import type { Finding } from "../../../api/agent/findings.ts";
+import { derivePauseMs, readPostponementMs, ScanTimer } from "../../../mysql/dictionary/pace.ts";
+import { findZonedColumns } from "../../../mysql/zoned-columns.ts";
+import type { ContextFields } from "../../context.ts";
+import { isCoordinatingPrimary } from "../../decide/facts.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
+
+type Options = ContextFields<"clock" | "identity"> & {
+  readonly local: Pick<LocalServerObserver, "withSession">;
+};
+
+const INTERVAL_MS = 60_000;
+const MAX_NAMES = 5;
+
+export class ZonedColumnObserver implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "zoned-columns",
+    runsOn: "online",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: INTERVAL_MS,
+    activity: "checking the generated columns",
+  };
+  readonly isExpected = isLostConnection;
+  readonly #options: Options;
+  #names: readonly string[] = [];
+  #primarySince: number | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get findings(): readonly Finding[] {
+    if (this.#names.length === 0 || !this.isNeeded()) return [];
+    const { clusterName, namespace } = this.#options.identity;
+    const more = this.#names.length > MAX_NAMES ? " and others" : "";
+    const message = "these stored generated columns depend on the session's time zone: " +
+      `${this.#names.slice(0, MAX_NAMES).join(", ")}${more}. If sessions use different zones, ` +
+      "secondaries, standbys and point-in-time restores can get other values. In each " +
+      "expression, replace the TIMESTAMP with CAST(name AT TIME ZONE 'UTC' AS DATETIME), or make " +
+      `it an ordinary column. Then run kubectl mysql verify ${clusterName} -n ${namespace}`;
+    return [{ reason: "GeneratedColumnsUnsafe", message }];
+  }
+
+  observe({ local }: TaskView): void {
+    const isChecker = local.server === "up" && isCoordinatingPrimary(local.member);
+    this.#primarySince = isChecker
+      ? this.#primarySince ?? this.#options.clock.monotonic()
+      : undefined;
+  }
+
+  isNeeded(): boolean {
+    return this.#primarySince !== undefined;
+  }
+
+  run(): Promise<number> {
+    const { clock, local } = this.#options;
+    return local.withSession(async (session) => {
+      const postponedMs = await readPostponementMs(
+        session,
+        clock.monotonic() - (this.#primarySince ?? 0),
+      );
+      if (postponedMs > 0) return postponedMs;
+      const timer = new ScanTimer(clock);
+      this.#names = await timer.time(() => findZonedColumns(session, MAX_NAMES + 1));
+      return derivePauseMs({ readMs: timer.readMs, hasFailed: false }, INTERVAL_MS);
+    });
+  }
+}
