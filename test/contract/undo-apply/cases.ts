@@ -49,6 +49,21 @@ const keyCase = (type: string, values: string): Case => ({
   mistake: ["DELETE FROM t WHERE n = 0", "UPDATE t SET n = 9"],
 });
 
+const zoned = (zone: string): string[] => [
+  "CREATE TABLE p (id INT PRIMARY KEY, n INT)",
+  `CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE, p INT, at TIMESTAMP, local DATETIME AS (at) STORED,
+    FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)`,
+  "INSERT INTO p VALUES (1, 0)",
+  `SET time_zone = '${zone}'`,
+  "INSERT INTO t (id, n, p, at) VALUES (1, 1, 1, '2020-01-01'), (2, 2, 1, '2020-06-01')",
+];
+/** It leaves its time zone in the secondary's applier. */
+const IN_TOKYO = [
+  "SET time_zone = '+09:00'",
+  "INSERT INTO t (id, at) VALUES (9, '2020-01-01')",
+  "DELETE FROM t WHERE id = 9",
+];
+
 const VALUES = [
   "SET sql_mode = 'ALLOW_INVALID_DATES'",
   `CREATE TABLE t (id INT PRIMARY KEY, old INT, \`new?\` INT INVISIBLE DEFAULT 3, position DOUBLE,
@@ -144,6 +159,36 @@ export const CASES: Readonly<Record<string, Case>> = {
       "CREATE EVENT paused ON SCHEDULE EVERY 1 DAY DISABLE DO DELETE FROM t",
     ],
     mistake: ["DROP DATABASE app"],
+  },
+  "a dropped database with a column that was computed in another time zone": {
+    setup: zoned("+05:30"),
+    mistake: ["DROP DATABASE app"],
+  },
+  "a computed column in UTC, after a write in another time zone": {
+    setup: zoned("+00:00"),
+    mistake: ["DELETE FROM p", ...IN_TOKYO],
+  },
+  "changed and inserted rows with a column that was computed in another time zone": {
+    setup: zoned("-08:00"),
+    mistake: [
+      "UPDATE p SET n = 1",
+      "UPDATE t SET id = 3 WHERE id = 2",
+      "UPDATE t SET n = n + 9",
+      ...IN_TOKYO,
+    ],
+  },
+  "exchanged values with a column that was computed in another time zone": {
+    setup: zoned("-08:00"),
+    mistake: ["UPDATE t SET n = -n", "UPDATE t SET n = 3 + n", ...IN_TOKYO],
+  },
+  "a column that was computed in two time zones": {
+    setup: [
+      ...zoned("+05:30"),
+      "SET time_zone = '-08:00'",
+      "INSERT INTO t (id, at) VALUES (3, '2020-01-01')",
+    ],
+    mistake: ["DROP DATABASE app"],
+    report: refused(/would compute local in app\.t differently/),
   },
   "a value that is taken in a functional index": {
     setup: INDEXED,

@@ -134,16 +134,18 @@ export async function* readBatches(
     ) as PlannedRow[];
     if (page.length === 0) break;
     for (const row of page) {
-      if (
-        count > 0 && needs <= position && (count >= limits.rows || bytes + row.bytes > limits.bytes)
-      ) {
-        yield batch;
-        [batch, count, bytes] = [[], 0, 0];
-      }
       const table = tables[row.tbl] as TrackedTable;
       const change = row.oldHash === null ? "delete" : row.newHash === null ? "insert" : "update";
       const last = batch.at(-1);
-      if (last?.table === table && last.change === change) last.rows.push(row);
+      const isSameGroup = last?.table === table && last.change === change;
+      // The secondaries learn a transaction's time zone only from its first statement.
+      const mustBeFirst = table.timeZone !== undefined && !isSameGroup;
+      const isFull = count >= limits.rows || bytes + row.bytes > limits.bytes;
+      if (count > 0 && needs <= position && (isFull || mustBeFirst)) {
+        yield batch;
+        [batch, count, bytes] = [[], 0, 0];
+      }
+      if (count > 0 && isSameGroup) last.rows.push(row);
       else batch.push({ table, change, rows: [row] });
       [position, needs, count, bytes] = [
         row.position,

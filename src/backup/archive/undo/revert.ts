@@ -267,6 +267,7 @@ export class Revert {
         `SELECT ${table.columns.map(({ sql }) => `t.${sql}`)}
         FROM (VALUES ${numbers}) given STRAIGHT_JOIN ${table.images} t FORCE INDEX (PRIMARY) ON t.${SEQ} = given.column_0`,
       );
+      if (table.timeZone) await live.query("SET time_zone = ?", [table.timeZone]);
       await live.query(
         renderRowChange(images, {
           ...table,
@@ -275,7 +276,7 @@ export class Revert {
           serverId,
           time: clock.now(),
         }),
-      );
+      ).finally(() => table.timeZone && live.query("SET time_zone = '+00:00'"));
     }
   }
 }

@@ -28,6 +28,8 @@ export type TrackedTable = TableName & Omit<Table, "columns" | "key"> & {
   readonly hasGeneratedKey: boolean;
   /** Set once the mistake or a later write may have changed a primary key. */
   hasChangedKeys?: boolean;
+  /** Set by chooseZones() if the table's expressions depend on the session. */
+  timeZone?: string;
   /** Identifies a row by its key's bytes, so that 'a' and 'A' are two rows in any collation. */
   readonly idSql: string;
   /** The table's alias must be `t`. */

@@ -28,6 +28,7 @@ import { type BatchLimits, writePlan } from "./plan.ts";
 import { assertTakesWrites, Revert } from "./revert.ts";
 import { readForeignKeys } from "./tables.ts";
 import { createWorkspace, prepareSession, type Workspace } from "./workspace.ts";
+import { chooseZones } from "./zones.ts";
 
 export type UndoOptions = {
   readonly gtids: string;
@@ -157,6 +158,7 @@ async function run(
   const reverted = await removeReverted(work);
   const foreignKeys = [...await readForeignKeys(live), ...mistake.droppedKeys];
   const total = await writePlan(work, mistake, foreignKeys);
+  await chooseZones(work, live, mistake.tables.values());
   report.warnings.push(
     ...mistake.laterWrites.listWarnings(foreignKeys.filter(({ child }) => mistake.find(child))),
   );

@@ -20,7 +20,7 @@ import {
 } from "./definitions.ts";
 import { repairProgram, repairTable } from "./repair.ts";
 import { LOAD_MODE, type RowSource, writeRows } from "./rows.ts";
-import { UTC } from "./zones.ts";
+import { DEFAULT_ZONE_SQL, UTC } from "./zones.ts";
 
 export type DumpRequest = Omit<RowSource, "maxAllowedPacket" | "timeZone"> & {
   readonly databases: readonly string[];
@@ -59,7 +59,7 @@ const INHERITED = [
   "block_encryption_mode",
 ];
 const SERVER_SQL = `SELECT @@version version, @@max_allowed_packet packet,
-  IF(@@GLOBAL.time_zone = 'SYSTEM' AND @@system_time_zone = 'UTC', '${UTC}', @@GLOBAL.time_zone) zone,
+  ${DEFAULT_ZONE_SQL} zone,
   ${INHERITED.map((name) => `@@${name} ${name}`).join()}`;
 
 /** Opens the snapshot. @throws DumpError, SqlError */

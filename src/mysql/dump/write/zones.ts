@@ -8,6 +8,9 @@ import { pattern, type SqlText } from "../sql-text.ts";
 import { columnOf, generationOf, listAfter } from "../syntax.ts";
 
 export const UTC = "+00:00";
+/** The zone of the applications' sessions, unless they set their own. */
+export const DEFAULT_ZONE_SQL: string =
+  `IF(@@GLOBAL.time_zone = 'SYSTEM' AND @@system_time_zone = 'UTC', '${UTC}', @@GLOBAL.time_zone)`;
 const HOURS = Array.from({ length: 14 }, (_, at) => String(at + 1).padStart(2, "0"));
 /** The offsets of all time zones that are in use. */
 const OFFSETS = [
@@ -21,6 +24,8 @@ const TYPE = /^\s*`_*` (\w+)(\([\d,]+\))?/;
 export type ZonePlan = {
   /** Selects a row's zone in a session in UTC. It is NULL if no zone gives the stored values. */
   readonly select: string;
+  /** For each zone, best first, the condition that it gives a row's stored values. */
+  readonly conditions: ReadonlyMap<string, string>;
   /** The stored generated columns that depend on the session. */
   readonly columns: readonly string[];
 };
@@ -67,8 +72,10 @@ export function planZones(elements: readonly SqlText[], defaultZone: string): Zo
   // Queries expect an index on an expression to be in the default zone. Offsets work on any server.
   const mayBeIndexed = dependent.length > stored.length + checks.length;
   const zones = new Set([mayBeIndexed ? defaultZone : UTC, UTC, ...OFFSETS, defaultZone]);
-  const cases = [...zones].map((zone) => `WHEN ${holdsIn(zone)} THEN ${quoteSql(zone)}`);
+  const conditions = new Map([...zones].map((zone) => [zone, holdsIn(zone)]));
+  const cases = [...conditions].map(([zone, holds]) => `WHEN ${holds} THEN ${quoteSql(zone)}`);
   return {
+    conditions,
     select: `CASE ${cases.join(" ")} END`,
     columns: stored.map((column) => columnOf(column)?.name ?? ""),
   };
