@@ -192,6 +192,33 @@ await t.test("the plan warns of a parent that may have been replaced", { timeout
   });
 });
 
+await t.test("the plan warns of keys that move, and of lost histograms", { timeout }, async (t) => {
+  const warningsOf = async (mistake: string[], ...later: string[]) => {
+    await setUp([
+      "CREATE TABLE p (id INT PRIMARY KEY, n INT, code INT UNIQUE)",
+      "CREATE TABLE c (id INT PRIMARY KEY, code INT, FOREIGN KEY (code) REFERENCES p (code) ON UPDATE CASCADE)",
+      "INSERT INTO p VALUES (1, 0, 1), (2, 0, 2)",
+      "INSERT INTO c VALUES (1, 1)",
+      "ANALYZE TABLE c UPDATE HISTOGRAM ON code",
+    ]);
+    const gtids = await stage.write("USE app", ...mistake);
+    await stage.write("USE app", ...later);
+    return (await stage.undo(gtids, { confirm: () => Promise.resolve(false) })).warnings.join("\n");
+  };
+  const swap = ["UPDATE p SET code = -code", "UPDATE p SET code = 3 + code"];
+  t.equal(await warningsOf(swap, "UPDATE p SET n = 1 WHERE id = 0"), "");
+  t.equal(await warningsOf(["DELETE FROM c"], "UPDATE p SET n = 1"), "");
+  t.match(
+    await warningsOf(swap, "INSERT INTO c VALUES (3, 1)"),
+    /^keys of app.p return to other rows; rows of app.c /,
+  );
+  t.match(await warningsOf(["DELETE FROM c"], ...swap), /^rows of app.p got other keys/);
+  t.match(
+    await warningsOf(["DROP TABLE c"], ...swap),
+    /histograms of app.c.code again\nrows of app.p got other keys/,
+  );
+});
+
 await t.test("a range may include the operator's own statements", { timeout }, async (t) => {
   const right = await setUp(ROWS);
   const gtids = await stage.write(

@@ -33,6 +33,7 @@ const quoteAll = (names: readonly string[]): string[] => names.map((name) => quo
 
 export class GroupCheck {
   readonly conflicts: Map<PlannedRow, UndoConflict> = new Map();
+  readonly warnings: Set<string> = new Set();
   /** The rows that are still as the mistake has left them. */
   readonly due: PlannedRow[] = [];
   /** True if MySQL's own foreign key checks would neither reject the group now nor cascade. */
@@ -224,5 +225,10 @@ export class GroupCheck {
       start: 0,
     });
     for (const row of lasting) if (!kept.has(row)) this.#add(row, "LaterChild", labelOf(child));
+    if (![...lasting].some((row) => kept.has(row))) return;
+    this.warnings.add(
+      `keys of ${due.table.label} return to other rows; rows of ${labelOf(child)} that the ` +
+        "mistake did not change keep their values, and so get another parent",
+    );
   }
 }

@@ -2,7 +2,7 @@
 // back to what the mistake left, and those that may have given a parent's key to another row.
 
 import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+import { readColumns, type TableName } from "../../../mysql/verify/tables.ts";
 import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import { type ForeignKey, labelOf, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";
@@ -10,6 +10,8 @@ import { CHANGES, type Workspace } from "./workspace.ts";
 export class LaterWrites {
   readonly #work: Workspace;
   readonly #withDeletes = new Set<string>();
+  /** The positions of the columns that updates have changed in each parent table. */
+  readonly #updated = new Map<string, Set<number>>();
   /** The tables in which an insert has followed a delete. */
   readonly #refilled = new Set<string>();
   readonly #withPartialRows = new Set<TrackedTable>();
@@ -22,8 +24,12 @@ export class LaterWrites {
   async record(
     log: AsyncIterable<Buffer>,
     find: (name: TableName) => TrackedTable | undefined,
+    parents: readonly TableName[],
   ): Promise<void> {
     const { keyOf, scratch } = this.#work;
+    for (const key of parents.map(({ name, schema }) => keyOf(schema, name))) {
+      if (!this.#updated.has(key)) this.#updated.set(key, new Set());
+    }
     // A deleted row is not marked, because its return overwrites nothing while its key is free.
     const loader = new RowLoader(
       this.#work,
@@ -38,25 +44,42 @@ export class LaterWrites {
       if (change === "DELETE") this.#withDeletes.add(key);
       if (change === "INSERT" && this.#withDeletes.has(key)) this.#refilled.add(key);
       const table = find({ schema: map.schema, name: map.table });
-      if (table === undefined) return;
+      const updated = this.#updated.get(key);
+      if (table === undefined && updated === undefined) return;
       const rows = copyWholeRows(event);
+      const changed = rows && change === "UPDATE" ? [...findChangedColumns(event, map)] : [];
+      for (const at of changed) updated?.add(at);
+      if (table === undefined) return;
       if (rows === undefined) return void this.#withPartialRows.add(table);
-      table.hasChangedKeys ||= change === "UPDATE" && [...findChangedColumns(event, map)]
-        .some((at) => table.key.some(({ name }) => name === table.columns[at]?.name));
+      table.hasChangedKeys ||= changed.some((at) =>
+        table.key.some(({ name }) => name === table.columns[at]?.name)
+      );
       await loader.add(table, layout, rows);
     });
     await loader.flush();
   }
 
   /** `foreignKeys` are those of the changed tables. */
-  listWarnings(foreignKeys: readonly ForeignKey[]): string[] {
-    const parents = foreignKeys.map(({ parent }) => parent)
-      .filter(({ name, schema }) => this.#refilled.has(this.#work.keyOf(schema, name)));
+  async listWarnings(foreignKeys: readonly ForeignKey[]): Promise<string[]> {
+    const { keyOf, scratch } = this.#work;
+    const reuses = new Set<string>();
+    for (const { parent, referenced } of foreignKeys) {
+      const key = keyOf(parent.schema, parent.name);
+      const updated = this.#updated.get(key);
+      const columns = updated?.size ? await readColumns(scratch, parent) : [];
+      const isKeyChanged = columns.some(({ name }, at) =>
+        updated?.has(at) && referenced.some((one) => one.toLowerCase() === name.toLowerCase())
+      );
+      if (!isKeyChanged && !this.#refilled.has(key)) continue;
+      reuses.add(
+        `rows of ${labelOf(parent)} ${
+          isKeyChanged ? "got other keys" : "were deleted and inserted"
+        } since the mistake; ` +
+          "if one reuses a key, it gets the restored children of the key's earlier row",
+      );
+    }
     return [
-      ...[...new Set(parents.map(labelOf))].map((label) =>
-        `rows of ${label} were deleted and inserted since the mistake; if one reuses a key, ` +
-        "it gets the restored children of the deleted row"
-      ),
+      ...reuses,
       ...[...this.#withPartialRows].map(({ label }) =>
         `later writes to ${label} were logged without whole rows, so a row that they changed ` +
         "and changed back counts as unchanged"

@@ -73,6 +73,8 @@ export class Mistake {
   #found = 0;
   #steps = 0;
   #foreignKeys: ForeignKey[] | undefined;
+  /** Only for warnings, because later schema changes are not followed. */
+  #keysAfterMistake: ForeignKey[] | undefined;
 
   constructor(
     work: Workspace,
@@ -144,11 +146,13 @@ export class Mistake {
   }
 
   /** A dropped table's name may now stand for a table with other columns. */
-  #recordLater(file: string, excerpt: Excerpt): Promise<void> {
-    return this.laterWrites.record(readExcerpt(file, excerpt), (name) => {
+  async #recordLater(file: string, excerpt: Excerpt): Promise<void> {
+    this.#keysAfterMistake ??= await readForeignKeys(this.#work.scratch);
+    const parents = [...this.#keysAfterMistake, ...this.droppedKeys].map(({ parent }) => parent);
+    await this.laterWrites.record(readExcerpt(file, excerpt), (name) => {
       const table = this.find(name);
       return table && !this.#gone.has(table) ? table : undefined;
-    });
+    }, parents);
   }
 
   /** Searches the transactions that the archive does not have yet. @throws TerminalError */

@@ -35,6 +35,9 @@ const TRIGGERS_SQL = `SELECT TRIGGER_NAME name FROM information_schema.TRIGGERS
   WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? ORDER BY ACTION_ORDER, 1`;
 const COLLATION_SQL =
   "SELECT DEFAULT_COLLATION_NAME collation FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?";
+const HISTOGRAMS_SQL =
+  `SELECT TABLE_NAME tbl, COLUMN_NAME name FROM information_schema.COLUMN_STATISTICS
+  WHERE SCHEMA_NAME = ? AND ? IN ('', TABLE_NAME)`;
 const CREATION_ORDER = ["DATABASE", "FUNCTION", "PROCEDURE", "TABLE", "TRIGGER", "VIEW", "EVENT"];
 /** The applications' statements queue behind one that waits for a metadata lock. */
 export const LOCK_TIMEOUTS = "lock_wait_timeout = 5, innodb_lock_wait_timeout = 5";
@@ -104,6 +107,11 @@ export async function readDroppedObjects(
     const [{ collation } = {}] = await scratch.query(COLLATION_SQL, [target.schema]);
     for (const view of target.name ? [] : await readBrokenViews(scratch, target.schema)) {
       warn(`VIEW ${view} is not created, because it was invalid when its database was dropped`);
+    }
+    const histograms = await scratch.query(HISTOGRAMS_SQL, [target.schema, target.name]);
+    if (histograms.length > 0) {
+      const columns = histograms.map(({ name, tbl }) => `${target.schema}.${tbl}.${name}`);
+      warn(`run ANALYZE TABLE to create the histograms of ${columns.join(", ")} again`);
     }
     for (const object of await readDropped(scratch, target)) {
       const { kind, schemaCollation = collation, statement } = object;

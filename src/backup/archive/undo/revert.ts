@@ -163,9 +163,12 @@ export class Revert {
       return true;
     }
     throw new TerminalError(
-      `${describeObject(object)} was ${
-        dropped ? "created again with another definition" : "altered"
-      } since the mistake`,
+      dropped
+        ? `${
+          describeObject(object)
+        } was created again with another definition since the mistake; ` +
+          "give it its earlier definition, or save its contents and drop it"
+        : `${describeObject(object)} was altered since the mistake`,
     );
   }
 
@@ -198,6 +201,7 @@ export class Revert {
       foreignKeys: this.#foreignKeys,
       isWriting,
     }, group);
+    report.warnings.push(...[...check.warnings].filter((one) => !report.warnings.includes(one)));
     report.conflictCount += check.conflicts.size;
     report.conflicts.push(
       ...[...check.conflicts.values()].slice(0, MAX_LISTED_CONFLICTS - report.conflicts.length),

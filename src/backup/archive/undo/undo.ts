@@ -160,7 +160,9 @@ async function run(
   const total = await writePlan(work, mistake, foreignKeys);
   await chooseZones(work, live, mistake.tables.values());
   report.warnings.push(
-    ...mistake.laterWrites.listWarnings(foreignKeys.filter(({ child }) => mistake.find(child))),
+    ...await mistake.laterWrites.listWarnings(
+      foreignKeys.filter(({ child }) => mistake.find(child)),
+    ),
   );
   const limits = deriveLimits(target, batchRows);
   const revert = new Revert({
