@@ -74,7 +74,7 @@ async function repairLabels(
   }
 }
 
-/** The default of a FLOAT is shown with six digits. SQL can read it only together with a row. */
+/** The default of a FLOAT is shown with six digits. SQL can read it with a row, or beside an aggregate. */
 async function repairDefault(
   session: Session,
   table: Definition,
@@ -83,8 +83,10 @@ async function repairDefault(
   if (!column.has(/^\s*`_*` float .*DEFAULT '/)) return column;
   const value = exactValueSql(`DEFAULT(${columnOf(column)?.text})`, "float");
   const from = quoteName(table.schema, table.name);
-  const [row] = await queryText(session, `SELECT ${value} v FROM ${from} LIMIT 1`);
-  return column.replace(/(?<=DEFAULT )'_*'/, () => row && `'${row.v}'`);
+  const read = async (sql: string) => (await queryText(session, sql))[0]?.v;
+  const exact = await read(`SELECT ${value} v FROM ${from} LIMIT 1`) ??
+    await read(`SELECT ANY_VALUE(${value}) v, COUNT(*) FROM ${from}`);
+  return column.replace(/(?<=DEFAULT )'_*'/, () => exact && `'${exact}'`);
 }
 
 /** For each kind, the parts after the name that the server generates. */
