@@ -197,6 +197,7 @@ await t.test("the plan warns of keys that move, and of lost histograms", { timeo
     await setUp([
       "CREATE TABLE p (id INT PRIMARY KEY, n INT, code INT UNIQUE)",
       "CREATE TABLE c (id INT PRIMARY KEY, code INT, FOREIGN KEY (code) REFERENCES p (code) ON UPDATE CASCADE)",
+      "CREATE TABLE d (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (id) ON UPDATE CASCADE)",
       "INSERT INTO p VALUES (1, 0, 1), (2, 0, 2)",
       "INSERT INTO c VALUES (1, 1)",
       "ANALYZE TABLE c UPDATE HISTOGRAM ON code",
@@ -212,12 +213,70 @@ await t.test("the plan warns of keys that move, and of lost histograms", { timeo
     await warningsOf(swap, "INSERT INTO c VALUES (3, 1)"),
     /^keys of app.p return to other rows; rows of app.c /,
   );
+  const shift = ["UPDATE p SET id = id + 1 ORDER BY id DESC"];
+  t.match(
+    await warningsOf(shift, "INSERT INTO d VALUES (2)"),
+    /keys of app.p return to other rows; rows of app.d /,
+  );
   t.match(await warningsOf(["DELETE FROM c"], ...swap), /^rows of app.p got other keys/);
   t.match(
     await warningsOf(["DROP TABLE c"], ...swap),
     /histograms of app.c.code again\nrows of app.p got other keys/,
   );
 });
+
+await t.test("a set that was partly undone gets the right remedy", { timeout }, async (t) => {
+  const right = await setUp(ROWS);
+  const first = await stage.write("UPDATE app.t SET n = 8");
+  const second = await stage.write("DELETE FROM app.t");
+  t.match(await stage.undo(second), { outcome: "Applied" });
+  t.match(await stage.undo(`${first},${second}`), {
+    outcome: "Conflicts",
+    warnings: [/leave those out/],
+  });
+  t.match(await stage.undo(first), { outcome: "Applied" });
+  t.strictSame(await read(), right);
+});
+
+await t.test("an empty table keeps the exact default of a FLOAT", { timeout }, async (t) => {
+  await setUp(["CREATE TABLE t (id INT PRIMARY KEY, f FLOAT NOT NULL DEFAULT 1234567.9)"]);
+  t.match(await stage.undo(await stage.write("DROP TABLE app.t")), { outcome: "Applied" });
+  await stage.write("INSERT INTO app.t (id) VALUES (1)");
+  t.strictSame(await asRoot(stage.primary, (one) => one.query("SELECT f + 0e0 FROM app.t")), [[
+    "1234567.875",
+  ]]);
+});
+
+await t.test(
+  safety("no client can write to a table before it has its triggers"),
+  { timeout },
+  async (t) => {
+    await setUp([]);
+    await stage.write(
+      "USE app",
+      "CREATE TABLE `größe` (id INT AUTO_INCREMENT PRIMARY KEY, n INT CHECK (n <> 7), up INT, FOREIGN KEY (up) REFERENCES `größe` (id))",
+      "CREATE TRIGGER one BEFORE INSERT ON `größe` FOR EACH ROW SET NEW.n = 1",
+      "CREATE TRIGGER two BEFORE INSERT ON `größe` FOR EACH ROW SET NEW.n = NEW.n * 42",
+      "INSERT INTO `größe` () VALUES ()",
+    );
+    const insert = (up: number) =>
+      stage.write(`INSERT INTO app.größe (n, up) VALUES (-1, NULLIF(${up}, 0))`);
+    const gtids = await stage.write("DROP DATABASE app");
+    const errors = new Set<string>();
+    const onStep = () => insert(0).then(() => {}, (error) => void errors.add(error.code));
+    t.match(await stage.undo(gtids, { onStep }), { outcome: "Applied" });
+    t.strictSame([...errors].sort(), ["ER_BAD_DB_ERROR", "ER_NO_SUCH_TABLE"]);
+    const values = await asRoot(
+      stage.primary,
+      (one) => one.query("SELECT n, COUNT(*) > 1 FROM app.`größe` GROUP BY n"),
+    );
+    t.strictSame(values, [["42", "1"]]);
+    await t.rejects(insert(999), /foreign key constraint fails/);
+    await t.resolves(insert(1));
+    const tables = await asRoot(stage.primary, (one) => one.query("SHOW TABLES FROM app"));
+    t.equal(tables.length, 1, "no staging table is left");
+  },
+);
 
 await t.test("a range may include the operator's own statements", { timeout }, async (t) => {
   const right = await setUp(ROWS);

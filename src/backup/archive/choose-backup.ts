@@ -41,7 +41,7 @@ export function listCandidates(
   if ("gtid" in until && owners.length !== 1) {
     throw new TerminalError(
       owners.length === 0
-        ? `the archive has no transaction ${until.gtid}`
+        ? `the archive has no transaction ${until.gtid}: it is too recent, or older than the archive`
         : `the histories ${
           owners.join(" and ")
         } each have a transaction ${until.gtid}: give a time, or name a backup`,

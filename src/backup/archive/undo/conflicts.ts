@@ -213,8 +213,18 @@ export class GroupCheck {
     const due = { ...this.#group, rows: this.due };
     const parts = columnsOf(due.table, referenced);
     const values = await readValues(scratch, due, parts, "new");
+    const staying: Values = { ...values, rows: new Map() };
     for (const [row, key] of (await readValues(scratch, due, parts, "old")).rows) {
-      if (key.join() === values.rows.get(row)?.join()) values.rows.delete(row);
+      if (key.join() !== values.rows.get(row)?.join()) continue;
+      values.rows.delete(row);
+      staying.rows.set(row, key);
+    }
+    const warning = `keys of ${due.table.label} return to other rows; rows of ${labelOf(child)} ` +
+      "that the mistake did not change keep their values, and so may get another parent";
+    // A primary key that has passed to another row looks like an update of that row.
+    if (due.table.hasChangedKeys && !this.#context.isWriting) {
+      const { lasting } = await this.#match(staying, child, quoteAll(columns));
+      if (lasting.size > 0) this.warnings.add(warning);
     }
     const { lasting, now } = await this.#match(values, child, quoteAll(columns), "SHARE");
     this.passesForeignKeys &&= now.size === 0;
@@ -225,10 +235,6 @@ export class GroupCheck {
       start: 0,
     });
     for (const row of lasting) if (!kept.has(row)) this.#add(row, "LaterChild", labelOf(child));
-    if (![...lasting].some((row) => kept.has(row))) return;
-    this.warnings.add(
-      `keys of ${due.table.label} return to other rows; rows of ${labelOf(child)} that the ` +
-        "mistake did not change keep their values, and so get another parent",
-    );
+    if ([...lasting].some((row) => kept.has(row))) this.warnings.add(warning);
   }
 }

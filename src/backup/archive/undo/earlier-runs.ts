@@ -43,13 +43,14 @@ export async function findBatches(file: string): Promise<GtidSet> {
 
 /**
  * Notes for each changed row in the batch whether it got its value from before the mistake. The batch
- * may instead undo a later mistake, which then no longer counts as a later write.
+ * may instead undo a later mistake, which then no longer counts as a later write. Returns whether it
+ * wrote to a changed table.
  */
 export async function recordBatch(
   work: Workspace,
   batch: AsyncIterable<Buffer>,
   find: (name: TableName) => TrackedTable | undefined,
-): Promise<void> {
+): Promise<boolean> {
   const statements: Statement[] = [];
   await forEachRowEvent(batch, (one) => {
     const table = find({ schema: one.map.schema, name: one.map.table });
@@ -75,6 +76,7 @@ export async function recordBatch(
       SET isReverted = (hash <=> oldHash AND conflict IS NULL), isRewritten = FALSE;
       DELETE FROM ${logged}`);
   }
+  return statements.length > 0;
 }
 
 /** Takes the reverted rows out of the changes, and returns their count for each table's number. */

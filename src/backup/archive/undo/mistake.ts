@@ -24,6 +24,7 @@ import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
 import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
 import { LaterWrites } from "./later-writes.ts";
 import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
+import { isStagingTable } from "./staging.ts";
 import { parseListedStatement, parseTableStatement } from "./statements.ts";
 import { Step } from "./step.ts";
 import { type ForeignKey, readForeignKeys, type TrackedTable, trackTable } from "./tables.ts";
@@ -63,6 +64,7 @@ export class Mistake {
   /** The transactions that were restored or read. */
   readonly seen: GtidSet;
   readonly laterWrites: LaterWrites;
+  hasEarlierRun = false;
 
   readonly #work: Workspace;
   readonly #named: GtidSet;
@@ -128,8 +130,14 @@ export class Mistake {
         later = undefined;
       }
       const own = { headBytes, first: transaction, end: at + bytes };
-      if (isBatch) await recordBatch(this.#work, readExcerpt(file, own), (name) => this.find(name));
-      else if (isLater) later = { ...later ?? own, end: own.end };
+      if (isBatch) {
+        const isHere = await recordBatch(
+          this.#work,
+          readExcerpt(file, own),
+          (name) => this.find(name),
+        );
+        this.hasEarlierRun ||= isHere;
+      } else if (isLater) later = { ...later ?? own, end: own.end };
       if (this.#found === this.#total) continue;
       if (isNamed) this.#found++;
       run ??= { ...own, isNamed, target: new GtidSet(), skipped: [] };
@@ -183,6 +191,7 @@ export class Mistake {
   #assertUnaffected(statement: QueryEvent, gtid: string): void {
     const { keyOf } = this.#work;
     const { targets = [], verb } = parseTableStatement(statement) ?? {};
+    if (targets[0] && isStagingTable(targets[0])) return;
     for (const target of targets) {
       const table = target.name
         ? this.find(target)

@@ -19,12 +19,14 @@ import {
 import { repairProgram, repairTable } from "../../../mysql/dump/write/repair.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
+import { stage, type Staged } from "./staging.ts";
 import { labelOf } from "./tables.ts";
 import { prepareSession } from "./workspace.ts";
 
 export type DroppedObject = Definition & {
   /** The statement that creates the object, as binary text. */
   readonly sql: string;
+  readonly staged?: Staged | undefined;
   /** The definition after a trial on the scratch server. MySQL may spell it differently then. */
   recreated?: Definition | undefined;
 };
@@ -135,7 +137,8 @@ export async function readDroppedObjects(
         }
         sql = withEventStatus(sql, runs ? "ENABLE" : "DISABLE");
       }
-      objects.push({ ...object, sql: sql.text });
+      const staged = kind === "TABLE" || kind === "TRIGGER" ? stage(sql) : undefined;
+      objects.push({ ...object, sql: sql.text, staged });
     }
   }
   return objects;

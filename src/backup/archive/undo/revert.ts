@@ -21,6 +21,7 @@ import {
   sortForCreation,
 } from "./objects.ts";
 import { type BatchLimits, type Group, readBatches } from "./plan.ts";
+import { isStagedTrigger, planCreations } from "./staging.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
 import { acceptRowEvents, encodeRows, WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
@@ -116,7 +117,7 @@ export class Revert {
     const { live, mistake, onStep } = this.#options;
     // Triggers and counters precede the rows, because the applications can write at once.
     const isLate = ({ kind }: DroppedObject): boolean => kind === "VIEW" || kind === "EVENT";
-    for (const object of this.#missing) if (!isLate(object)) await this.#create(object);
+    await this.#create(this.#missing.filter((object) => !isLate(object)));
     for (const [table, counter] of mistake.counters) {
       await this.#attempt(`AUTO_INCREMENT of ${table.label}`, async () => {
         if (await readCounter(live, table) >= counter) return;
@@ -131,7 +132,7 @@ export class Revert {
       await this.#commit(written);
       await onStep?.("committed");
     }
-    for (const object of this.#missing) if (isLate(object)) await this.#create(object);
+    await this.#create(this.#missing.filter(isLate));
   }
 
   async *#batches(activity: string): AsyncGenerator<Group[]> {
@@ -158,7 +159,7 @@ export class Revert {
   async #exists(object: Definition): Promise<boolean> {
     const found = await findDefinition(this.#options.live, object);
     const dropped = this.#dropped.get(object.kind + object.id);
-    if (found === undefined && dropped) return false;
+    if (dropped && (found === undefined || isStagedTrigger(found.statement, dropped))) return false;
     if (found && [object, dropped?.recreated].some((one) => isSameDefinition(found, one))) {
       return true;
     }
@@ -172,10 +173,18 @@ export class Revert {
     );
   }
 
-  async #create(object: DroppedObject): Promise<void> {
+  async #create(missing: readonly DroppedObject[]): Promise<void> {
     const { openLive, signal } = this.#options;
-    await this.#attempt(describeObject(object), () => createObject(openLive, object, signal));
-    if (!await this.#exists(object)) throw new Error(`${describeObject(object)} was dropped again`);
+    for (const { objects, steps } of planCreations(missing)) {
+      for (const step of steps) {
+        await this.#attempt(describeObject(step), () => createObject(openLive, step, signal));
+      }
+      for (const object of objects) {
+        if (!await this.#exists(object)) {
+          throw new Error(`${describeObject(object)} was dropped again`);
+        }
+      }
+    }
   }
 
   async #attempt<T>(step: string, write: (serverId: number) => Promise<T>): Promise<T> {

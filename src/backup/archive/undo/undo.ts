@@ -26,6 +26,7 @@ import {
 } from "./objects.ts";
 import { type BatchLimits, writePlan } from "./plan.ts";
 import { assertTakesWrites, Revert } from "./revert.ts";
+import { planCreations } from "./staging.ts";
 import { readForeignKeys } from "./tables.ts";
 import { createWorkspace, prepareSession, type Workspace } from "./workspace.ts";
 import { chooseZones } from "./zones.ts";
@@ -181,6 +182,12 @@ async function run(
       "an earlier run or a later write has already reverted some rows, which stay as they are now",
     );
   }
+  if (report.conflictCount > 0 && mistake.hasEarlierRun) {
+    report.warnings.push(
+      "an earlier undo has written to these tables. If it undid only some of these transactions, " +
+        "leave those out and repeat the command, before you change any row",
+    );
+  }
   const checked = await readExecutedGtids(live);
   if (report.conflictCount > 0 || await confirm?.(structuredClone(report)) === false) return;
   if (confirm && await readExecutedGtids(live) !== checked) await revert.check();
@@ -219,11 +226,16 @@ async function rehearseObjects(
   { scratch, signal }: Workspace,
   { dropped, warnings }: Mistake,
 ): Promise<void> {
+  const missing = [];
   for (const object of sortForCreation(dropped)) {
-    if (await findDefinition(scratch, object) !== undefined) continue;
-    await createObject(options.scratch, object, signal).catch((cause: unknown) => {
-      throw new TerminalError(`${describeObject(object)} cannot be created again`, { cause });
+    if (await findDefinition(scratch, object) === undefined) missing.push(object);
+  }
+  for (const step of planCreations(missing).flatMap(({ steps }) => steps)) {
+    await createObject(options.scratch, step, signal).catch((cause: unknown) => {
+      throw new TerminalError(`${describeObject(step)} cannot be created again`, { cause });
     });
+  }
+  for (const object of missing) {
     object.recreated = await findDefinition(scratch, object);
     if (object.recreated !== undefined) continue;
     // MySQL drops such an event as soon as it is created.

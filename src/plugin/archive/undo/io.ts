@@ -175,6 +175,8 @@ export async function waitForNextUpload(
   { spec }: Cluster,
 ): Promise<void> {
   const seconds = (spec?.archive?.intervalSeconds ?? 0) + UPLOAD_MARGIN_SECONDS;
-  progress(`The target is not archived yet. Waiting ${seconds} s for the next upload`);
+  progress(
+    `The archive lacks the target. In case it is very recent, waiting ${seconds} s for the next upload`,
+  );
   await clock.sleep(seconds * 1000, NEVER);
 }

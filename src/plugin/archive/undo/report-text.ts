@@ -10,7 +10,8 @@ const CONFLICTS: Record<UndoConflict["kind"], string> = {
   LaterChild: "a later row refers to it",
 };
 const REMEDIES: typeof CONFLICTS = {
-  RowChanged: "add the later transaction to the GTIDs, to undo it too",
+  RowChanged:
+    "add the later transaction to the GTIDs, to undo it too; `changes --match TABLE --each` lists it",
   KeyReused: "give the new row another key",
   ParentMissing: "insert it, or add its deletion to the GTIDs",
   LaterChild: "delete that row, or give it another parent",
