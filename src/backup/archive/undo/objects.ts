@@ -19,14 +19,11 @@ import {
 import { repairProgram, repairTable } from "../../../mysql/dump/write/repair.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
-import { stage, type Staged } from "./staging.ts";
+import { type CreatableObject, stage } from "./staging.ts";
 import { labelOf } from "./tables.ts";
 import { prepareSession } from "./workspace.ts";
 
-export type DroppedObject = Definition & {
-  /** The statement that creates the object, as binary text. */
-  readonly sql: string;
-  readonly staged?: Staged | undefined;
+export type DroppedObject = CreatableObject & {
   /** The definition after a trial on the scratch server. MySQL may spell it differently then. */
   recreated?: Definition | undefined;
 };

@@ -3,26 +3,32 @@
 
 import { shortHash } from "../../../base/hash.ts";
 import { quoteName, type SqlText } from "../../../mysql/dump/sql-text.ts";
+import type { Definition } from "../../../mysql/dump/write/definitions.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
-import type { DroppedObject } from "./objects.ts";
 
 /** Archives keep this text, so it must not change. */
 const PREFIX = "undo_of_mysql_operator_";
 const TABLE_NAME = /(?<=^CREATE TABLE )`_*`|(?<= ON )`_*`(?= FOR EACH ROW )/d;
 
 /** A table or trigger, as it is created before the table has its own name. */
-export type Staged = { readonly table: string; readonly sql: string };
+type Staged = { readonly table: string; readonly sql: string };
+
+export type CreatableObject = Definition & {
+  /** The statement that creates the object, as binary text. */
+  readonly sql: string;
+  readonly staged?: Staged | undefined;
+};
 
 /** After the `steps`, the `objects` exist. */
 export type Creation = {
-  readonly objects: readonly DroppedObject[];
-  readonly steps: readonly DroppedObject[];
+  readonly objects: readonly CreatableObject[];
+  readonly steps: readonly CreatableObject[];
 };
 
 export const isStagingTable = ({ name }: TableName): boolean => name.startsWith(PREFIX);
 
 /** True for a trigger that an interrupted run has left on its staging table. */
-export const isStagedTrigger = (statement: string, { kind, staged }: DroppedObject): boolean =>
+export const isStagedTrigger = (statement: string, { kind, staged }: CreatableObject): boolean =>
   kind === "TRIGGER" && statement.includes(` ON \`${staged?.table}\` FOR EACH ROW `);
 
 /** `sql` creates a table or a trigger. */
@@ -34,8 +40,8 @@ export function stage(sql: SqlText): Staged | undefined {
 }
 
 /** `missing` is in the order of creation. */
-export function planCreations(missing: readonly DroppedObject[]): Creation[] {
-  const keyOf = ({ schema, staged }: DroppedObject): string => `${schema}.${staged?.table}`;
+export function planCreations(missing: readonly CreatableObject[]): Creation[] {
+  const keyOf = ({ schema, staged }: CreatableObject): string => `${schema}.${staged?.table}`;
   const triggersOf = Map.groupBy(missing.filter(({ kind }) => kind === "TRIGGER"), keyOf);
   const tables = new Set(missing.filter(({ kind }) => kind === "TABLE").map(keyOf));
   return missing.flatMap((object): Creation[] => {
