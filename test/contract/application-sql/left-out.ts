@@ -49,6 +49,16 @@ const renumbered = (change: string, shownBy: string): Example => ({
   shownBy,
 });
 
+const inTwoZones = (time: string): string[] => [
+  `CREATE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP, day DATE AS (DATE(${time})) STORED)`,
+  "BEGIN",
+  ...["+00:00", "+05:30"].flatMap((zone, id) => [
+    `SET time_zone = '${zone}'`,
+    `INSERT INTO t (id, ts) VALUES (${id}, '2020-01-01')`,
+  ]),
+  "COMMIT",
+];
+
 const REBUILD = ["ALTER TABLE t FORCE, ALGORITHM = COPY"];
 export const VALUES = "computed values of t";
 
@@ -122,6 +132,12 @@ export const LEFT_OUT: Readonly<Record<string, readonly Example[]>> = {
         shownBy: "table t",
       },
     ],
+  "Writes from sessions with different time zones to a table with a stored generated column such as `DATE(ts)` of a `TIMESTAMP`":
+    [{
+      avoid: inTwoZones("ts"),
+      instead: inTwoZones("CAST(ts AT TIME ZONE 'UTC' AS DATETIME)"),
+      shownBy: "verify",
+    }],
   "An `ALTER TABLE` that moves `AUTO_INCREMENT` to a new column and keeps the old column": [
     renumbered("ADD k SERIAL", VALUES),
     renumbered("DROP PRIMARY KEY, ADD k SERIAL PRIMARY KEY FIRST", "verify"),

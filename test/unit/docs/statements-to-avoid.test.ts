@@ -15,7 +15,7 @@ t.test("the table lists exactly the forms that the generator leaves out", async 
 });
 
 t.test("a change of a listed variable in spec.mysqld restarts the appliers", async (t) => {
-  const names = [...listed.join().match(/(?<=`)[a-z_]+(?=`)/g) ?? []];
+  const names = [...listed.join().match(/(?<=`)[a-z]+_[a-z_]+(?=`)/g) ?? []];
   t.equal(names.length, 6);
   const variable = { value: "0", source: "", setBy: "", min: "0", max: "0", persisted: undefined };
   const variables = names.map((name) => ({ ...variable, name }));
