@@ -136,6 +136,21 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     }
   });
 
+  await t.test("an edited primary Service is corrected before the next resync", async () => {
+    const primary = await untilHealthy(world, namespace, HEAL_MS);
+    const ref = { namespace, name: "main-primary" };
+    const right = { "statefulset.kubernetes.io/pod-name": primary };
+    for (const selector of [{ "statefulset.kubernetes.io/pod-name": "other" }, { a: "b" }, null]) {
+      await world.client.of(services).patch(ref, { body: { spec: { selector } } }, LIMIT);
+      await waitFor("the right selector", 10_000, async () => {
+        const found = JSON.stringify(
+          (await world.client.of(services).get(ref, LIMIT))?.spec.selector,
+        );
+        return found === JSON.stringify(right) || String(found);
+      });
+    }
+  });
+
   // Guarantee: drain-switchover
   await t.test("a drain switches over and moves the Service", async (t) => {
     const before = await untilHealthy(world, namespace, HEAL_MS);

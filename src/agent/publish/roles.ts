@@ -1,6 +1,6 @@
 // Writes the Pods' role labels (primary or secondary) and the primary Service's selector.
 // decide/role.ts computes the wanted values. Writes run in the background, one update at a time.
-// They happen when the wanted values change, and periodically to correct drift.
+// They happen when the wanted values change, when the Service is edited, and periodically.
 //
 // If the primary Service pointed to a former primary, every client write would fail. To prevent
 // that, the agent changes the selector in three steps:
@@ -13,6 +13,7 @@
 // An annotation on the Service also records the Group Replication view ID. An agent with an older
 // view ID, such as one that was frozen for a while, does not change the selector.
 
+import type { Finding } from "../../api/agent/findings.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
   buildPublishNotReadyAddressesPatch,
@@ -30,6 +31,8 @@ import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import type { RoleLabelPlan } from "../decide/role.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { ContextFields } from "../context.ts";
+import { isApiRefusal } from "../observe/pods.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 
 export const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
 const WRITE_RETRY_DELAY_MS = 1_000;
@@ -61,7 +64,12 @@ export type ServiceMoveOptions = {
 
 export class RoleLabelWriter {
   readonly #options: RoleLabelWriterOptions;
+  readonly #refusals = new ConsecutiveFailureCounter(
+    "updating the primary Service and the role labels",
+    "Clients may reach the wrong member. Check the agents' Role and the admission policies",
+  );
   #appliedPlan: RoleLabelPlan | undefined;
+  #isServiceWrong = false;
   #appliedAt = -Infinity;
   #changedAt = -Infinity;
   #ownLabelCheckedAt = -Infinity;
@@ -75,6 +83,17 @@ export class RoleLabelWriter {
 
   constructor(options: RoleLabelWriterOptions) {
     this.#options = options;
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#refusals.findings;
+  }
+
+  /** Call with each watched version of the primary Service. A switchover moves it on purpose. */
+  noteService(service: Service): void {
+    const pod = this.#wanted?.primary?.pod;
+    if (pod === undefined || this.#options.clock.monotonic() < this.#heldUntil) return;
+    this.#isServiceWrong ||= !selectsOnly(service, pod);
   }
 
   /**
@@ -92,22 +111,25 @@ export class RoleLabelWriter {
     if (isNew) this.#changedAt = now;
     const isOwnLabelDue = (outside || now - this.#changedAt < RESYNC_INTERVAL_MS) &&
       now - this.#ownLabelCheckedAt >= OWN_LABEL_CHECK_INTERVAL_MS;
-    const isDue = isNew || now - this.#appliedAt >= RESYNC_INTERVAL_MS;
+    const isDue = isNew || this.#isServiceWrong || now - this.#appliedAt >= RESYNC_INTERVAL_MS;
     // A member that has left the group removes its Pod's role label at once, even while hold() has
     // suspended label updates.
     const held = now < this.#heldUntil && !outside;
     if (!(isDue || isOwnLabelDue) || held || this.#working || now < this.#notBefore) return;
     this.#working = true;
+    this.#isServiceWrong = false;
     this.#ownLabelCheckedAt = now;
     const work = isDue ? this.#apply(plan, signal) : this.#labelOwnPod(plan, signal);
     work.then(() => {
       this.#appliedPlan = plan;
       if (isDue) this.#appliedAt = now;
       this.#failing = false;
+      this.#refusals.succeeded();
     }, (error: unknown) => {
       this.#appliedPlan = undefined; // some of the writes may have succeeded
       if (isAbortError(error) || isConflict(error)) return; // the next call retries with a new plan
       this.#notBefore = now + WRITE_RETRY_DELAY_MS;
+      if (isApiRefusal(error)) this.#refusals.failed(error);
       if (!this.#failing) {
         this.#options.log.warn("cannot update the role labels or the primary Service", {
           err: describeError(error),
@@ -177,9 +199,8 @@ export class RoleLabelWriter {
     // already selects the wanted Pod), read the Service again to be sure.
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
-    if (service === undefined) return;
+    if (service === undefined || selectsOnly(service, to.pod)) return;
     const removals = foreignSelectorKeys(service).map((key) => [key, null] as const);
-    if (selectedPod(service) === to.pod && removals.length === 0) return;
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ID_ANNOTATION] ?? "";
     // Abort if the Service's annotation has a newer Group Replication view ID than this server has.
     // Throwing here also stops this agent from writing outdated role labels.
@@ -249,6 +270,10 @@ function runsServer({ metadata: { annotations } }: Pod, server: string | undefin
 /** The name of the Pod that the primary Service selects. */
 function selectedPod(service: Service): string | undefined {
   return service.spec.selector?.[POD_NAME_LABEL];
+}
+
+function selectsOnly(service: Service, pod: string): boolean {
+  return selectedPod(service) === pod && foreignSelectorKeys(service).length === 0;
 }
 
 /** The keys that no agent has written. They could keep the Service from selecting the primary. */

@@ -42,12 +42,10 @@ import { createRoutes } from "./routes.ts";
 import { readAgentSettings } from "./inputs.ts";
 import { type AgentIo, createAgentIo } from "./io.ts";
 import { AGENT_USER } from "../../api/names.ts";
-import { clusters } from "../../api/group.ts";
 import { type Clock, startDeadline } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { OPERATOR_VERSION } from "../config.ts";
 import { connect, type KubeClient } from "../../kube/client.ts";
-import { watch } from "../../kube/watch.ts";
 import { loadConnection } from "../../access/connection.ts";
 import { pingServer } from "../../mysql/admin.ts";
 import { createExec } from "../../mysql/exec.ts";
@@ -55,6 +53,7 @@ import { prepareForShutdown } from "../../mysql/statements.ts";
 import { startHealthServer } from "../../runtime/health-server.ts";
 import { LeaseLock } from "../../runtime/lease.ts";
 import { type AgentTasks, createTasks } from "./tasks.ts";
+import { startWatches } from "./watches.ts";
 
 export type AgentOptions = AgentConfig & { readonly env: Record<string, string | undefined> };
 export type AgentDeps = { readonly log: Logger; readonly clock: Clock };
@@ -113,7 +112,10 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
   });
   log.info("agent started", { instance: parts.identity.podName, port: server.port });
   const looping = agent.loop.run(lifetime.signal);
-  watchCluster(parts, agent.cluster, lifetime.signal);
+  startWatches(
+    { ...parts, ...agent, primaryService: parts.settings.primaryService },
+    lifetime.signal,
+  );
   await new Promise<void>((resolve) => {
     if (signal.aborted) return resolve();
     signal.addEventListener("abort", () => resolve(), { once: true });
@@ -130,20 +132,6 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
   agent.peers.close();
   agent.expulsion.close();
   await server.close();
-}
-
-/**
- * Watches the Cluster, so that a switchover request is noticed without waiting for the next poll.
- */
-function watchCluster(
-  parts: StartAgentOptions,
-  reader: ClusterResourceClient,
-  signal: AbortSignal,
-): void {
-  const { namespace, clusterName } = parts.identity;
-  const target = { type: clusters, namespace, fieldSelector: `metadata.name=${clusterName}` };
-  const take = ({ type }: { type: string }) => type === "apply" && reader.noteChange();
-  watch({ ...parts, ...target, take, deferred: true }, signal).catch(() => {}); // the watch rejects only when `signal` is aborted
 }
 
 /**
@@ -284,5 +272,5 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     roles,
     metrics,
   });
-  return { actor, clock, cluster, drainer, expulsion, local, loop, metrics, peers, tasks };
+  return { actor, clock, cluster, drainer, expulsion, local, loop, metrics, peers, roles, tasks };
 }

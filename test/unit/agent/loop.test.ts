@@ -45,7 +45,7 @@ function looping(local: LocalServerState, peers: Facts["peers"]) {
     cluster: { read: () => Promise.resolve(), refresh: nothing, facts: a.cluster() },
     peers: { close: nothing },
     disk: { poll: nothing },
-    roles: { want: nothing },
+    roles: { want: nothing, findings: [] },
     publisher: { publish: nothing },
     metrics: { observed: nothing },
     drainer: { refusals: { findings: [] }, draining: false, noteStopped: () => told.stopped++ },

@@ -123,7 +123,7 @@ function renderRole(context: RenderContext): Role {
     ruleForNames([API_GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
     ruleForNames(["", "pods", podNames], ["get", "patch"]),
     ruleForNames(["coordination.k8s.io", "leases", [agentLeaseName(name)]], ["get", "update"]),
-    ruleForNames(["", "services", [primaryServiceName(name)]], ["get", "patch"]),
+    ruleForNames(["", "services", [primaryServiceName(name)]], ["get", "list", "watch", "patch"]),
   ];
   if (template !== undefined) {
     const claims = podNames.map((pod) => dataClaimName(template.metadata.name, pod));

@@ -274,3 +274,66 @@ t.test("keys that no agent has written are removed from the primary Service's se
   t.strictSame(await patchesFor({ [ROLE_LABEL]: "secondary" }), [{ ...own, [ROLE_LABEL]: null }]);
   t.strictSame(await patchesFor({ [ROLE_LABEL]: "primary" }), [], "the readiness override stays");
 });
+
+function primaryWithService() {
+  const selector = { "statefulset.kubernetes.io/pod-name": "main-0" };
+  const state = { selector: selector as object, patches: 0, reads: 0, error: undefined as unknown };
+  const service = () => ({
+    metadata: { name: "main-primary" },
+    spec: { selector: state.selector },
+  });
+  const get = () => (state.reads++, Promise.resolve(service()));
+  const patch = async () => {
+    if (state.error) throw state.error;
+    Object.assign(state, { selector, patches: state.patches + 1 });
+  };
+  const clock = new FakeClock();
+  const roles = new RoleLabelWriter({
+    ...{
+      client: { of: () => ({ get, patch }) },
+      identity: a.identity(0),
+      clock,
+      log: silentLogger,
+    },
+    ...{ primaryService: "main-primary", confirmPrimary: () => Promise.resolve(true) },
+  } as unknown as RoleLabelWriterOptions);
+  const tick = async () => {
+    await clock.advance(1_000);
+    roles.want({ labels: new Map(), primary: { pod: "main-0", viewId: "1:3" } }, NEVER);
+    await settle();
+  };
+  const edit = (selector: object) => {
+    state.selector = selector;
+    roles.noteService(service() as never);
+  };
+  return { edit, roles, state, tick };
+}
+
+t.test("an edit of the primary Service is corrected in the next iteration", async (t) => {
+  const { edit, roles, state, tick } = primaryWithService();
+  await tick();
+  edit(state.selector);
+  await tick();
+  t.match(state, { reads: 1, patches: 0 }, "a right selector causes no request");
+  edit({ ...state.selector, app: "other" });
+  await tick();
+  t.equal(state.patches, 1);
+  roles.hold();
+  edit({ "statefulset.kubernetes.io/pod-name": "main-1" });
+  for (let second = 0; second < 10; second++) await tick();
+  t.equal(state.patches, 1, "a slow switchover's own move is no edit");
+});
+
+t.test("a refused correction of the primary Service is reported", async (t) => {
+  const { edit, roles, state, tick } = primaryWithService();
+  state.error = new ApiError("cannot patch", 403, {
+    status: { reason: "Forbidden" },
+    retryAfterMs: undefined,
+  });
+  edit({});
+  for (let second = 0; second < 3; second++) await tick();
+  t.match(roles.findings, [{ reason: "ActionFailing", message: /primary Service.*wrong member/ }]);
+  state.error = undefined;
+  await tick();
+  t.strictSame(roles.findings, []);
+});
