@@ -9,7 +9,7 @@ import type { EventContent } from "../../write/recorder.ts";
 import type { KubeWrite, KubeWriteResults } from "../../write/apply.ts";
 import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
 import { type ClusterClassification, describeNameConflict } from "../model/verdict.ts";
-import { isDegradedByLostMember } from "./member-health.ts";
+import { showsNewLoss } from "./member-health.ts";
 import { REPLICA_EVENT_DEFINITIONS, replicaEvents } from "./replica-events.ts";
 import type { OperatorOwnedStatus } from "./status.ts";
 
@@ -283,9 +283,7 @@ function transitionEvents({ before, after }: ClusterStatusChange): EventContent[
     events.push(event("PrimaryChanged", `The primary is ${after.primary}, was ${before.primary}`));
   }
   // Every other cause of Degraded has its own Event.
-  if (isDegradedByLostMember(after) && !isDegradedByLostMember(before)) {
-    events.push(event("Degraded", message("Degraded")));
-  }
+  if (showsNewLoss(before, after)) events.push(event("Degraded", message("Degraded")));
   if (changedTo("Degraded", "False") && !isStopped) {
     events.push(event("Recovered", message("Ready")));
   }

@@ -122,9 +122,20 @@ const LOST_MEMBER_REASONS: readonly string[] = [
 ];
 
 /** False if the Cluster is Degraded only because of a problem of members that are ONLINE. */
-export function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
+function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
   const degraded = findCondition(status?.conditions, "Degraded");
   return degraded?.status === "True" && LOST_MEMBER_REASONS.includes(degraded.reason);
+}
+
+/** Also true if an earlier loss, or a more severe problem, determines the reason of Degraded. */
+export function showsNewLoss(before: ClusterStatus | undefined, after: ClusterStatus): boolean {
+  if (isDegradedByLostMember(after) && !isDegradedByLostMember(before)) return true;
+  const degraded = findCondition(after.conditions, "Degraded");
+  return degraded?.status === "True" &&
+    (after.instances ?? []).some(({ name, state }) =>
+      state !== "Online" && degraded.message.includes(`${name} is ${state}`) &&
+      before?.instances?.find((was) => was.name === name)?.state === "Online"
+    );
 }
 
 const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];

@@ -168,6 +168,31 @@ const rows: Row[] = [
     after: aStatus({ Degraded: ["True", "MemberDown"] }),
     events: ["Warning Degraded"],
   })),
+  ...(["MemberDown", "DiskFull", "MetadataDamaged"] as const).flatMap((reason) => {
+    const before = aStatus({ Degraded: ["True", reason] }, {
+      instances: [instance({ state: "Online" })],
+    });
+    const after = aStatus({ Degraded: ["True", reason, "main-1 is Offline"] }, {
+      instances: [instance()],
+    });
+    return [
+      {
+        name: `a loss while ${reason} stays the reason`,
+        before,
+        after,
+        events: ["Warning Degraded"],
+      },
+      { name: `none while that loss lasts beside ${reason}`, before: after, after, events: [] },
+    ];
+  }),
+  {
+    name: "none for a member that a scale-down removes from a degraded Cluster",
+    before: aStatus({ Degraded: ["True", "DataDiffers"] }, {
+      instances: [instance({ state: "Online" })],
+    }),
+    after: aStatus({ Degraded: ["True", "DataDiffers"] }, { instances: [instance()] }),
+    events: [],
+  },
   {
     name: "none for a new message of the same wait",
     before: aStatus({}, { instances: [instance({ waiting: "Recovering", message: "10 %" })] }),
