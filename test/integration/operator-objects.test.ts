@@ -93,6 +93,29 @@ t.test("a Cluster's objects", async (t) => {
     });
   });
 
+  await t.test("an edited node selector or label is corrected, and a foreign label stays", async (t) => {
+    const ref = { namespace: await world.namespace("edited"), name: "main" };
+    world.operator(t, ["--namespace=edited"]);
+    await world.create(ref.namespace, { members: 1 });
+    await world.untilCondition(ref.namespace, "Ready", "False Creating");
+    const sets = world.client.of(statefulSets);
+    const right = (await sets.get(ref, LIMIT))?.metadata.labels;
+    const wrong = Object.fromEntries(Object.keys(right ?? {}).map((key) => [key, "other"]));
+    const edits = [
+      { spec: { template: { spec: { nodeSelector: { pool: "other" } } } } },
+      { metadata: { labels: { ...wrong, team: "a" } } },
+    ];
+    for (const body of edits) {
+      await sets.patch(ref, { body }, LIMIT);
+      await waitFor("the corrected StatefulSet", SECONDS, async () => {
+        const set = await sets.get(ref, LIMIT);
+        const found = JSON.stringify([set?.metadata.labels, set?.spec.template.spec.nodeSelector]);
+        return !found.includes('"other"') || found;
+      });
+    }
+    t.strictSame((await sets.get(ref, LIMIT))?.metadata.labels, { ...right, team: "a" });
+  });
+
   await t.test("only Clusters in watched namespaces are reconciled", async (t) => {
     for (const namespace of ["watched-a", "watched-b", "unwatched"]) {
       await world.namespace(namespace);

@@ -1,8 +1,8 @@
 // Finds the first field in which a live object differs from the desired one. Pure.
 //
 // These differences are ignored:
-//   - Fields that only the live object has. They are defaults or belong to other writers. The
-//     object's selector is an exception, because an added key makes it match other Pods.
+//   - Fields that only the live object has. They are defaults or belong to other writers.
+//     Selectors are an exception, because an added key makes them match other Pods or nodes.
 //   - Extra items in a list that Kubernetes merges by key, such as an injected sidecar or
 //     environment variable. All other lists must match exactly.
 //   - Owner references. cluster/classify.ts checks ownership before any write.
@@ -14,7 +14,7 @@ import { quantityValue } from "../../api/quantity.ts";
 const QUANTITY_PATH = /\.(requests|limits)\.[^.]+$|\.sizeLimit$/;
 
 /** Server-side apply replaces these selectors as a whole. */
-const SELECTOR_PATH = /^\.spec\.(selector|podSelector)(\.matchLabels)?$/;
+const SELECTOR_PATH = /\.(selector|(label|namespace|node|pod)Selector)(\.matchLabels)?$/;
 
 /** Lists that server-side apply merges, with their merge keys. */
 const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {

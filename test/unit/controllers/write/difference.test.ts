@@ -107,5 +107,17 @@ t.test("describeFirstDifference() finds a key that was added to a selector", asy
     }),
     "spec.podSelector.matchExpressions is not wanted",
   );
+  const placed = (nodeSelector: object) => ({ template: { spec: { nodeSelector } } });
+  t.equal(
+    compare(placed(matchLabels), placed(more)),
+    "spec.template.spec.nodeSelector.x is not wanted",
+  );
+  for (const name of ["labelSelector", "namespaceSelector", "podSelector"]) {
+    const terms = (labels: object) => ({ terms: [{ [name]: { matchLabels: labels } }] });
+    t.equal(
+      compare(terms(matchLabels), terms(more)),
+      `spec.terms.0.${name}.matchLabels.x is not wanted`,
+    );
+  }
   t.equal(compare({}, { selector: more }), undefined, "the agents own the primary's selector");
 });
