@@ -44,6 +44,12 @@ export class SecretKeyNamesCache {
     this.#seen.set(key, { secret, at: now });
     return secret;
   }
+
+  /** The time until `get` reads the Secret again. Infinity if it is not cached. */
+  expiresInMs(ref: ObjectRef): number {
+    const at = this.#seen.get(describeObjectRef(secrets, ref))?.at ?? Infinity;
+    return Math.max(at + this.#keepMs - this.#clock.monotonic(), 0);
+  }
 }
 
 /**

@@ -122,7 +122,8 @@ export async function reconcileCluster(
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }
-  return plan.recheckAfterMs === undefined ? {} : { requeueAfterMs: plan.recheckAfterMs };
+  if (plan.recheckAfterMs === undefined) return {};
+  return { requeueAfterMs: Math.min(plan.recheckAfterMs, snapshot.secretsExpireInMs ?? Infinity) };
 }
 
 /** A missing object comes first, because an Event shows only the start of a long message. */

@@ -46,7 +46,11 @@ t.test("an existing Secret's key names are cached until they expire, and its val
   server.set("main", { apiVersion: "v1", kind: "Secret", metadata: { name: "main" } });
   t.strictSame((await get("main"))?.data, {});
   asked = 0;
-  await clock.advance(10 * MINUTE);
+  await clock.advance(9 * MINUTE);
+  await get("main");
+  t.equal(seen.expiresInMs({ namespace: "db", name: "main" }), MINUTE, "a hit extends nothing");
+  t.equal(seen.expiresInMs({ namespace: "db", name: "other" }), Infinity);
+  await clock.advance(MINUTE);
   await get("main");
   t.equal(asked, 1, "it is read again after the entry expires");
 });

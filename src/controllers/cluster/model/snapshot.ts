@@ -102,6 +102,8 @@ export type ClusterSnapshot = FeatureFacts & {
    * Secret may have been deleted after it was cached.
    */
   readonly usedSecretCache?: boolean;
+  /** When the Secrets must be read again, so that a deleted one is noticed within one resync period. */
+  readonly secretsExpireInMs?: number;
   /** Warning Events about Pods that do not start. */
   readonly warnings: PodWarnings;
   /** The content of my.cnf in the ConfigMap named by spec.config. */

@@ -136,12 +136,13 @@ export async function readClusterSnapshot(
   // Bypass the Secret cache while a Pod is starting, because a missing Secret may be the cause.
   const usedSecretCache = mayUseSecretCache && stored !== undefined &&
     !hasUnstartedPods(pods, stored);
-  const getSecret = (name: string) =>
-    observer.secrets.get(
-      observer.client,
-      { namespace, name, bypassCache: !usedSecretCache },
-      signal,
-    );
+  let secretsExpireInMs = Infinity;
+  const getSecret = async (name: string) => {
+    const ref = { namespace, name, bypassCache: !usedSecretCache };
+    const secret = await observer.secrets.get(observer.client, ref, signal);
+    secretsExpireInMs = Math.min(secretsExpireInMs, observer.secrets.expiresInMs(ref));
+    return secret;
+  };
   const reading = { spec: parsed.spec, getSecret, signal };
   const members = [...pods.map(({ metadata }) => metadata), ...cluster.status?.instances ?? []];
   const lastNodes = members.flatMap((member) => lastNodeOf(member.name, seen) ?? []);
@@ -189,6 +190,7 @@ export async function readClusterSnapshot(
     configChanges,
     overruled: observer.overruled.intentsOf([...live.values(), ...pods], kindAndNameOf),
     usedSecretCache,
+    secretsExpireInMs,
     podsBlockingClaimDeletion,
     nodes: new Map([...nodes, ...restart.nodes]),
     zones,
