@@ -21,6 +21,7 @@
 #   restore [--mb 512] [--delay-ms 30]
 #       Backup, restore and removal on slow storage, and a replay, compared with release 0.3.0.
 #   sql [--runs 30] [--seconds 1] [--gib 3] [--rows 2400000] [--only REGEXP] [--try NAME=VALUE,...]
+#       [--transaction-size-limit BYTES]
 #       sysbench with our settings, a control, MOCO's and Percona's, without Pods. With --try, which
 #       can be repeated, changes to our settings replace the peers. An hour, 20 GiB and 40 GB of disk.
 #   undo [--rows 100000] [--runs 1] [--members 3] [--mistake "DELETE FROM orders"]

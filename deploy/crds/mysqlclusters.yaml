@@ -1067,7 +1067,7 @@ spec:
                       maximum: 2016
                     transactionSizeLimit:
                       type: integer
-                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. Default: MySQL's 150000000, or less for a small server with preemptiveGarbageCollection."
+                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. A limit below the default can enlarge the automatic buffer pool. Default: MySQL's 150000000, or less for a small server with preemptiveGarbageCollection."
                       x-kubernetes-validations:
                         - rule: self == 0 || self >= 1000000
                           message: the limit is in bytes, and a limit below 1000000 would make ordinary writes fail; write 150000000 for 150 MB, or 0 for no limit

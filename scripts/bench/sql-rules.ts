@@ -12,9 +12,14 @@ export type Variables = Readonly<Record<string, number | string>>;
 const MIB = 2 ** 20;
 const VOLUME_BYTES = 20 * 2 ** 30;
 
-/** What a new Cluster gets with this memory limit. */
-export function ourConfiguration(limit: number): Variables {
-  const pod = { memory: { limit }, volumeBytes: VOLUME_BYTES, hasPreemptiveCollection: true };
+/** What a new Cluster gets with this memory limit and spec.groupReplication.transactionSizeLimit. */
+export function ourConfiguration(limit: number, transactionSizeLimit?: number): Variables {
+  const pod = {
+    memory: { limit },
+    volumeBytes: VOLUME_BYTES,
+    hasPreemptiveCollection: true,
+    transactionSizeLimit,
+  };
   return {
     ...defaultMysqldSettings,
     ...decideServerSizes({ ...pod, fixed: {} }),

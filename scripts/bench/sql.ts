@@ -29,6 +29,7 @@ const { values: flags } = parseArgs({
     only: { type: "string", default: "" },
     gib: { type: "string", default: "3" },
     rows: { type: "string", default: "2400000" },
+    "transaction-size-limit": { type: "string", default: "0" },
     try: { type: "string", multiple: true },
   },
 });
@@ -57,7 +58,7 @@ const titleOf = ({ access, name, variant }: Workload): string =>
   [name, access, variant].filter(Boolean).join(", ");
 
 function listConfigurations(): Record<string, Variables> {
-  const ours = ourConfiguration(MEMORY);
+  const ours = ourConfiguration(MEMORY, Number(flags["transaction-size-limit"]));
   const tried = flags.try?.map((
     text,
   ) => [text, {
@@ -114,6 +115,11 @@ async function measure(group: Group, workload: Workload, data: Data): Promise<Sa
   };
 }
 
+function shuffled<T>(items: readonly T[]): T[] {
+  const waiting = [...items];
+  return items.flatMap(() => waiting.splice(randomInt(waiting.length), 1));
+}
+
 async function takeTurns(
   groups: ReadonlyMap<string, Group>,
   workload: Workload,
@@ -121,8 +127,7 @@ async function takeTurns(
 ): Promise<Map<string, Sample[]>> {
   const samples = new Map([...groups.keys()].map((name) => [name, [] as Sample[]]));
   for (let round = -WARM_UP_ROUNDS; round < Number(flags.runs); round++) {
-    for (const waiting = [...groups]; waiting.length > 0;) {
-      const [name, group] = waiting.splice(randomInt(waiting.length), 1)[0]!;
+    for (const [name, group] of shuffled([...groups])) {
       const sample = await measure(group, workload, data);
       if (round >= 0) samples.get(name)?.push(sample);
     }
@@ -168,11 +173,12 @@ async function compare(workloads: readonly Workload[], isLarge: boolean): Promis
   const rows = isLarge ? 2 * MEMORY / BYTES_PER_ROW : Number(flags.rows);
   const data = { "tables": TABLES, "table-size": Math.ceil(rows / TABLES) };
   const source = await loadData(data);
-  const groups = new Map<string, Group>();
+  const configurations = listConfigurations();
+  const groups = new Map(Object.keys(configurations).map((name) => [name, new Group()]));
   try {
-    for (const [name, variables] of Object.entries(listConfigurations())) {
-      const group = new Group();
-      groups.set(name, group);
+    // A fixed order could favour the same group in every run.
+    for (const [name, group] of shuffled([...groups])) {
+      const variables = configurations[name]!;
       while (group.members.length < (isLarge ? 1 : 3)) await group.addMember(source, variables);
       await group.warmUp(data);
     }

@@ -1,10 +1,12 @@
 // The automatic sizes fit the memory limit under the heaviest ordinary use: max_connections busy
-// clients, large sorts, a clone and a backup. MEMORY_LIMITS lists the limits in GiB, and
-// MEMORY_SECONDS is the duration of the load. The level `long` uses "1 2 4" and 600.
+// clients, large sorts, a clone and a backup. MEMORY_LIMITS lists the limits in GiB. "2:50000000" also
+// sets the transaction size limit, and commits a transaction of that size. MEMORY_SECONDS is the
+// duration of the load.
 
 import { existsSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
+import { decideServerSizes } from "../../src/mysql/config/sizing.ts";
 import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "./backups.ts";
 import { type Database, manifest, sql } from "./database.ts";
 import { untilApplied } from "./day-two.ts";
@@ -13,27 +15,40 @@ import { restrictedNamespace } from "./namespace.ts";
 import { serverPids, unreclaimableMib } from "./processes.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { installSysbench, sysbench } from "./sysbench.ts";
+import { waitFor } from "./wait.ts";
 
-const LIMITS = (process.env["MEMORY_LIMITS"] ?? "1").split(" ").map(Number);
+const LIMITS = (process.env["MEMORY_LIMITS"] ?? "1").split(" ").map((one) =>
+  one.split(":").map(Number)
+);
 const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 20);
 const LIMIT_MS = 600_000;
 /** The agents and the test need some of the connections. */
 const OWN_CONNECTIONS = 8;
+/** The two images of a sysbench row in the binary log. */
+const UPDATE_BYTES = 382;
 const SORT = "SELECT COUNT(*) FROM (SELECT c, pad, COUNT(*) FROM sbtest.sbtest1 " +
   "GROUP BY c, pad ORDER BY pad, c LIMIT 1000000) sorted";
 
 await installSysbench();
 const s3 = await s3ForPods(t);
 
-for (const gib of LIMITS) {
-  await t.test(`mysqld stays within a memory limit of ${gib} GiB under heavy use`, async (t) => {
-    const namespace = await restrictedNamespace(t, `memory-${gib}`);
+for (const [gib = 1, transactionSizeLimit] of LIMITS) {
+  const variant = transactionSizeLimit
+    ? `, with transactions of ${transactionSizeLimit} bytes`
+    : "";
+  await t.test(`mysqld stays within a memory limit of ${gib} GiB under heavy use${variant}`, async (t) => {
+    const namespace = await restrictedNamespace(t, `memory-${gib}${variant && "-lowered"}`);
     const database: Database = { namespace, name: "main" };
     const resources = { server: { limits: { memory: `${gib}Gi` } } };
     // The sorts' temporary files take most of the volume.
     const requests = { storage: `${Math.max(20, 8 * gib)}Gi` };
     const volumeClaimTemplate = { spec: { resources: { requests } } };
-    const spec = { members: 1, resources, volumeClaimTemplate };
+    const spec = {
+      members: 1,
+      resources,
+      volumeClaimTemplate,
+      ...transactionSizeLimit && { groupReplication: { transactionSizeLimit } },
+    };
     await apply(...secretsOf(namespace), manifest(database, spec));
     await untilApplied(database, LIMIT_MS);
     const pid = (await serverPids(database)).get("main-0") ?? 0;
@@ -44,6 +59,21 @@ for (const gib of LIMITS) {
     t.teardown(() => clearInterval(sampler));
     const fits = (step: string) =>
       t.ok(peak <= 0.95 * gib * 1024, `${step}: the peak is ${peak.toFixed(0)} MiB`);
+
+    if (transactionSizeLimit) {
+      const pod = {
+        memory: { limit: gib * 2 ** 30 },
+        volumeBytes: 0,
+        fixed: {},
+        transactionSizeLimit,
+      };
+      const pool =
+        decideServerSizes({ ...pod, hasPreemptiveCollection: true }).innodb_buffer_pool_size;
+      await waitFor("the larger buffer pool", 60_000, async () => {
+        const [size = ""] = await sql(database, "main-0", "SELECT @@innodb_buffer_pool_size");
+        return Number(size) === pool || size;
+      });
+    }
 
     // A row takes about 240 bytes, so the data is larger than the buffer pool.
     const [sizes = ""] = await sql(
@@ -63,6 +93,18 @@ for (const gib of LIMITS) {
     const options = { ...data, threads, "time": SECONDS, "rand-type": "uniform" };
     await sysbench(database, { workload, options });
     fits(`${threads} clients for ${SECONDS} s`);
+
+    if (transactionSizeLimit) {
+      const update = async (share: number) => {
+        const count = Math.floor(share * transactionSizeLimit / UPDATE_BYTES);
+        const input = `UPDATE sbtest.sbtest1 SET k = k + 1 LIMIT ${count}`;
+        return (await runPlugin(namespace, ["connect", "main"], { input, limitMs: LIMIT_MS }))
+          .stderr;
+      };
+      t.equal(await update(0.97), "");
+      t.match(await update(1.05), /ERROR 3100/, "a slightly larger transaction is refused");
+      fits("a transaction of the largest size");
+    }
 
     // The temporary tables grow to several times the buffer pool, so their time grows with the memory.
     const sorts = Array.from(

@@ -68,7 +68,8 @@ export const groupReplicationSchema = z.object({
   }]).describe(
     "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones " +
       "fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members " +
-      "hold several copies of a transaction in memory, so raise the memory limit too. Default: " +
+      "hold several copies of a transaction in memory, so raise the memory limit too. A " +
+      "limit below the default can enlarge the automatic buffer pool. Default: " +
       "MySQL's 150000000, or less for a small server with preemptiveGarbageCollection.",
   ).optional(),
   messageCacheSize: z.int().min(134_217_728).describe(

@@ -39,6 +39,8 @@ const FEWEST_CONNECTIONS = 100;
 export const DEFAULT_TRANSACTION_SIZE_LIMIT = 150_000_000;
 /** A committing transaction takes about this many times its size in memory. */
 const TRANSACTION_COPIES = 6;
+/** A lower limit frees no more memory, because busy connections share the transactions' room. */
+const LEAST_TRANSACTION_ROOM_BYTES = 50_000_000;
 const SMALLEST_TRANSACTION_SIZE_LIMIT = 16 * MIB;
 
 /** MySQL's default for replica_parallel_workers. */
@@ -101,6 +103,8 @@ export type SizingInput = {
   /** The values that must not change, such as the user's. The other sizes adapt to them. */
   readonly fixed: Partial<ServerSizes>;
   readonly hasPreemptiveCollection?: boolean | undefined;
+  /** The user's limit, in bytes. 0 means none. */
+  readonly transactionSizeLimit?: number | undefined;
   /** Defaults to one instance with chunks of 128 MiB. */
   readonly layout?: BufferPoolLayout | undefined;
 };
@@ -109,13 +113,20 @@ export type SizingInput = {
 export function decideServerSizes(input: SizingInput): ServerSizes {
   const { fixed, memory: { limit, request }, volumeBytes } = input;
   const memory = limit ?? request ?? 0;
-  const pool = fixed.innodb_buffer_pool_size ??
-    decideBufferPool(usableMemory(memory, input), input);
-  const spare = (total = Infinity): number => usableMemory(total, input) - pool - BASE_MEMORY_BYTES;
+  const poolFor = (transactionSizeLimit?: number): number =>
+    fixed.innodb_buffer_pool_size ??
+      decideBufferPool(usableMemory(memory, input), { ...input, transactionSizeLimit });
+  const pool = poolFor(input.transactionSizeLimit);
+  const spare = (total = Infinity, beside = pool): number =>
+    usableMemory(total, input) - beside - BASE_MEMORY_BYTES;
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   const redoLog = roundDown(Math.min(volumeBytes / 12, pool, 8 * GIB), 256 * MIB);
-  const connections = Math.min(spare(memory) / 2 / BUSY_CONNECTION_BYTES, MAX_CONNECTIONS);
+  // A lower transaction size limit must not cost connections.
+  const connections = Math.min(
+    spare(memory, poolFor()) / 2 / BUSY_CONNECTION_BYTES,
+    MAX_CONNECTIONS,
+  );
   const fewestConnections = (limit ?? Infinity) < DEFAULT_CONNECTIONS_MEMORY_BYTES
     ? FEWEST_CONNECTIONS
     : MYSQL_DEFAULT_SIZES.max_connections;
@@ -188,13 +199,27 @@ function isSmall({ limit = Infinity }: ContainerMemory): boolean {
   return limit < SMALL_MEMORY_BYTES;
 }
 
-function decideBufferPool(memory: number, { fixed, layout }: SizingInput): number {
+/** Without preemptive garbage collection, certification data needs the largest transaction's room. */
+function memoryFreedByLimit(
+  { hasPreemptiveCollection, transactionSizeLimit }: SizingInput,
+): number {
+  if (!hasPreemptiveCollection || !transactionSizeLimit) return 0;
+  const size = Math.max(transactionSizeLimit, LEAST_TRANSACTION_ROOM_BYTES);
+  return Math.max(DEFAULT_TRANSACTION_SIZE_LIMIT - size, 0) * TRANSACTION_COPIES;
+}
+
+function decideBufferPool(memory: number, input: SizingInput): number {
+  const { fixed, layout } = input;
   const smallest = MYSQL_DEFAULT_SIZES.innodb_buffer_pool_size;
   const share = smallest + (memory - SMALL_MEMORY_BYTES) * BUFFER_POOL_SHARE;
+  const raised = Math.min(
+    share + memoryFreedByLimit(input) * BUFFER_POOL_SHARE,
+    memory - DEFAULT_CONNECTIONS_MEMORY_BYTES,
+  );
   const others = BASE_MEMORY_BYTES +
     (fixed.group_replication_message_cache_size ?? MIN_MESSAGE_CACHE_BYTES) +
     (fixed.max_connections ?? 0) * BUSY_CONNECTION_BYTES + (fixed.temptable_max_ram ?? 0);
-  const wanted = Math.min(share, (memory - others) / BUFFER_POOL_OVERHEAD);
+  const wanted = Math.min(Math.max(share, raised), (memory - others) / BUFFER_POOL_OVERHEAD);
   const { chunkBytes, instances } = layout ?? { chunkBytes: smallest, instances: 1 };
   const step = chunkBytes * instances;
   // InnoDB refuses to shrink a buffer pool with several instances below 1 GiB.

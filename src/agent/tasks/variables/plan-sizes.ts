@@ -48,6 +48,7 @@ export type PodSizingFacts = {
   /** The value of spec.groupReplication.messageCacheSize. */
   readonly messageCacheSize?: number | undefined;
   readonly hasPreemptiveCollection?: boolean;
+  readonly transactionSizeLimit?: number | undefined;
 };
 
 export type ServerSizingFacts = PodSizingFacts & {
@@ -160,6 +161,13 @@ export function findAutomaticConnections(
   const value = Number(variables.get(CONNECTIONS)?.value);
   const chosen = [...ownConnections, MYSQL_DEFAULT_SIZES[CONNECTIONS]];
   return chosen.includes(value) ? value : undefined;
+}
+
+/** Reads the limit from the text of mysqld-auto.cnf, for the time before the spec is known. */
+export function parsePersistedSizeLimit(text: string): number | undefined {
+  const [, bytes] = /"group_replication_transaction_size_limit": *\{"Value": *"(\d+)"/.exec(text) ??
+    [];
+  return bytes === undefined ? undefined : Number(bytes);
 }
 
 function isSetByOptions(name: string, options: ReadonlyMap<string, string>): boolean {

@@ -42,7 +42,11 @@ import {
 import type { WriteLimitObserver } from "../write-limit/observer.ts";
 import { ConnectionReserve, type ConnectionReserveOptions } from "./connection-reserve.ts";
 import { LiveSettings, type LiveSettingsOptions } from "./live-settings.ts";
-import { BINLOG_SIZE_VARIABLE, type PodSizingFacts } from "./plan-sizes.ts";
+import {
+  BINLOG_SIZE_VARIABLE,
+  parsePersistedSizeLimit,
+  type PodSizingFacts,
+} from "./plan-sizes.ts";
 import {
   type GroupReplicationSettings,
   planVariables,
@@ -176,23 +180,28 @@ export class VariableReconciler implements Task {
   async #readPod(spec: ClusterSpec | undefined): Promise<PodSizingFacts & MemoryAndVolumeLimits> {
     const { readMyCnf, resources, volume } = this.#options;
     const { messageCacheSize } = spec?.groupReplication ?? {};
+    const persisted = await volume.persistedVariables();
     return {
       ...resources.current,
       options: parseOptionValues(await readMyCnf()),
       messageCacheSize,
-      hasPreemptiveCollection: isCollectionPersisted(await volume.persistedVariables()),
+      hasPreemptiveCollection: isCollectionPersisted(persisted),
+      transactionSizeLimit: spec ? this.#sizeLimit(spec) : parsePersistedSizeLimit(persisted),
     };
+  }
+
+  /** A standby must accept every transaction that its source has committed. */
+  #sizeLimit({ groupReplication }: ClusterSpec): number | undefined {
+    return siteRoleOf(this.#options) === "standby" ? 0 : groupReplication?.transactionSizeLimit;
   }
 
   #groupSettings({ local, spec }: TaskView): GroupReplicationSettings | undefined {
     if (!spec?.groupReplication || local.server !== "up" || !isOnline(local.member)) {
       return undefined;
     }
-    // A standby must accept every transaction that its source has committed.
-    const unlimited = siteRoleOf(this.#options) === "standby" && { transactionSizeLimit: 0 };
     // The spec's limit is the same for all members, each of which must hold the transaction.
     const memoryLimit = quantityValue(spec.resources?.server?.limits?.["memory"] ?? 0) || undefined;
-    return { ...spec.groupReplication, ...unlimited, memoryLimit };
+    return { ...spec.groupReplication, transactionSizeLimit: this.#sizeLimit(spec), memoryLimit };
   }
 
   #writeLimit({ local }: TaskView): Pick<VariableFacts, "isPrimary" | "writeLimit"> | undefined {
