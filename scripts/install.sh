@@ -37,7 +37,7 @@ refuse_other_installations() {
     # Applying one over the other would leave the earlier permissions in place.
     [[ $installer != scripts/install.sh* ]] ||
       die "the operator was installed with \"$installer REGISTRY\". Nothing was changed: upgrade it with that command, or see $MANUAL#switch-to-or-from-the-core"
-    die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see $MANUAL#upgrade-the-operator or $MANUAL#uninstall"
+    die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see deploy/docs/upgrade.md#upgrade-the-operator or $MANUAL#uninstall"
   done <<<"$found"
 }
 

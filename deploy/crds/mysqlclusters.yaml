@@ -2136,7 +2136,7 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: The data has every write acknowledged up to this time. Without log replay, an earlier release's backup may lack the last seconds.
+                      description: The data has every write acknowledged up to this time. Without log replay, a backup whose manifest has no completeUntil may lack the last seconds.
                       format: date-time
                     gtidExecuted:
                       type: string

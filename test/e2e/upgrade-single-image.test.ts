@@ -1,4 +1,4 @@
-// An installation of release 0.3.0 is upgraded with the commands of deploy/docs/install.md, and then
+// An installation of release 0.3.0 is upgraded with the commands of deploy/docs/upgrade.md, and then
 // moved to the minimal image. Its image has the tag 0.1.0, as its own manual prescribed.
 
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -35,7 +35,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   const follow = await newCheckout(t, database);
   await tagImages();
 
-  await follow("upgrade-from-030-or-earlier");
+  await follow("upgrade-an-installation-made-from-deploy");
   await follow("check-the-upgrade");
   await haveAgentsOf({ overlay: "deploy", image: FULL_IMAGE }, database);
   await versionWarning(database, /^$/);
@@ -80,7 +80,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   t.strictSame(await lives(database, "mysql"), before, "a wrong agents' image restarts no mysqld");
 });
 
-/** Copies deploy/, and returns a function that runs a section of install.md in that copy. */
+/** Copies deploy/, and returns a function that runs a section of upgrade.md in that copy. */
 async function newCheckout(t: Test, { namespace }: Database) {
   const cwd = mkdtempSync(join(tmpdir(), "upgrade-single-image-"));
   t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
@@ -93,7 +93,7 @@ async function newCheckout(t: Test, { namespace }: Database) {
     { cwd, env },
   );
   return (anchor: string): Promise<string> => {
-    const script = scriptOf(`deploy/docs/install.md#${anchor}`).replaceAll("REGISTRY", "localhost");
+    const script = scriptOf(`deploy/docs/upgrade.md#${anchor}`).replaceAll("REGISTRY", "localhost");
     return shell(define + script, { cwd, env });
   };
 }

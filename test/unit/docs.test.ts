@@ -7,6 +7,7 @@ import t from "tap";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
 import { agentFlags, operatorFlags } from "../../src/commands/config.ts";
+import { RELEASE_COMMITS } from "../releases.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
@@ -53,6 +54,24 @@ t.test("every relative link leads to an existing file and heading", async (t) =>
   for (const page of PAGES) {
     const links = captures(withoutCodeBlocks(read(page)), /\]\(([^):]+)\)/g);
     t.strictSame(links.filter((link) => isBroken(page, link)), [], page);
+  }
+});
+
+/** The numbers of earlier releases, and phrases for them. MySQL's release series do not count. */
+function mentionsOfEarlierReleases(text: string): string[] {
+  const numbers = captures(text, /(?<![\w.])(\d+\.\d+\.\d+)(?!\.?\d)/g);
+  const phrase =
+    /\b((?:older|earlier|previous) (?:releases?(?! series)|versions?|operators?|agents?|CRDs?))\b/gi;
+  return [...numbers.filter((number) => number in RELEASE_COMMITS), ...captures(text, phrase)];
+}
+
+t.test("only three pages of the manual mention earlier releases", async (t) => {
+  const sample = "Up to 0.3.0. Earlier versions, an older release series, 10.1.0.0/16 and v0.2.0";
+  t.strictSame(mentionsOfEarlierReleases(sample), ["0.3.0", "Earlier versions"]);
+  const allowed = ["upgrade.md", "reference/backup-format.md", "benchmarks.md"]
+    .map((page) => `deploy/docs/${page}`);
+  for (const page of find("README.md", "deploy/docs/**/*.md")) {
+    if (!allowed.includes(page)) t.strictSame(mentionsOfEarlierReleases(read(page)), [], page);
   }
 });
 

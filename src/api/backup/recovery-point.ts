@@ -7,8 +7,8 @@ import { timestampSchema } from "../conditions.ts";
 
 export const recoveryPointSchema = z.object({
   time: timestampSchema(
-    "The data has every write acknowledged up to this time. Without log replay, an " +
-      "earlier release's backup may lack the last seconds.",
+    "The data has every write acknowledged up to this time. Without log replay, a " +
+      "backup whose manifest has no completeUntil may lack the last seconds.",
   ),
   gtidExecuted: z.string().describe(
     "gtid_executed of the restored server; absent if it is longer than 1900 characters.",

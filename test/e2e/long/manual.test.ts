@@ -1,6 +1,6 @@
-// README.md and deploy/docs/install.md, followed as a new user would: in a fresh clone, on a cluster
-// without an operator. fixtures/kind/docker stands in for Docker and the registry. The test leaves no
-// operator behind. manual-tasks.test.ts follows the other pages.
+// README.md, deploy/docs/install.md and upgrade.md, followed as a new user would: in a fresh clone, on
+// a cluster without an operator. fixtures/kind/docker stands in for Docker and the registry. The test
+// leaves no operator behind. manual-tasks.test.ts follows the other pages.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -100,22 +100,23 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   await follow("deploy/docs/install.md#create-a-cluster");
   const servers = await lives(MAIN, "mysql");
 
-  t.match(await follow("deploy/docs/install.md#upgrade-from-030-or-earlier"), /successfully/);
-  const pods = await follow("deploy/docs/install.md#check-the-upgrade");
+  t.match(await follow("deploy/docs/upgrade.md#upgrade"), /^default +main +True /m);
+  t.match(await follow("deploy/docs/upgrade.md#upgrade-an-installation-made-from-deploy"), /successfully/);
+  const pods = await follow("deploy/docs/upgrade.md#check-the-upgrade");
   t.equal(pods.match(new RegExp(`^main-\\d +${IMAGE} +\\d+$`, "gm"))?.length, 3, pods);
   await haveAgentsOf({ ...released, image: IMAGE }, MAIN);
-  t.match(await follow("deploy/docs/install.md#move-to-the-minimal-image"), MINIMAL_IMAGE);
+  t.match(await follow("deploy/docs/upgrade.md#move-to-the-minimal-image"), MINIMAL_IMAGE);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the upgrade");
 
-  t.match(await follow("deploy/docs/install.md#apply-the-older-release"), /condition met/);
+  t.match(await follow("deploy/docs/upgrade.md#apply-the-older-release"), /condition met/);
   await haveAgentsOf({ ...released, image: oldImage }, MAIN);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the downgrade");
 
   // Only a downgrade to release 0.2.0 or earlier needs this step, which restarts the members.
-  await follow("deploy/docs/install.md#upgrade-from-030-or-earlier");
+  await follow("deploy/docs/upgrade.md#upgrade-an-installation-made-from-deploy");
   const image = () => type(`kubectl get statefulset main -o "${SERVER_IMAGE}"`);
   const imageBefore = await image();
-  t.match(await follow("deploy/docs/install.md#prepare-the-clusters-for-a-downgrade"), /patched/);
+  t.match(await follow("deploy/docs/upgrade.md#prepare-the-clusters-for-a-downgrade"), /patched/);
   await waitFor("the rolling restart to begin", 300_000, async () => {
     return (await lives(MAIN, "mysql")).join() !== servers.join() || "the same Pods";
   });
@@ -139,6 +140,7 @@ t.test("installation with the scripts, which also upgrade it", async (t) => {
 t.test("installation with kustomize", async (t) => {
   t.match(await follow("deploy/docs/install.md#install-with-kustomize"), /successfully/);
   t.match(await follow("deploy/docs/install.md#create-a-cluster"), /3\/3 +AllMembersOnline/);
+  t.match(await follow("deploy/docs/upgrade.md#upgrade-with-kustomize"), /successfully/);
 });
 
 t.test("a Cluster with a finalizer is released without an operator", async (t) => {
@@ -171,7 +173,7 @@ t.test("the demo on that cluster", async (t) => {
 
 t.test("installation and upgrade with Helm", async (t) => {
   t.match(await follow("deploy/docs/install.md#install-with-helm"), /successfully/);
-  t.match(await follow("deploy/docs/install.md#upgrade-with-helm"), /REVISION: 2.*successfully/s);
+  t.match(await follow("deploy/docs/upgrade.md#upgrade-with-helm"), /REVISION: 2.*successfully/s);
   await follow("deploy/docs/install.md#remove-a-helm-installation");
   t.notMatch(await kubectl(["get", "crds"]), /mysql/);
   await type("kubectl delete namespace mysql-cluster-operator");
