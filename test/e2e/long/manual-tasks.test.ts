@@ -22,6 +22,7 @@ process.env["PREFIX"] = "manual";
 const MINUTE = 60_000;
 const MAIN = { namespace: "demo", name: "main" };
 const ALL_ONLINE = /3\/3 +AllMembersOnline/;
+const EXAMPLE_TIME = "2026-01-02T14:29:59Z";
 t.setTimeout(58 * MINUTE);
 
 const home = mkdtempSync(join(tmpdir(), "manual-tasks-"));
@@ -184,23 +185,33 @@ t.test("back up to S3, and restore", async (t) => {
   t.match(copy, /gtidExecuted/);
   await type("kubectl delete mysqlcluster copy");
 
-  await type("kubectl mysql connect main <<<'CREATE DATABASE kept'");
-  const target = new Date().toISOString();
-  await type("kubectl mysql connect main <<<'CREATE DATABASE undone'");
-  await waitFor("an archive that reaches past the target", 5 * MINUTE, async () => {
-    const { latest = "" } = (await getClusterStatus(MAIN)).recoveryWindow ?? {};
-    return Date.parse(latest) > Date.parse(target) || latest;
-  });
-  await follow("deploy/docs/restore.md#restore-in-place", {
-    "2026-01-02T14:29:59Z": target,
-  });
-  await waitUntilRight(MAIN, 3, 5 * MINUTE);
-  const databases = await type("kubectl mysql connect main <<<'SHOW DATABASES'");
-  t.match(databases, /^kept$/m);
-  t.notMatch(databases, /undone/);
+  /** Creates the databases `kept` and `undone`, and restores to a time between the two. */
+  const restoresBetween = async (kept: string, restoreTo: (target: string) => Promise<string>) => {
+    // A backup's time is rounded up to a second, and must not lie after the target.
+    await type(`sleep 2; kubectl mysql connect main <<<'CREATE DATABASE ${kept}'`);
+    const target = new Date().toISOString();
+    await type("kubectl mysql connect main <<<'CREATE DATABASE undone'");
+    await waitFor("an archive that reaches past the target", 5 * MINUTE, async () => {
+      const { latest = "" } = (await getClusterStatus(MAIN)).recoveryWindow ?? {};
+      return Date.parse(latest) > Date.parse(target) || latest;
+    });
+    t.match(await restoreTo(target), /gtidExecuted/);
+    await waitUntilRight(MAIN, 3, 5 * MINUTE);
+    const databases = await type("kubectl mysql connect main <<<'SHOW DATABASES'");
+    t.match(databases, new RegExp(`^${kept}$`, "m"));
+    t.notMatch(databases, /undone/);
+  };
+  await restoresBetween(
+    "kept",
+    (time) => follow("deploy/docs/restore.md#restore-in-place", { [EXAMPLE_TIME]: time }),
+  );
   t.match(await follow("deploy/docs/restore.md#read-the-previous-data"), /^undone$/m);
 
   await follow("deploy/docs/backup-restore.md#schedule-backups", s3);
+  await restoresBetween(
+    "later",
+    (time) => follow("deploy/docs/archive.md#restore-to-a-point-in-time", { [EXAMPLE_TIME]: time }),
+  );
   t.match(await follow("deploy/docs/backup-restore.md#encryption"), /created/);
   await type("kubectl delete mysqlbackupschedules,mysqlclusters --all");
 });
