@@ -165,7 +165,7 @@ t.test("diagnose and repair", async (t) => {
 });
 
 t.test("rebuild the metadata", async (t) => {
-  await follow("deploy/docs/troubleshooting.md#metadatadamaged");
+  await follow("deploy/docs/troubleshooting.md#rebuild-the-metadata-by-hand");
   await waitUntilRight(MAIN, 3, 5 * MINUTE);
   t.match(await type("kubectl get mysqlclusters"), ALL_ONLINE);
 });
