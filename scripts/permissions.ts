@@ -176,8 +176,8 @@ export const PERMISSIONS: readonly Permission[] = [
     resources: ["pods/log"],
     verbs: ["get"],
     features: JOB_FEATURES,
-    purpose: "read the progress of the operator's Jobs. Without it, a Job shows none, and ends " +
-      "after 48 hours",
+    purpose: "read the progress of the operator's Jobs. Without it, a Job shows none, and its " +
+      "[deadline](backup-restore.md#jobs) is never extended",
   },
   {
     group: "",

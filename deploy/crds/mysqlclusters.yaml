@@ -1109,7 +1109,7 @@ spec:
                       maximum: 86400
                     closeBlockingClientsAfterSeconds:
                       type: integer
-                      description: "Closes client connections whose locks have kept a member from applying transactions for this long. Default: they are closed only on a new primary, and on a member that is returning to the group."
+                      description: "Closes client connections whose locks have kept a member from applying transactions for this long. Default: they are closed only if they delay an election, a recovery, a join, a scale-down or a cut-over."
                       format: int64
                       minimum: 0
                       maximum: 86400

@@ -27,8 +27,8 @@ export const replicationLagSchema = z.object({
   ).optional(),
   closeBlockingClientsAfterSeconds: z.int().min(0).max(86_400).describe(
     "Closes client connections whose locks have kept a member from applying transactions for " +
-      "this long. Default: they are closed only on a new primary, and on a member that is " +
-      "returning to the group.",
+      "this long. Default: they are closed only if they delay an election, a recovery, a join, " +
+      "a scale-down or a cut-over.",
   ).optional(),
 }).describe("How to handle a member that lags behind its group. Needs no restart.");
 

@@ -101,7 +101,10 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   const servers = await lives(MAIN, "mysql");
 
   t.match(await follow("deploy/docs/upgrade.md#upgrade"), /^default +main +True /m);
-  t.match(await follow("deploy/docs/upgrade.md#upgrade-an-installation-made-from-deploy"), /successfully/);
+  t.match(
+    await follow("deploy/docs/upgrade.md#upgrade-an-installation-made-from-deploy"),
+    /successfully/,
+  );
   const pods = await follow("deploy/docs/upgrade.md#check-the-upgrade");
   t.equal(pods.match(new RegExp(`^main-\\d +${IMAGE} +\\d+$`, "gm"))?.length, 3, pods);
   await haveAgentsOf({ ...released, image: IMAGE }, MAIN);
