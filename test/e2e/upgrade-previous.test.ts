@@ -1,12 +1,30 @@
-// Release 0.4.0, with both of its images, is upgraded and downgraded under load. The agents are
-// replaced, and no mysqld restarts.
+// A Cluster of release 0.4.0, with a User and an archive, is upgraded by the manual and downgraded
+// under load. The agents are replaced, no mysqld restarts, and the release's backup restores.
 
-import t from "tap";
+import t, { type Test } from "tap";
+import {
+  credentialsOf,
+  databaseManifest,
+  grant,
+  untilEveryMember,
+  untilReason,
+  userManifest,
+} from "./applications.ts";
+import {
+  backup,
+  getClusterStatus,
+  s3ForPods,
+  secretsOf,
+  storage,
+  waitUntilComplete,
+} from "./backups.ts";
 import { type Database, manifest, waitUntilRight } from "./database.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { haveAgentsOf, install, lives, releasedVersion, TODAY } from "./versions.ts";
-import { everyRowIsEverywhere, startWriter } from "./writer.ts";
+import { FULL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
+import { haveAgentsOf, install, lives, releasedVersion, TODAY, type Version } from "./versions.ts";
+import { waitFor } from "./wait.ts";
+import { everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
 
 async function podSpecHashOf({ name, namespace }: Database): Promise<string | undefined> {
@@ -14,6 +32,22 @@ async function podSpecHashOf({ name, namespace }: Database): Promise<string | un
     await kubectl(["-n", namespace, "get", "statefulset", name, "-o", "json"]),
   );
   return set.spec.template.metadata.annotations[POD_SPEC_HASH_ANNOTATION];
+}
+
+/** Restores the release's backup, and replays the logs that both versions have archived. */
+async function restoresEveryRow(t: Test, database: Database, written: Report): Promise<void> {
+  const time = new Date().toISOString();
+  await waitFor("the archived rows", 300_000, async () => {
+    const { latest = "" } = (await getClusterStatus(database)).recoveryWindow ?? {};
+    return Date.parse(latest) > Date.parse(time) || `the window ends at ${latest}`;
+  });
+  const copy = { ...database, name: "copy" };
+  await apply(
+    manifest(copy, { members: 1, initFrom: { backup: { name: "earlier" }, until: { time } } }),
+  );
+  await waitUntilRight(copy, 1, 600_000);
+  await everyRowIsEverywhere(t, copy, written);
+  await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
 }
 
 t.test("an upgrade from 0.4.0, and the way back", async (t) => {
@@ -25,19 +59,42 @@ t.test("an upgrade from 0.4.0, and the way back", async (t) => {
   t.teardown(() => install(TODAY));
   await install(released);
   const database = { namespace: await restrictedNamespace(t, "upgrade-previous"), name: "main" };
-  await apply(manifest(database));
+  const storageProvider = storage(await s3ForPods(t), "keys");
+  await apply(
+    ...secretsOf(database.namespace),
+    manifest(database, { archive: { storageProvider } }),
+    databaseManifest(database, "shop"),
+    userManifest(database, "shop", grant("shop", "Owner")),
+  );
   await waitUntilRight(database, 3, 300_000);
+  await untilReason(database, "mysqlusers/shop");
+  const login = await credentialsOf(database, "shop");
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 2 });
+  await apply(backup(database, "earlier", { storageProvider }));
+  await waitUntilComplete(database, ["mysqlbackups", "earlier"], 300_000);
   const before = await lives(database, "mysql");
   const hash = await podSpecHashOf(database);
   t.type(hash, "string");
 
-  for (const version of [TODAY, released]) {
-    await install(version);
+  const runsOn = async (version: Version): Promise<void> => {
     await haveAgentsOf(version, database);
     await waitUntilRight(database, 3);
     t.strictSame(await lives(database, "mysql"), before, `${version.image} restarted no mysqld`);
     t.equal(await podSpecHashOf(database), hash, "and no rolling restart is due");
-  }
+    await untilReason(database, "mysqlusers/shop");
+    await t.resolves(
+      untilEveryMember(database, login, "SHOW DATABASES", /shop/),
+      "the User logs in",
+    );
+  };
+  const follow = await newCheckout(t, database);
+  await tagImages();
+  for (
+    const section of ["upgrade", "upgrade-an-installation-made-from-deploy", "check-the-upgrade"]
+  ) await follow(section);
+  await runsOn({ overlay: "deploy", image: FULL_IMAGE });
+  await restoresEveryRow(t, database, await writer.report());
+  await install(released);
+  await runsOn(released);
   await everyRowIsEverywhere(t, database, await writer.stop());
 });

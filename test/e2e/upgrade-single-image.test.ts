@@ -1,22 +1,15 @@
 // An installation of release 0.3.0 is upgraded with the commands of deploy/docs/upgrade.md, and then
 // moved to the minimal image. Its image has the tag 0.1.0, as its own manual prescribed.
 
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import t, { type Test } from "tap";
-import { OPERATOR_VERSION } from "../../src/commands/config.ts";
+import t from "tap";
 import { condition, type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
-import { kubeconfig } from "./kubeconfig.ts";
-import { apply, cluster, kubectl, kubectlArgv, ROOT } from "./kubectl.ts";
-import { scriptOf, shell } from "./manual.ts";
+import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { waitForOperatorRollout } from "./operator.ts";
+import { FULL_IMAGE, MINIMAL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
 import { haveAgentsOf, install, lives, releasedVersion, TODAY } from "./versions.ts";
 import { waitFor } from "./wait.ts";
 
-const FULL_IMAGE = `localhost/mysql-operator:${OPERATOR_VERSION}`;
-const MINIMAL_IMAGE = `localhost/mysql-operator-minimal:${OPERATOR_VERSION}`;
 const OPERATOR = ["-n", "mysql-operator"];
 
 t.test("an upgrade from 0.3.0 by the manual", async (t) => {
@@ -79,34 +72,6 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   await versionWarning(database, /image localhost\/mysql-operator:0\.1\.0 has version 0\.3\.0/);
   t.strictSame(await lives(database, "mysql"), before, "a wrong agents' image restarts no mysqld");
 });
-
-/** Copies deploy/, and returns a function that runs a section of upgrade.md in that copy. */
-async function newCheckout(t: Test, { namespace }: Database) {
-  const cwd = mkdtempSync(join(tmpdir(), "upgrade-single-image-"));
-  t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
-  cpSync(join(ROOT, "deploy"), join(cwd, "deploy"), { recursive: true });
-  const env = { KUBECONFIG: join(cwd, "kubeconfig") };
-  const define = `kubectl() { "${kubectlArgv()[0]}" "$@"; }\n`;
-  await shell(
-    `${define}kubectl --kubeconfig "${kubeconfig()}" config view --flatten >kubeconfig
-    kubectl config set-context --current --namespace ${namespace}`,
-    { cwd, env },
-  );
-  return (anchor: string): Promise<string> => {
-    const script = scriptOf(`deploy/docs/upgrade.md#${anchor}`).replaceAll("REGISTRY", "localhost");
-    return shell(define + script, { cwd, env });
-  };
-}
-
-/** Gives this checkout's images their release tags on every node, in place of a push. */
-async function tagImages(): Promise<void> {
-  const nodes = await kubectl(["get", "nodes", "-o", "jsonpath={.items[*].metadata.name}"]);
-  for (const node of nodes.split(" ")) {
-    const tag = ["on", node, "ctr", "-n", "k8s.io", "images", "tag", "--force"];
-    await cluster([...tag, TODAY.image, FULL_IMAGE]);
-    await cluster([...tag, TODAY.operatorImage ?? "", MINIMAL_IMAGE]);
-  }
-}
 
 /** Changes the annotation from which deploy/minimal takes OPERATOR_IMAGE. */
 async function setAgentImage(image: string): Promise<void> {
