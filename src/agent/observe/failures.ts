@@ -36,7 +36,7 @@ export class ConsecutiveFailureCounter {
     if (withoutNumbers(cause) !== withoutNumbers(this.#cause)) this.#cause = cause;
   }
 
-  /** Resets the failure count. Also call this when the failing task no longer needs to run. */
+  /** Resets the failure count. */
   succeeded(): void {
     this.#count = 0;
     this.#cause = "";

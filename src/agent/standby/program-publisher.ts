@@ -7,7 +7,7 @@ import {
 } from "../../mysql/standby/program-checksums.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { RootPasswordRotation } from "../tasks/accounts/password-rotation.ts";
-import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
+import type { RunResult, Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
 
 type ProgramPublisherOptions = {
   readonly local: Pick<LocalServerObserver, "session">;
@@ -34,9 +34,10 @@ export class ProgramPublisher implements Task {
     return spec?.replica?.peer === true;
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<RunResult> {
     const { local: { session }, root } = this.#options;
-    if (session !== undefined && await areProgramChecksumsRequested(session)) {
+    if (session === undefined) return "skipped";
+    if (await areProgramChecksumsRequested(session)) {
       const asRoot = await root.openSession();
       await publishProgramChecksums(asRoot, session).finally(() => asRoot.close());
     }

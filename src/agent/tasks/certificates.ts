@@ -15,7 +15,7 @@ import { splitCertificates } from "../../pki/certificates.ts";
 import { replaceFile } from "../init/files.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
-import type { Task, TaskDeclaration, TaskView } from "./task.ts";
+import type { RunResult, Task, TaskDeclaration, TaskView } from "./task.ts";
 
 export type CertificateReloaderOptions = {
   /** The directory with the files ca.crt, tls.crt and tls.key. */
@@ -68,14 +68,15 @@ export class CertificateReloader implements Task {
     return [local.server, spec?.certificateNames].join();
   }
 
-  async run({ local: { server }, spec }: TaskView): Promise<void> {
+  async run({ local: { server }, spec }: TaskView): Promise<RunResult> {
     const { local, log, renewCertificate, tlsDirectory: directory } = this.#options;
     await renewCertificate?.(spec && (spec.certificateNames ?? []));
     const names = ["ca.crt", "tls.crt", "tls.key"];
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
     await this.#updateCaFile(files[0] ?? "");
     const text = files.join("\n");
-    if (server !== "up" || text === this.#loaded) return;
+    if (text === this.#loaded) return;
+    if (server !== "up") return "skipped";
     // If the server refuses the new files, it keeps using the previous certificates.
     await local.withSession(reloadTls);
     if (this.#loaded !== undefined) log.info("server reloaded the renewed certificates");

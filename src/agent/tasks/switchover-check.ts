@@ -28,7 +28,7 @@ import {
   describeMissingTarget,
   switchoverCandidates,
 } from "../act/switchover/target.ts";
-import type { Task, TaskDeclaration, TaskView } from "./task.ts";
+import type { RunResult, Task, TaskDeclaration, TaskView } from "./task.ts";
 
 export type SwitchoverBlockerCheckOptions =
   & SwitchoverBlockerKillerOptions
@@ -116,12 +116,12 @@ export class SwitchoverBlockerCheck implements Task {
     return this.#targets.length > 0;
   }
 
-  async run(): Promise<number> {
+  async run(): Promise<RunResult> {
     const wanted = this.#wanted;
-    if (wanted === undefined) return 0;
+    if (wanted === undefined) return { skippedForMs: 0 };
     const result = await this.#findBlockingReason(wanted.blockers, this.#targets)
       .then((hold) => ({ hold }), (error: unknown) => ({ error }));
-    if (wanted !== this.#wanted) return 0;
+    if (wanted !== this.#wanted) return { skippedForMs: 0 };
     this.#blockingReason = "hold" in result ? result.hold : undefined;
     this.#isClear = "hold" in result && result.hold === undefined;
     if ("error" in result) throw result.error;

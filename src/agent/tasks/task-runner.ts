@@ -115,6 +115,8 @@ class ScheduledTask {
   #key: unknown;
   #dueAt = -Infinity;
   #lastError: string | undefined;
+  /** True if a run has failed since the task last succeeded or became eligible. */
+  #isFailing = false;
 
   constructor(task: Task, options: RunnerOptions) {
     this.task = task;
@@ -126,7 +128,7 @@ class ScheduledTask {
 
   get findings(): readonly Finding[] {
     const own = this.task.findings ?? NO_FINDINGS;
-    return this.#lastError === undefined ? own : [...own, ...this.#failures.findings];
+    return this.#isFailing ? [...own, ...this.#failures.findings] : own;
   }
 
   poll(view: TaskView): void {
@@ -135,7 +137,10 @@ class ScheduledTask {
     this.#isEligible = decideEligibility(declaration, view) && (task.isNeeded?.(view) ?? true);
     if (!this.#isEligible) {
       if (wasEligible) task.standDown?.();
-      return this.#succeeded();
+      // The count stays, because the failure itself may be what interrupts the task.
+      this.#isFailing = false;
+      this.#lastError = undefined;
+      return;
     }
     const key = task.rerunKey?.(view);
     if (!wasEligible || key !== this.#key) this.#dueAt = -Infinity;
@@ -153,14 +158,16 @@ class ScheduledTask {
   async #run(view: TaskView): Promise<number> {
     const { intervalMs, name, retryMs = intervalMs } = this.declaration;
     try {
-      const delayMs = await this.task.run(view, () => this.#succeeded());
-      if (delayMs === "skipped") return intervalMs;
+      const result = await this.task.run(view, () => this.#succeeded());
+      if (result === "skipped") return intervalMs;
+      if (typeof result === "object") return result.skippedForMs;
       this.#succeeded();
-      return delayMs ?? intervalMs;
+      return result ?? intervalMs;
     } catch (error) {
       const err = describeError(error);
       const isExpected = this.task.isExpected?.(error, view) === true;
       if (!isExpected) this.#failures.failed(error);
+      this.#isFailing ||= !isExpected;
       if (err !== this.#lastError) {
         this.#options.log[isExpected ? "debug" : "warn"]("background task failed", {
           task: name,
@@ -174,6 +181,7 @@ class ScheduledTask {
 
   #succeeded(): void {
     this.#failures.succeeded();
+    this.#isFailing = false;
     this.#lastError = undefined;
   }
 }

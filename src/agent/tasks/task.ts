@@ -64,8 +64,11 @@ export type TaskView = TaskInput & {
 /** The view of a task whose `runsOn` is not "any". */
 export type ServerView = TaskView & { readonly local: RunningServer };
 
-/** The delay before the next run, or "skipped" if this one neither succeeded nor failed. */
-export type RunResult = number | "skipped" | void;
+/**
+ * A successful run resets the failure count, and may return the delay before the next run. A run
+ * that reached no result keeps the count: it returns "skipped", or `skippedForMs` to set the delay.
+ */
+export type RunResult = number | void | "skipped" | { readonly skippedForMs: number };
 
 /** Only `run` and `close` may block or throw. */
 export type Task = {

@@ -5,7 +5,7 @@ import { readBufferPoolActivity } from "../../mysql/buffer-pool.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
-import { isLostConnection, type Task, type TaskDeclaration } from "./task.ts";
+import { isLostConnection, type RunResult, type Task, type TaskDeclaration } from "./task.ts";
 
 export class WarmUpObserver implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -37,9 +37,10 @@ export class WarmUpObserver implements Task {
     return this.#local.session;
   }
 
-  async run(): Promise<number | undefined> {
+  async run(): Promise<RunResult> {
     const { session } = this.#local;
     if (session) this.#isWarmingUp = (await readBufferPoolActivity(session)).isWarmingUp;
+    else if (this.#isWarmingUp) return "skipped";
     return this.#isWarmingUp ? undefined : Infinity;
   }
 }

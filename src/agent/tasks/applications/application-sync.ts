@@ -10,6 +10,7 @@ import { formatTime } from "../../../base/clock.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { PendingRestartChecker } from "../settings/pending.ts";
 import {
+  type RunResult,
   siteRoleOf,
   type SiteRoleOption,
   type Task,
@@ -92,20 +93,20 @@ export class ApplicationSync implements Task {
     this.#verified = undefined;
   }
 
-  async run({ cluster }: TaskView): Promise<number> {
+  async run({ cluster }: TaskView): Promise<RunResult> {
     const [term, before] = [this.#term, this.#verified];
     let result: PassResult;
     try {
       const wanted = await this.#options.references.readWanted(cluster?.uid ?? "");
       result = await this.#apply(wanted);
-      if (term !== this.#term) return 0;
+      if (term !== this.#term) return { skippedForMs: 0 };
       this.#verified = buildReport(wanted, result, {
         before,
         time: formatTime(this.#options.clock.now()),
       });
     } catch (error) {
       this.#verified = undefined;
-      if (this.#quickRetries-- > 0) return QUICK_RETRY_MS;
+      if (this.#quickRetries-- > 0) return { skippedForMs: QUICK_RETRY_MS };
       throw error;
     }
     if (result.lockFailure !== undefined) throw new Error(result.lockFailure);

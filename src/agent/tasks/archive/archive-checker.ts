@@ -95,7 +95,9 @@ export class ArchiveChecker implements Task {
       : stored;
     const checkMs = clock.monotonic() - startedAt;
     if (check !== undefined && isSteady) await this.#fill(place, check);
-    return Math.max(Math.min(3 * location.intervalMs, MAX_POLL_MS), checkMs);
+    const delayMs = Math.max(Math.min(3 * location.intervalMs, MAX_POLL_MS), checkMs);
+    const isFillPending = check?.hole !== undefined && !sameJson(check.hole, this.#handled);
+    return isFillPending ? { skippedForMs: delayMs } : delayMs;
   }
 
   async close(): Promise<void> {

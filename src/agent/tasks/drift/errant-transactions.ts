@@ -15,6 +15,7 @@ import type { LocalServerObserver } from "../../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import {
   isLostConnection,
+  type RunResult,
   type ServerView,
   type Task,
   type TaskDeclaration,
@@ -80,20 +81,21 @@ export class ErrantTransactionObserver implements Task {
     if (!isMember) this.#remember("", "");
   }
 
-  async run({ local: { member } }: ServerView): Promise<number> {
+  async run({ local: { member } }: ServerView): Promise<RunResult> {
     const { clock, local: { session }, log } = this.#options;
     const isPromoted = isCoordinatingPrimary(member);
     const others = isPromoted
       ? member.members.filter(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid)
       : primariesOf(member).slice(0, 1);
-    if (!session || others.length === 0 || isPromoted && this.#suspects === "") return 0;
+    if (others.length === 0 || isPromoted && this.#suspects === "") return 0;
     // A run can come early after an interruption, and must not confirm a suspicion then.
-    if (this.#suspects !== "" && clock.monotonic() - this.#checkedAt < RECHECK_DELAY_MS) return 0;
+    const isEarly = this.#suspects !== "" && clock.monotonic() - this.#checkedAt < RECHECK_DELAY_MS;
+    if (!session || isEarly) return { skippedForMs: 0 };
     const gtids = isPromoted ? this.#suspects : await readExecutedGtids(session);
     const sets = await Promise.all(
       others.map((one) => this.#readUnknown(addressOf(one), gtids, isPromoted)),
     );
-    if (!sets.every((set) => set !== undefined)) return RECHECK_DELAY_MS;
+    if (!sets.every((set) => set !== undefined)) return { skippedForMs: RECHECK_DELAY_MS };
     const unknown = unionGtidSets(...sets);
     const arrived = await subtractGtids(session, this.#suspects, unknown);
     const errant = await subtractGtids(session, this.#suspects, arrived);

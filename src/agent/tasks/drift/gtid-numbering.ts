@@ -35,7 +35,13 @@ import type { LocalServerObserver } from "../../observe/local.ts";
 import type { GtidMisnumberingMarkerFile } from "../../observe/misnumbering.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../../observe/peers.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
-import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
+import {
+  isLostConnection,
+  type RunResult,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "../task.ts";
 
 export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<"log"> & {
   readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData" | "noteDrift">;
@@ -132,7 +138,7 @@ export class GtidMismatchDetector implements Task {
     this.#due = comparisons.filter((one) => !this.#view.checked.has(keyOf(one)));
   }
 
-  async run({ isSteady, mayWrite }: TaskView): Promise<number> {
+  async run({ isSteady, mayWrite }: TaskView): Promise<RunResult> {
     const [{ checked }, join, due] = [this.#view, this.#join, this.#due];
     const errors: unknown[] = [];
     const results: CheckResult[] = [];
@@ -149,7 +155,8 @@ export class GtidMismatchDetector implements Task {
     if (results.includes("higher")) join.hasPassed = false;
     else if (!isOpen && (checked.size > 0 || results.includes("idle"))) join.hasPassed = true;
     if (errors.length > 0) throw errors[0];
-    return join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
+    const delayMs = join.hasPassed ? CHECK_INTERVAL_MS : FIRST_CHECK_INTERVAL_MS;
+    return results.includes(undefined) ? { skippedForMs: delayMs } : delayMs;
   }
 
   async #check(

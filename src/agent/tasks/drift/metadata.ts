@@ -7,6 +7,7 @@ import type { LocalServerObserver } from "../../observe/local.ts";
 import { describeMetadataDamage } from "../../observe/metadata.ts";
 import {
   isLostConnection,
+  type RunResult,
   type ServerView,
   type Task,
   type TaskDeclaration,
@@ -44,9 +45,9 @@ export class MetadataDamageObserver implements Task {
         describeMetadataDamage(view, data, this.#options.identity) !== undefined;
   }
 
-  async run(view: TaskView): Promise<void> {
+  async run(view: TaskView): Promise<RunResult> {
     const { identity, local } = this.#options;
-    if (local.session === undefined) return;
+    if (local.session === undefined) return "skipped";
     const message = describeMetadataDamage(
       view,
       await readGtidsAndMetadata(local.session),

@@ -169,7 +169,8 @@ export class SchemaDriftDetector implements Task {
     if (clock.monotonic() < this.#restUntil) return "skipped";
     const peers = this.#peersOf(member);
     if (peers.length === 0) this.#hasTimedOut = false;
-    if (local.session === undefined || peers.length === 0) return DDL_POLL_INTERVAL_MS;
+    if (peers.length === 0) return DDL_POLL_INTERVAL_MS;
+    if (local.session === undefined) return { skippedForMs: DDL_POLL_INTERVAL_MS };
     const timers = { own: new ScanTimer(clock), peers: new ScanTimer(clock) };
     let hasFailed = false;
     try {
@@ -180,7 +181,7 @@ export class SchemaDriftDetector implements Task {
       }
       const primaryForMs = clock.monotonic() - (this.#primarySince ?? 0);
       const postponedMs = await local.withSession((one) => readPostponementMs(one, primaryForMs));
-      if (postponedMs > 0) return postponedMs;
+      if (postponedMs > 0) return { skippedForMs: postponedMs };
       this.#compared = { state, until: clock.monotonic() + SHORT_COMPARE_INTERVAL_MS };
       const errors = await local.withSession(async (session) => {
         await setSessionLimitsForChecksums(session);

@@ -12,7 +12,7 @@ import { isForbidden } from "../../../kube/api-error.ts";
 import type { ContainerMemory } from "../../../mysql/config/sizing.ts";
 import type { ContextFields } from "../../context.ts";
 import { EAGER_INTERVAL_MS, type PendingRestartChecker } from "../settings/pending.ts";
-import type { Task, TaskDeclaration, TaskView } from "../task.ts";
+import type { RunResult, Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock"> & {
   readonly pending: Pick<PendingRestartChecker, "current" | "hasChangedRecently">;
@@ -68,12 +68,12 @@ export class MemoryAndVolumeLimitsObserver implements Task {
     return `${cluster?.resourceVersion} ${this.#options.pending.current?.by}`;
   }
 
-  async run(): Promise<number> {
+  async run(): Promise<RunResult> {
     const { client, identity: { namespace, podName: name }, pending } = this.#options;
     // This signal is never aborted, because the API client applies its own timeout.
     const { signal } = new AbortController();
     const pod = await client.of(pods).get({ namespace, name }, signal);
-    if (pod === undefined) return RETRY_DELAY_MS;
+    if (pod === undefined) return { skippedForMs: RETRY_DELAY_MS };
     const { annotations = {} } = pod.metadata;
     const growth = pendingMemoryGrowth(pod);
     const target = annotations[MEMORY_TARGET_ANNOTATION];

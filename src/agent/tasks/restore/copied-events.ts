@@ -6,7 +6,13 @@ import { parseTime } from "../../../base/clock.ts";
 import { isMysqlAccessError } from "../../../mysql/session.ts";
 import { formatTruncatedNameList } from "../../../mysql/shell/reboot-check.ts";
 import type { RootPasswordRotation } from "../accounts/password-rotation.ts";
-import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
+import {
+  isLostConnection,
+  type RunResult,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "../task.ts";
 
 type RootLogin = Pick<RootPasswordRotation, "openSession">;
 
@@ -54,10 +60,10 @@ export class CopiedEventObserver implements Task {
     this.#isEligible = false;
   }
 
-  async run({ cluster }: TaskView): Promise<void> {
+  async run({ cluster }: TaskView): Promise<RunResult> {
     this.#isEligible = true;
     const copiedAt = parseTime(cluster?.bootstrap.at);
-    if (copiedAt === undefined) return;
+    if (copiedAt === undefined) return "skipped";
     const session = await this.#root.openSession();
     const rows = await session.query(RUNNING_EVENTS_SQL, [copiedAt]).finally(() => session.close());
     this.#running = rows.map(({ id }) => String(id));

@@ -11,7 +11,7 @@ import { ignoreNotFound } from "../../../base/errors.ts";
 import { isSlowLogWrittenTo, parseSlowLog, reopenSlowLog } from "../../../mysql/slow-log.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { Task, TaskDeclaration, TaskView } from "../task.ts";
+import type { RunResult, Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type SlowQueryLoggerOptions = ContextFields<"log"> & {
   readonly local: Pick<LocalServerObserver, "session">;
@@ -51,11 +51,11 @@ export class SlowQueryLogger implements Task {
     return spec?.logs?.slowQueries !== undefined || this.#mayHaveFiles;
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<RunResult> {
     const { session } = this.#options.local;
     // An old file is left if the agent died during a round. It may be filling the volume.
     await this.#printOldFile();
-    if (session === undefined) return;
+    if (session === undefined) return "skipped";
     const isInUse = await isSlowLogWrittenTo(session, this.#file);
     if (!isInUse) await this.#rotate(() => Promise.resolve());
     else if ((await readStart(this.#file))?.includes("# Time: ") !== false) {

@@ -33,6 +33,7 @@ import type {
   MemoryAndVolumeLimitsObserver,
 } from "../limits/granted-resources.ts";
 import {
+  type RunResult,
   siteRoleOf,
   type SiteRoleOption,
   type Task,
@@ -149,7 +150,7 @@ export class VariableReconciler implements Task {
     ]);
   }
 
-  async run(view: TaskView): Promise<number | undefined> {
+  async run(view: TaskView): Promise<RunResult> {
     const { clock, local: { session } } = this.#options;
     const { local, mayWrite } = view;
     if (local.server === "down") this.#sizer.sizing = undefined;
@@ -169,6 +170,7 @@ export class VariableReconciler implements Task {
       }
       this.#settled = settled;
     }
+    if (session === undefined) return this.#reserve.original ? { skippedForMs: 0 } : "skipped";
     return this.#reserve.original ? 0 : undefined;
   }
 

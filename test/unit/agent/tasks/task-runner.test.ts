@@ -91,6 +91,40 @@ t.test("the third failure in a row is reported, until the task succeeds or is no
   }
 });
 
+t.test("only a success resets the count of failures", async (t) => {
+  const between = {
+    "a skipped run": { run: async () => "skipped" as const },
+    "a skipped run with a delay": { run: async () => ({ skippedForMs: 0 }) },
+    "an expected error": { isExpected: () => true },
+    "a time in which the task may not run": { isNeeded: () => false },
+  };
+  const failing = {
+    run: () => Promise.reject(new Error("broken")),
+    isExpected: () => false,
+    isNeeded: () => true,
+  };
+  for (const [name, interruption] of Object.entries(between)) {
+    const task = declareTask({});
+    const { runner, tick } = start(task);
+    const counts = [];
+    for (let failures = 1; failures <= 3; failures++) {
+      Object.assign(task, failing, interruption);
+      await tick(1);
+      Object.assign(task, failing);
+      await tick(1);
+      counts.push(runner.findings.length);
+    }
+    t.strictSame(counts, [0, 0, 1], name);
+  }
+});
+
+t.test("a skipped run can set the delay before the next one", async (t) => {
+  let runs = 0;
+  const { tick } = start(declareTask({ run: async () => (runs++, { skippedForMs: 5_000 }) }));
+  await tick(11);
+  t.equal(runs, 3);
+});
+
 t.test("the pause outlasts the API server, and an invalid spec is no pause", async (t) => {
   const seen: string[] = [];
   const { tick } = start(

@@ -7,7 +7,7 @@ import { silentLogger as log } from "../../../../../src/base/log.ts";
 import type { ViewMember } from "../../../../../src/mysql/queries.ts";
 import { FakeClock } from "../../../base/fake-clock.ts";
 import * as a from "../../builders.ts";
-import { pollTask } from "../../poll-task.ts";
+import { findingsOf, pollTask } from "../../poll-task.ts";
 
 type Server = {
   /** How much too high it numbers the transactions of each primary, by that primary's ordinal. */
@@ -16,6 +16,8 @@ type Server = {
   queued?: number;
   /** It applies no probe. */
   isStuck?: boolean;
+  /** It fails every second probe with an error. */
+  isFlaky?: boolean;
 };
 
 /** The check of main-1. Without `isBusy`, all GTID sets are equal and stay so. */
@@ -25,7 +27,7 @@ function start(members: readonly ViewMember[], servers: Server[], isBusy = true)
   let probe = { origin: 0, sql: "" };
   let committed = 10;
   const answer = (ordinal: number, sql: string): object[] => {
-    const { isStuck, queued = 0, shift = {} } = servers[ordinal] ?? {};
+    const { isFlaky, isStuck, queued = 0, shift = {} } = servers[ordinal] ?? {};
     if (sql.includes("@@server_uuid")) {
       return members.map((one) => ({
         ...one,
@@ -36,7 +38,7 @@ function start(members: readonly ViewMember[], servers: Server[], isBusy = true)
     }
     if (sql.startsWith("FLUSH")) {
       probe = { origin: ordinal, sql };
-      state.probes++;
+      if (++state.probes % 2 === 1 && isFlaky) throw new Error("refused");
     }
     if (sql.startsWith("SHOW BINARY LOGS")) return [{ Log_name: "binlog.000001", File_size: 4 }];
     if (sql.endsWith("STATUS")) return [{ File: "binlog.000001", Position: 4 }];
@@ -73,7 +75,7 @@ function start(members: readonly ViewMember[], servers: Server[], isBusy = true)
     }
     return task.report.gtidNumbering;
   };
-  return { after, state };
+  return { after, state, task };
 }
 
 const ELECTED = [a.row(0, { role: "SECONDARY" }), a.row(1, { role: "PRIMARY" }), a.row(2)];
@@ -120,4 +122,10 @@ t.test("in multi-primary mode, a shift in any primary's block is detected", asyn
 t.test("a primary passes without peers, and despite a faulty or lagging peer", async (t) => {
   t.equal(await start([a.row(1, { role: "PRIMARY" })], []).after(1), "passed");
   t.equal(await start(ELECTED, [{ isStuck: true }, {}, { shift: { 1: 1 } }]).after(4), "passed");
+});
+
+t.test("inconclusive probes between failed ones do not hide the failures", async (t) => {
+  const { after, task } = start(a.THREE, [{ isFlaky: true }, { isStuck: true }]);
+  t.equal(await after(120), "unchecked");
+  t.match(findingsOf(task), [{ reason: "ActionFailing", message: /keeps failing: refused/ }]);
 });
