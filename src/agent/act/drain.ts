@@ -204,12 +204,15 @@ export class SwitchoverAndShutdownHandler {
         const own = local.server === "up" && isPrimary(local.member) && ownMemberRow(local.member);
         if (!own) return "not the primary";
         const candidates = switchoverCandidates(local);
-        const { target, unfit } = await chooseSwitchoverTarget(this.#options, candidates, signal);
+        const choice = await chooseSwitchoverTarget(this.#options, candidates, signal);
+        const { lastResort, unfit } = choice;
+        const mayWait = clock.monotonic() < deadline &&
+          unfit.some(({ cause }) => cause === "unchecked");
+        // Without a switchover, the group would elect the last resort, and clients would wait longer.
+        const target = choice.target ?? (mayWait ? undefined : lastResort);
         if (target === undefined) {
           if (unfit.length === 0) return "every other member is stopping too";
-          if (clock.monotonic() >= deadline || unfit.every(({ cause }) => cause !== "unchecked")) {
-            return `no member is fit for a switchover: ${unfit[0]?.message}`;
-          }
+          if (!mayWait) return `no member is fit for a switchover: ${unfit[0]?.message}`;
           await clock.sleep(POLL_INTERVAL_MS, signal);
           continue;
         }

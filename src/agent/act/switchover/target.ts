@@ -12,6 +12,8 @@ import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, ownMemberRow } from "../../decide/facts.ts";
 import { podNameOfMember } from "../../settings.ts";
 
+const DISK_REASONS = ["DiskFull", "DiskStalled"];
+
 /** ONLINE members other than this one, the most up to date first. */
 export function switchoverCandidates(local: LocalServerState): readonly ViewMember[] {
   if (local.server !== "up") return [];
@@ -28,6 +30,8 @@ type Reader = ContextFields<"client" | "identity">;
 export type SwitchoverChoice = {
   readonly target?: ViewMember | undefined;
   readonly unfit: readonly Unfitness[];
+  /** A member that was refused only because it is low on space, and that can still write. */
+  readonly lastResort?: ViewMember | undefined;
 };
 
 /**
@@ -45,6 +49,7 @@ export async function chooseSwitchoverTarget(
   const cluster = await client.of(clusters).get({ namespace, name: clusterName }, signal);
   const unfit: Unfitness[] = [];
   let fallback: ViewMember | undefined;
+  let lastResort: ViewMember | undefined;
   for (const target of candidates) {
     const name = podNameOfMember(identity, target);
     if (name === undefined) return { target, unfit };
@@ -59,12 +64,15 @@ export async function chooseSwitchoverTarget(
         ? { cause: "space", message: `the volume of ${name} is low on space. Expand it` } as const
         : undefined);
     if (unfitness !== undefined) unfit.push(unfitness);
-    if (unfitness || pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
+    const isStaying = pod !== undefined && pod.metadata.deletionTimestamp === undefined;
+    const mayWrite = !DISK_REASONS.includes(report?.waiting?.reason ?? "");
+    if (unfitness?.cause === "space" && isStaying && mayWrite) lastResort ??= target;
+    if (unfitness || !isStaying) continue;
     const isSlow = report?.warmingUp === true || reportsLag(report);
     if (!isSlow && unreadySidecars(pod).length === 0) return { target, unfit };
     fallback ??= target;
   }
-  return { target: fallback, unfit };
+  return { target: fallback, unfit, lastResort };
 }
 
 /** Explains why a switchover has no target, with the remedies. */

@@ -320,6 +320,29 @@ t.test("a drain promotes no member if none is fit", async (t) => {
   t.strictSame(w.calls, []);
 });
 
+t.test("a drain promotes a member that is low on space only if there is no other", async (t) => {
+  const LOW = { findings: [{ reason: "VolumeSpaceLow", message: "" }] };
+  const FULL = { ...LOW, waiting: { reason: "DiskFull", message: "", since: "" } };
+  const UNCHECKED = { gtidNumbering: "unchecked" };
+  const rows: [string, object, object, number, number?][] = [
+    ["the other has space", LOW, {}, 1, 2],
+    ["both are low", LOW, LOW, 1, 1],
+    ["the other is unfit", ERRANT, LOW, 1, 2],
+    ["the other's disk is full", FULL, LOW, 1, 2],
+    ["the other may still pass its GTID check", LOW, UNCHECKED, 20],
+    ["the other has not passed it in time", LOW, UNCHECKED, 26, 1],
+    ["neither can take writes", FULL, { ...LOW, gtidNumbering: "failed" }, 26],
+  ];
+  for (const [name, first, second, seconds, target] of rows) {
+    const w = world();
+    Object.assign(w.reports, { "main-1": first, "main-2": second });
+    void w.drainer.drain(NEVER);
+    await w.clock.advance(seconds * 1_000);
+    const hosts = w.calls.map((call) => "target" in call && call.target.host);
+    t.strictSame(hosts, target === undefined ? [] : [a.hostOf(target)], name);
+  }
+});
+
 t.test("a switchover checks its target again under the Lease", async (t) => {
   const w = world();
   w.reports["main-1"] = { gtidNumbering: "failed" };
