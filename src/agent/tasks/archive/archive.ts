@@ -4,6 +4,7 @@
 // Each run of this task uploads only up to the log position that the previous run read. Newer bytes
 // may not be synced to disk yet, and could be lost in a crash.
 
+import type { Finding } from "../../../api/agent/findings.ts";
 import {
   binlogArchiveFolder,
   parseArchiveCheckpoint,
@@ -13,7 +14,6 @@ import {
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import { sameJson } from "../../../base/json.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
@@ -22,11 +22,7 @@ import type { ContextFields } from "../../context.ts";
 import type { LocalServerState } from "../../decide/facts.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { ArchiveClosedMarker } from "./archive-closing.ts";
-import {
-  deriveWindow,
-  OldestUsableBackupFinder,
-  type RecoveryWindowStart,
-} from "./archive-window.ts";
+import { OldestUsableBackupFinder } from "./archive-window.ts";
 import { type BinlogArchiveLocation, BinlogArchiveWriter } from "./archive-writer.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 import {
@@ -35,10 +31,11 @@ import {
   readLogSample,
   type SampleOptions,
 } from "./log-sample.ts";
+import { RecoveryWindowTracker, type WindowTrackerOptions } from "./window-tracker.ts";
 
 export type { BinlogArchiveLocation } from "./archive-writer.ts";
 
-type ArchiveOptions = ContextFields<"archive" | "clock" | "log"> & SampleOptions & {
+type ArchiveOptions = ContextFields<"archive"> & WindowTrackerOptions & SampleOptions & {
   /**
    * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
    * @throws if the storage is unusable
@@ -49,17 +46,10 @@ type ArchiveOptions = ContextFields<"archive" | "clock" | "log"> & SampleOptions
   /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
   readonly dataDirectory: string;
-  /** Called with the time up to which the archive is now complete, in milliseconds since 1970. */
-  readonly reached: (until: number) => void;
 };
 
 const RETRY_DELAY_MS = 5_000;
 const IDLE_POLL_INTERVAL_MS = 500;
-/**
- * How often the agent updates the point-in-time recovery window in its instance report. The
- * interval is long because each update is a write to the API server.
- */
-const WINDOW_PUBLISH_INTERVAL_MS = 60_000;
 /** Archiving is reported as lagging once an upload is overdue by this long. */
 const MAX_CHECKPOINT_LAG_MS = 30_000;
 /**
@@ -103,8 +93,7 @@ export class BinlogArchiver implements Task {
   /** The monotonic time after which archiving is reported as lagging, unless it makes progress. */
   #checkpointDeadline = Infinity;
   #archivedUntil: number | undefined;
-  #oldestBackup: RecoveryWindowStart & { readonly readAt: number } | undefined;
-  #window: RecoveryWindow | undefined;
+  #tracker: RecoveryWindowTracker;
   /**
    * The transactions that this agent had uploaded when it last stopped archiving. The agent
    * remembers them because the checkpoint in the archive can lag behind the uploads: no checkpoint
@@ -115,6 +104,11 @@ export class BinlogArchiver implements Task {
   constructor(options: ArchiveOptions) {
     this.#options = options;
     this.#closedMarker = new ArchiveClosedMarker(options, this.#stop.signal);
+    this.#tracker = new RecoveryWindowTracker(options);
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#isPrimary ? this.#tracker.findings : [];
   }
 
   /** Why archiving fails or lags. Empty if archiving works or this member is not the primary. */
@@ -131,11 +125,11 @@ export class BinlogArchiver implements Task {
 
   /** True if no stored backup can be rolled forward to the present with the archived logs. */
   get lacksBackup(): boolean {
-    return this.#isPrimary && this.#oldestBackup !== undefined && !this.#oldestBackup.time;
+    return this.#isPrimary && this.#tracker.lacksBackup;
   }
 
   get window(): RecoveryWindow | undefined {
-    return this.#isPrimary ? this.#window : undefined;
+    return this.#isPrimary ? this.#tracker.window : undefined;
   }
 
   /**
@@ -203,8 +197,8 @@ export class BinlogArchiver implements Task {
     this.#error = "";
     this.#checkpointDeadline = Infinity;
     this.#archivedUntil = undefined;
-    this.#oldestBackup = undefined;
-    this.#window = undefined;
+    this.#tracker.expire();
+    this.#tracker = new RecoveryWindowTracker(this.#options);
   }
 
   /**
@@ -229,6 +223,7 @@ export class BinlogArchiver implements Task {
     const location = this.#location;
     const { gtidsBeforeCurrentLog: gtids, epoch = "" } = this.#writer ?? {};
     if (gtids !== undefined) this.#uploaded = { epoch, gtids };
+    this.#tracker.expire();
     this.#writer = undefined;
     this.#sample = undefined;
     this.#location = undefined;
@@ -276,7 +271,7 @@ export class BinlogArchiver implements Task {
       this.#hasStorageError = isStorageError;
       this.#error = describeError(error);
       log.warn("cannot archive the binary logs", { err: this.#error });
-      this.#publishWindow(epoch, { isUrgent: true });
+      this.#tracker.flush();
       return RETRY_DELAY_MS;
     }
   }
@@ -286,7 +281,7 @@ export class BinlogArchiver implements Task {
     session: Session,
     { epoch, local }: { readonly epoch: string; readonly local: LocalServerState },
   ): Promise<void> {
-    const { clock, log, reached } = this.#options;
+    const { clock, log } = this.#options;
     const signal = this.#stop.signal;
     if (this.#writer === undefined) {
       const writer = new BinlogArchiveWriter({
@@ -296,7 +291,7 @@ export class BinlogArchiver implements Task {
         signal,
         openRootSession: this.#options.openRootSession ?? this.#options.openSession,
         // A gap makes earlier backups unusable, so look up the oldest usable backup again.
-        onGap: () => this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity },
+        onGap: () => this.#tracker.expire(),
       });
       await writer.start(session);
       this.#writer = writer;
@@ -309,28 +304,20 @@ export class BinlogArchiver implements Task {
     await this.#writer.store(previous);
     await this.#writer.rotateIfOld(session, previous, this.#sample);
     if (previous.gtids === undefined || this.#writer.checkpoint === undefined) return;
-    if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= location.intervalMs) {
-      const start = await this.#backups.findOldest(location, epoch, signal);
-      this.#oldestBackup = { ...start, readAt: clock.monotonic() };
-      await this.#closedMarker.removeIfObsolete(location);
+    if (this.#tracker.isDue) {
       const keys = await location.readKeys?.();
       if (keys && keys.current?.id !== location.key?.id) this.#isWriterStale = true;
     }
     this.#archivedUntil = Date.parse(this.#writer.checkpoint.until);
     this.#checkpointDeadline = clock.monotonic() + location.intervalMs + MAX_CHECKPOINT_LAG_MS;
-    this.#publishWindow(epoch, { isUrgent: this.#error !== "" });
     if (this.#error !== "") log.info("binary log archiving has resumed");
     this.#error = "";
-    reached(this.#archivedUntil);
-  }
-
-  #publishWindow(epoch: string, { isUrgent }: { readonly isUrgent: boolean }): void {
-    if (this.#archivedUntil === undefined) return;
-    const before = this.#window;
-    const window = deriveWindow(epoch, formatTime(this.#archivedUntil), this.#oldestBackup);
-    const isCurrent = before !== undefined &&
-      sameJson(before, { ...window, latest: before.latest }) &&
-      Math.abs(this.#archivedUntil - Date.parse(before.latest)) < WINDOW_PUBLISH_INTERVAL_MS;
-    if (!isCurrent || isUrgent) this.#window = window;
+    this.#tracker.advance({ epoch, until: this.#archivedUntil }, {
+      intervalMs: location.intervalMs,
+      read: async (signal) => {
+        await this.#closedMarker.removeIfObsolete(location);
+        return await this.#backups.findOldest(location, epoch, signal);
+      },
+    });
   }
 }

@@ -31,6 +31,8 @@ function start(t: Test, dataDirectory = "/nowhere") {
     hangs: false,
     fails: false,
     isDown: false,
+    /** Runs before each read of an object. */
+    onGet: async (_key: string): Promise<void> => {},
     hasExited: false,
     sourceAppliedUntil: undefined as number | undefined,
     spec: { archive: archiveIn("old") } as object | undefined,
@@ -45,7 +47,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
       objects.set(key, data);
       uploads.push(key);
     },
-    get: async (key: string) => objects.get(key),
+    get: (key: string) => world.onGet(key).then(() => objects.get(key)),
     delete: async (key: string) => void objects.delete(key),
     async *list(prefix: string) {
       for (const key of objects.keys()) if (key.startsWith(prefix)) yield { key };
@@ -123,6 +125,50 @@ t.test("unresponsive backup storage is reported", async (t) => {
   world.hangs = true;
   await run(45);
   t.match(archive.failure, /does not answer.*; the last restorable time is 2023/);
+});
+
+t.test("an object that only the recovery window needs does not delay the uploads", async (t) => {
+  for (const name of ["check", "pruned", "archive-closed"]) {
+    for (const how of ["fails", "hangs"]) {
+      await t.test(`reading ${name} ${how}`, async (t) => {
+        const { age, archive, run, world } = start(t);
+        await run(10);
+        const before = archive.window;
+        const answer = Promise.withResolvers<void>();
+        world.onGet = async (key) => {
+          if (!key.endsWith(`/${name}`)) return;
+          if (how === "fails") throw new StoreError(`403 for ${key}`);
+          await answer.promise;
+        };
+        const ages = [];
+        for (let second = 0; second < 120; second++) ages.push(await run(1).then(age));
+        t.ok(Math.max(...ages) <= 15_000, `at most ${Math.max(...ages)} ms old`);
+        t.strictSame([archive.failure, archive.window], ["", before], "the window stays");
+        t.strictSame(
+          archive.findings.map(({ message }) => message.includes(`failing: 403 for c/`)),
+          how === "fails" ? [true] : [],
+        );
+        world.onGet = async () => {};
+        answer.resolve();
+        await run(20);
+        t.strictSame(archive.findings, []);
+        t.ok(archive.window && before && archive.window.latest > before.latest, "it advances");
+      });
+    }
+  }
+});
+
+t.test("a primary reports no window and no lack of backups before it has read them", async (t) => {
+  const { archive, checkpoint, run, world } = start(t);
+  world.onGet = async (key) => {
+    if (key.endsWith("/check")) throw new StoreError("403");
+  };
+  await run(60);
+  t.equal(checkpoint()?.gtids, world.executed);
+  t.match(archive, { failure: /^$/, lacksBackup: false, window: undefined });
+  t.match(archive.findings, [{ reason: "ActionFailing", message: /still uploaded/ }]);
+  await run(1, "secondary");
+  t.strictSame(archive.findings, []);
 });
 
 t.test("a failure lasts until a checkpoint is stored, and only on the primary", async (t) => {
