@@ -35,7 +35,7 @@ export type ConditionType = keyof typeof CLUSTER_CONDITION_TYPES;
 export const BACKUP_CONDITION_TYPES = {
   Running: "the backup is in progress",
   Complete: "the backup is stored and, if physical, verified",
-  Warning: "the backup is rejected, doubtful or not exact; absent otherwise",
+  Warning: "the backup is damaged, rejected, doubtful or not exact; absent otherwise",
   Failed: "the backup failed and is not retried",
   Reconciling: "it has not finished (for GitOps tools)",
   Stalled: "the backup or restore has failed (for GitOps tools)",
@@ -185,6 +185,7 @@ export const BACKUP_CONDITION_REASONS = {
   Running: "a Job is taking the backup",
   Retrying: "an attempt failed, and the Job is retrying",
   Stored: "the backup is complete",
+  Damaged: "the backup was complete, but has since lost objects, logs or a key",
   MarkPending: "the backup is rejected or doubtful, and the storage lacks that mark so far",
   Distrusted: "the backup is marked as rejected or doubtful in the storage",
   InvalidSpec: "the spec is invalid",

@@ -109,15 +109,16 @@ export async function encodeManifest(manifest: Manifest, key?: EncryptionKey): P
 
 /** Parses a stored manifest, and decrypts it if it is encrypted. @throws if it is unusable */
 export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise<Manifest> {
-  const outer = JSON.parse(data.toString()) as unknown;
-  const { format } = z.looseObject({ format: z.int() }).parse(outer);
+  const outer = parseJson(data.toString());
+  const format = z.looseObject({ format: z.int() }).safeParse(outer).data?.format;
+  if (format === undefined) throw damagedManifestError();
   if (format > FORMAT_VERSION) {
     throw new Error(
       `the backup was made by a newer version (its format is ${format}, this operator reads format ${FORMAT_VERSION}): use a newer operator`,
     );
   }
   const sealed = encryptedManifestSchema.safeParse(outer);
-  if (!sealed.success) return manifestSchema.parse(outer);
+  if (!sealed.success) return parseManifest(outer);
   if (key === undefined) {
     throw new Error(
       "the backup is encrypted: in encryptionKeySecret, name the Secret that holds the encryption key",
@@ -132,8 +133,18 @@ export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise
     Buffer.from(sealed.data.sealed, "base64"),
     "manifest",
     key,
-  );
-  return manifestSchema.parse(JSON.parse(text.toString()));
+  ).catch((cause: unknown) => Promise.reject(damagedManifestError(cause)));
+  return parseManifest(parseJson(text.toString()));
+}
+
+function parseManifest(json: unknown): Manifest {
+  const { data, error } = manifestSchema.safeParse(json);
+  if (data === undefined) throw damagedManifestError(error);
+  return data;
+}
+
+function damagedManifestError(cause?: unknown): Error {
+  return new Error("its manifest.json is damaged", { cause });
 }
 
 /** Finds the key with which the stored manifest is encrypted. */

@@ -80,7 +80,9 @@ export async function prepareRecovery(
     const backup = await decodeManifest(
       data,
       findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
-    );
+    ).catch((cause: unknown) => {
+      throw new Error(`cannot use the backup at ${path}`, { cause });
+    });
     await options.onManifest?.(backup);
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);

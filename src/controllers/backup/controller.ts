@@ -21,7 +21,7 @@ import type { ControllerOptions } from "../options.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { findBackupArchiveMismatches } from "./archive-match.ts";
-import { comparisonSource, reconcileFinishedBackup } from "./finished.ts";
+import { comparisonSource, followReaders, reconcileFinishedBackup } from "./finished.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /**
@@ -36,7 +36,7 @@ export function kindsWatchedForBackups(
 }
 
 export function createBackupController(options: ControllerOptions): Controller {
-  return createBackupOrRestoreController({
+  const controller = createBackupOrRestoreController({
     name: "backup",
     type: backups,
     verdicts: {
@@ -91,6 +91,8 @@ export function createBackupController(options: ControllerOptions): Controller {
       };
     },
   }, { ...options, recorder: withArchiveMismatchEvents(options) });
+  followReaders(options.stores, (key) => controller.enqueue(key, "a backup was read or checked"));
+  return controller;
 }
 
 /**

@@ -1,16 +1,19 @@
-// Reconciles a finished Backup: records a verdict against its data in the status and the storage.
+// Reconciles a finished Backup: records a verdict against its data in the status and the storage,
+// and lost objects in the status.
 
-import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
+import { type Backup, type BackupStatus, parseBackupSpec } from "../../api/backup/backup.ts";
 import type { BackupDistrust } from "../../api/backup/distrust.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { differingServersOf, tieOf } from "../../api/cluster/verification.ts";
-import { setCondition } from "../../api/conditions.ts";
-import { backups, clusters } from "../../api/group.ts";
+import { findCondition, setCondition } from "../../api/conditions.ts";
+import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs } from "../../api/kinds.ts";
 import { backupMarkJobName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
+import type { KubeObject } from "../../kube/object.ts";
+import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { ReconcileResult, WatchSource } from "../../runtime/controller.ts";
 import type { Stores } from "../../runtime/stores.ts";
@@ -20,6 +23,12 @@ import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
 import { performWrites } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
+import {
+  type BackupReaders,
+  deriveDamage,
+  deriveDamagedStatus,
+  listDamageEvidence,
+} from "./damage.ts";
 import { distrustOf } from "./distrust.ts";
 import { isMarkQueued, type MarkingPlan, pendingMark, planMarking } from "./marking.ts";
 
@@ -39,31 +48,73 @@ export function comparisonSource(stores: Stores): WatchSource<Cluster> {
   };
 }
 
+/**
+ * Calls `enqueue` for each Backup whose damage may have changed. These are no `sources` of the
+ * controller, which would then not start while the watch of Restores or BackupSchedules fails.
+ */
+export function followReaders(stores: Stores, enqueue: (key: string) => void): void {
+  const follow = (type: ResourceType<KubeObject>, field: keyof BackupReaders): void =>
+    stores.follow(type, ({ after, before }) => {
+      if (after === undefined) return;
+      const known = listDamageEvidence({ [field]: before ? [before] : [] });
+      if (sameJson(known, listDamageEvidence({ [field]: [after] }))) return;
+      for (const backup of inNamespaceOf(after, stores.of(backups).list())) enqueue(keyOf(backup));
+    });
+  follow(clusters, "clusters");
+  follow(restores, "restores");
+  follow(backupSchedules, "schedules");
+}
+
 export async function reconcileFinishedBackup(
   reconciler: JobReconcileContext,
   backup: Backup,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, recorder, stores } = reconciler;
-  const { metadata, spec, status: before } = backup;
+  const { metadata, status: before = {} } = backup;
+  if (metadata.deletionTimestamp !== undefined) return {};
+  const damage = deriveDamage(backup, {
+    clusters: inNamespaceOf(backup, stores.of(clusters).list()),
+    restores: inNamespaceOf(backup, stores.of(restores).list()),
+    schedules: inNamespaceOf(backup, stores.of(backupSchedules).list()),
+  });
+  const judged = await advanceDistrust(reconciler, backup, signal);
+  const status = deriveDamagedStatus(judged, damage, clock.now());
+  if (!sameJson(before, status)) {
+    await writeStatus(reconciler, { type: backups, object: backup, status }, signal);
+    const warning = findCondition(judged.conditions, "Warning");
+    if (warning && !sameJson(before, judged)) {
+      recorder.emit(backup, { type: "Warning", reason: warning.reason, message: warning.message });
+    }
+    const { message = "", reason } = findCondition(status.conditions, "Complete") ?? {};
+    if (reason === "Damaged" && message !== findCondition(before.conditions, "Complete")?.message) {
+      recorder.emit(backup, { type: "Warning", reason, message });
+    }
+  }
+  return status.distrust && !status.distrust.marked ? { requeueAfterMs: RECHECK_INTERVAL_MS } : {};
+}
+
+function inNamespaceOf<T extends KubeObject>({ metadata }: KubeObject, all: readonly T[]): T[] {
+  return all.filter((one) => one.metadata.namespace === metadata.namespace);
+}
+
+/** Returns the Backup's status with the current verdict, and the state of its mark. */
+async function advanceDistrust(
+  reconciler: JobReconcileContext,
+  backup: Backup,
+  signal: AbortSignal,
+): Promise<BackupStatus> {
+  const { clock, stores } = reconciler;
+  const { metadata, spec, status: before = {} } = backup;
   const cluster = stores.of(clusters).get(`${metadata.namespace}/${spec?.cluster.name}`);
   const found = distrustOf(backup, cluster);
-  if (found === undefined || found.marked || metadata.deletionTimestamp !== undefined) return {};
+  if (found === undefined || found.marked) return before;
   const { distrust, message, reason } = isMarkQueued(backup, stores.of(backups).list())
     ? pendingMark(found, "The Job that writes the mark is queued")
     : await advanceMarking(reconciler, { backup, distrust: found }, signal);
-  const warning = { type: "Warning", reason, message } as const;
-  const conditions = setCondition(
-    before?.conditions ?? [],
-    { ...warning, status: "True" },
-    clock.now(),
-  );
-  const status = { ...before, conditions, distrust };
-  if (!sameJson(before, status)) {
-    await writeStatus(reconciler, { type: backups, object: backup, status }, signal);
-    recorder.emit(backup, warning);
-  }
-  return distrust.marked ? {} : { requeueAfterMs: RECHECK_INTERVAL_MS };
+  const warning = { type: "Warning", status: "True", reason, message } as const;
+  const conditions = setCondition(before.conditions ?? [], warning, clock.now());
+  return { ...before, conditions, distrust };
 }
 
 async function advanceMarking(

@@ -2,6 +2,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import { damageOf } from "../../api/backup/damage.ts";
 import { backups, backupSchedules } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
@@ -25,7 +26,7 @@ export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stor
   );
   metrics.beforeRender(() => {
     const completed = (stores.of(backups).list() as readonly Backup[])
-      .filter(({ status }) => status?.timeCompleted !== undefined)
+      .filter((one) => one.status?.timeCompleted !== undefined && damageOf(one) === undefined)
       .toSorted((a, b) => timeOf(a.status?.timeCompleted) - timeOf(b.status?.timeCompleted));
     for (const backup of completed) {
       const labels = labelsOf(backup, backup.spec?.cluster.name);

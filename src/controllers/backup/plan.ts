@@ -30,7 +30,7 @@ import type { MarkingReason } from "./marking.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
-export type BackupPlan = JobPlan<Exclude<BackupConditionReason, MarkingReason>> & {
+export type BackupPlan = JobPlan<Exclude<BackupConditionReason, MarkingReason | "Damaged">> & {
   readonly result?: BackupResult;
   readonly distrust?: BackupDistrust | undefined;
 };

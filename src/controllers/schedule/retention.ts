@@ -7,6 +7,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
+import { damageOf } from "../../api/backup/damage.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
@@ -62,10 +63,9 @@ export function extendedRetentionEndTime(
   return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }
 
-export function isDamagedBackup({ status }: Backup, cluster: Cluster | undefined): boolean {
-  return cluster?.status?.recoveryWindow?.damagedBackups?.includes(
-    status?.outcome?.location ?? "",
-  ) === true;
+export function isDamagedBackup(backup: Backup, cluster: Cluster | undefined): boolean {
+  const listed = cluster?.status?.recoveryWindow?.damagedBackups ?? [];
+  return damageOf(backup) !== undefined || listed.includes(backup.status?.outcome?.location ?? "");
 }
 
 export function backupCompletionTime(backup: Backup): number {

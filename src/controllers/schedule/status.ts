@@ -106,7 +106,7 @@ function deriveBackupHealth(
   if (last !== undefined && isDamagedBackup(last, cluster)) {
     return no(
       "BackupFailed",
-      `Backup ${last.metadata.name} has lost objects, logs or a key. Check the storage and the Cluster's condition Archiving, and take a new backup`,
+      `Backup ${last.metadata.name} has lost objects, logs or a key. Check the storage and that Backup's conditions, and take a new backup`,
     );
   }
   const doubt = distrustOf(last, cluster);

@@ -116,3 +116,13 @@ t.test("the restore of a long copy says up to when its data can reach", async (t
   t.equal(warningFor("2026-01-02T03:03:00Z"), undefined);
   t.equal(warningFor(), undefined, "an earlier release's backup reports the end of its copy");
 });
+
+t.test("an unreadable manifest is reported as damaged", async (t) => {
+  const sealed = JSON.parse(String(await encodeManifest(manifest, key)));
+  const changed = JSON.stringify({ ...sealed, sealed: `AAAA${sealed.sealed}` });
+  for (const text of ['{"format":1,"made', '{"format":1}', changed]) {
+    await t.rejects(decodeManifest(Buffer.from(text), key), {
+      message: "its manifest.json is damaged",
+    });
+  }
+});

@@ -3,12 +3,14 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import fs from "node:fs/promises";
 import t, { type Test } from "tap";
+import { parseDamageError } from "../../../src/api/backup/damage.ts";
 import { manifestObjectKey } from "../../../src/api/backup/log-archive.ts";
 import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { describeWhyServerCannotOpenBackup } from "../../../src/backup/preflight.ts";
 import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
+import { describeError } from "../../../src/base/errors.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
@@ -135,6 +137,20 @@ for (const { name, error, options, damage, free = TIGHT } of FAULTS) {
     t.strictSame(reports, []);
   });
 }
+
+t.test("the operator recognises the error for each lost or changed object", async (t) => {
+  for (const object of ["data/000000", "manifest.json"]) {
+    for (const damage of [rmSync, (file: string) => writeFileSync(file, "x")]) {
+      for (const free of [TIGHT, Infinity]) {
+        const { limitFreeSpace, restore, root } = await stage(t);
+        limitFreeSpace(() => free);
+        damage(`${root}/storage/${PATH}/${object}`);
+        const message = await restore(DELETE).then(() => "", describeError);
+        t.equal(parseDamageError(message)?.location, PATH, message);
+      }
+    }
+  }
+});
 
 t.test("a member that has started meanwhile keeps its data", async (t) => {
   const { limitFreeSpace, has, restore, root } = await stage(t);

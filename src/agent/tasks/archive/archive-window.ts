@@ -1,6 +1,7 @@
 // Finds the start of the point-in-time recovery window: the oldest stored backup after which the
 // binary log archive has no gap. A rejected backup does not count.
 
+import { MAX_REPORTED_BACKUPS } from "../../../api/backup/damage.ts";
 import {
   type ArchivePosition,
   type BackupCatalogEntry,
@@ -28,7 +29,6 @@ export type RecoveryWindowStart = {
   readonly damagedBackups?: string[];
 };
 
-const MAX_REPORTED_BACKUPS = 100;
 const MISSING_LOGS_CAUSE = "some transactions were not in the primary's binary logs";
 
 export function deriveWindow(

@@ -5,10 +5,10 @@ import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { registerBackupMetrics } from "../../../../src/controllers/backup/metrics.ts";
 
 t.test("metrics give the times of each Cluster's newest complete backup and last restore test", async (t) => {
-  const backup = (cluster: string, timeCompleted?: string) => ({
+  const backup = (cluster: string, timeCompleted?: string, reason = "Stored") => ({
     metadata: { name: "b", namespace: "db" },
     spec: { cluster: { name: cluster } },
-    status: { timeCompleted },
+    status: { timeCompleted, conditions: [{ type: "Complete", reason, message: "" }] },
   });
   const schedule = {
     metadata: { name: "s", namespace: "db" },
@@ -18,6 +18,7 @@ t.test("metrics give the times of each Cluster's newest complete backup and last
   let made = [
     backup("main", "1970-01-01T00:01:00Z"),
     backup("main"),
+    backup("main", "1970-01-01T00:01:30Z", "Damaged"),
     backup("main", "1970-01-01T00:00:30Z"),
   ];
   const list = (kind: string) => kind === "Backup" ? made : [schedule];

@@ -1,0 +1,33 @@
+// What is known to be lost of a complete backup. Unlike a verdict on its data (distrust.ts), this
+// ends when the objects are put back.
+
+import { findCondition } from "../conditions.ts";
+import type { Backup } from "./backup.ts";
+
+/** The message of a damaged Backup's condition Complete; undefined for any other Backup. */
+export function damageOf({ status }: Backup): string | undefined {
+  const { message, reason } = findCondition(status?.conditions, "Complete") ?? {};
+  return reason === "Damaged" ? message : undefined;
+}
+
+/** The most backups that a recovery window lists as damaged. */
+export const MAX_REPORTED_BACKUPS = 100;
+
+/** The errors with which the Jobs of every release report a lost or changed object of a backup. */
+const DAMAGE_ERRORS = [
+  /(\S+)\/data\/\d+ is (?:missing in the storage|damaged)/,
+  /there is no (?:backup|dump) at (\S+?)(?=[:.]?(?:\s|$))/,
+  /cannot use the backup at (\S+): its manifest\.json is damaged/,
+  /nothing was loaded from (\S+): the (?:file is truncated or damaged|dump is not the one that its Backup stored)/,
+];
+
+/** Finds such an error in a message. `location` is the backup's path in its storage. */
+export function parseDamageError(
+  message: string,
+): { readonly location: string; readonly error: string } | undefined {
+  for (const pattern of DAMAGE_ERRORS) {
+    const [error, location] = pattern.exec(message) ?? [];
+    if (error !== undefined && location !== undefined) return { location, error };
+  }
+  return undefined;
+}
