@@ -19,6 +19,7 @@ export { CopiedEventObserver } from "./tasks/restore/copied-events.ts";
 export { ErrantTransactionObserver } from "./tasks/drift/errant-transactions.ts";
 export { GtidMismatchDetector } from "./tasks/drift/gtid-numbering.ts";
 export { MetadataDamageObserver } from "./tasks/drift/metadata.ts";
+export { MetadataVersionObserver } from "./tasks/drift/metadata-version.ts";
 export { SchemaDriftDetector } from "./tasks/drift/schemas.ts";
 export { ZonedColumnObserver } from "./tasks/drift/zoned-columns.ts";
 export { ElectionWeightAdjuster } from "./tasks/election-weight.ts";

@@ -62,6 +62,18 @@ t.test("drift is reported until it is repaired", async (t) => {
       LIMIT,
     );
 
+  await t.test("older metadata is reported until it is upgraded", async () => {
+    const setMinorVersion = (minor: number) =>
+      primary.sql(
+        `CREATE OR REPLACE SQL SECURITY INVOKER VIEW ${METADATA}.schema_version ` +
+          `AS SELECT 2 major, ${minor} minor, 0 patch`,
+      );
+    await setMinorVersion(3);
+    await untilFinding(/main-0 MetadataVersionDiffers: .*2\.3\.0.*dba\.upgradeMetadata/);
+    await setMinorVersion(4);
+    await untilNoFinding();
+  });
+
   await t.test("SET PERSIST on one member is reported", async () => {
     await secondary.sql("SET PERSIST max_connections = 40");
     await untilFinding(

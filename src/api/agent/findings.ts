@@ -13,6 +13,8 @@ export const FINDING_REASONS = {
   ErrantTransactions: "an ONLINE member has transactions that other members lack",
   AccountsDamaged: "a MySQL account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
+  MetadataVersionDiffers:
+    "the InnoDB Cluster metadata has a version that the agents' MySQL Shell may refuse",
   ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
   DefinersMissing: "replicated objects need an account that this Cluster lacks",
   SourceDiffers:
@@ -74,6 +76,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   ErrantTransactions: "unready",
   AccountsDamaged: "unready",
   MetadataDamaged: "unready",
+  MetadataVersionDiffers: "warning",
   ActionFailing: "degraded",
   DefinersMissing: "degraded",
   SourceDiffers: "warning",
