@@ -28,7 +28,7 @@ import {
   isMaintenanceAction,
 } from "../decide/actions.ts";
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
-import { adviceForFailingAction } from "../decide/remedy.ts";
+import { adviceForFailingAction, deriveCloneRetryFindings } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import {
   ActionError,
@@ -101,7 +101,8 @@ export class ActionRunner {
   }
 
   get findings(): readonly Finding[] {
-    return this.#progress?.findings ?? this.#failingMaintenance?.failure.findings ?? [];
+    return this.#progress?.findings ?? this.#failingMaintenance?.failure.findings ??
+      deriveCloneRetryFindings(this.#running?.type, this.#history);
   }
 
   /** What the running action has reported. */

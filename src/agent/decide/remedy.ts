@@ -2,12 +2,13 @@
 // "ActionFailed". The agent retries indefinitely, so after repeated failures the message also tells
 // the user what to do.
 
+import type { Finding } from "../../api/agent/findings.ts";
 import {
   describeUnsupportedTables,
   type UnsupportedTables,
 } from "../../mysql/shell/reboot-check.ts";
 import type { ActionType } from "./actions.ts";
-import type { Facts } from "./facts.ts";
+import type { ActionFailureHistory, Facts } from "./facts.ts";
 
 const FAILURES_BEFORE_REMEDY = 3;
 
@@ -77,4 +78,19 @@ function describeTableRemedy(
 export function adviceForFailingAction(action: ActionType): string {
   const retry = "The agent retries until the cause is fixed; its log has the details";
   return [retry, REMEDIES[action] ?? []].flat().join(". ");
+}
+
+/**
+ * The warning while a clone runs again after repeated failures. The wait "ActionFailed" shows only
+ * between two attempts, and an attempt can take hours.
+ */
+export function deriveCloneRetryFindings(
+  running: string | undefined,
+  { failures, lastFailure, streak = 0 }: ActionFailureHistory,
+): Finding[] {
+  if (running !== "clone" && running !== "reclone-instance") return [];
+  if (failures[running] === undefined || streak < FAILURES_BEFORE_REMEDY) return [];
+  const cause = lastFailure.replace(/\.$/, "");
+  const message = `${running} keeps failing: ${cause}. ${adviceForFailingAction("clone")}`;
+  return [{ reason: "ActionFailing", message }];
 }

@@ -346,6 +346,23 @@ for (const chore of CHORES) {
   });
 }
 
+for (const kind of ["other", "unreachable"] as const) {
+  t.test(`a clone that keeps failing (${kind}) is reported during its next attempts`, async (t) => {
+    const clone = { type: "clone", donor: "main-0:3306" } as AgentAction;
+    const seen: string[] = [];
+    const w: World = world({
+      decide: () => clone,
+      perform: () => {
+        seen.push(w.actor.findings.map(({ message, reason }) => `${reason} ${message}`).join());
+        return Promise.reject(new ActionError(kind, "no space left"));
+      },
+    });
+    for (let n = 0; n < 4; n++) await settle(w, clone);
+    t.strictSame(seen.slice(0, 3), ["", "", ""]);
+    t.match(seen[3], /^ActionFailing clone keeps failing: no space left\. .*volume as large as/);
+  });
+}
+
 t.test("a postponed switchover is not reported as a failure", async (t) => {
   const chore: AgentAction = { type: "set-primary", to: "main-1:3306" };
   const w = world({
