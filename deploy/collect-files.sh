@@ -33,6 +33,7 @@ check_shell() {
   [ -n "$shell" ] || die "mysqlsh --version names no version: $text"
   advice="use a MYSQL_IMAGE of the newest server series that you run, and not older than 9.0: its Shell manages older servers too"
   [ "$(series "$shell")" -ge 9000 ] || die "MySQL Shell $shell is too old, the agent needs 9.0 or newer: $advice"
+  [ "$(series "$shell")" -ge 9006 ] || say "warning: MySQL Shell $shell may refuse every group that a newer Shell has created"
   server=
   if [ -x "$from/usr/sbin/mysqld" ]; then
     server=$("$from/usr/sbin/mysqld" --version | sed -n 's/.* Ver \([0-9][0-9.]*\).*/\1/p')

@@ -130,6 +130,12 @@ t.test(
 );
 
 const SHELL = "/usr/bin/mysqlsh";
+t.test("a Shell that is older than metadata 2.4.0 causes a warning", { skip }, async (t) => {
+  const old = { [SHELL]: program(shell("9.5.0"), LIBC), "/usr/sbin/mysqld": server("9.5.0") };
+  t.match(collect(t, old), { status: 0, stderr: /warning: MySQL Shell 9\.5\.0 may refuse/ });
+  t.notMatch(collect(t).stderr, /may refuse/);
+});
+
 const REFUSED: readonly (readonly [string, Record<string, string | undefined>, RegExp])[] = [
   [
     "a program lacks a library",

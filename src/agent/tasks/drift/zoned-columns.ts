@@ -6,7 +6,13 @@ import { findZonedColumns } from "../../../mysql/zoned-columns.ts";
 import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
+import {
+  isLostConnection,
+  type RunResult,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "../task.ts";
 
 type Options = ContextFields<"clock" | "identity"> & {
   readonly local: Pick<LocalServerObserver, "withSession">;
@@ -56,14 +62,14 @@ export class ZonedColumnObserver implements Task {
     return this.#primarySince !== undefined;
   }
 
-  run(): Promise<number> {
+  run(): Promise<RunResult> {
     const { clock, local } = this.#options;
     return local.withSession(async (session) => {
       const postponedMs = await readPostponementMs(
         session,
         clock.monotonic() - (this.#primarySince ?? 0),
       );
-      if (postponedMs > 0) return postponedMs;
+      if (postponedMs > 0) return { skippedForMs: postponedMs };
       const timer = new ScanTimer(clock);
       this.#names = await timer.time(() => findZonedColumns(session, MAX_NAMES + 1));
       return derivePauseMs({ readMs: timer.readMs, hasFailed: false }, INTERVAL_MS);
