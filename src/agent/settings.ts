@@ -61,8 +61,8 @@ export type Identity = {
   /** The loopback address of the local server. */
   readonly local: Endpoint;
   /**
-   * The address of mysqld's admin interface, which is exempt from max_connections. In a Pod that an
-   * older operator created, mysqld does not listen on this address.
+   * The address of mysqld's admin interface, which is exempt from max_connections.
+   * Running Pods up to 0.2.0: mysqld does not listen on this address.
    */
   readonly admin?: Endpoint;
   /** The address of the primary Service. Undefined in tests, which have no kube-proxy. */

@@ -48,8 +48,8 @@ export type BinaryLogArchiveIndex<Log = ArchivedLogWithMetadata> = {
    */
   readonly checkpoints: readonly ArchiveCheckpoint[];
   /**
-   * The newest checkpoint, read from the file `alive` in the archive. Earlier operator releases
-   * wrote only a time to that file, without a GTID set.
+   * The newest checkpoint, read from the file `alive` in the archive.
+   * Stored data up to 0.2.0: that file has only a time, without a GTID set.
    */
   readonly head: ArchiveCheckpoint | { readonly until: string } | undefined;
   /**
@@ -149,7 +149,10 @@ export async function listArchiveFolders(
   return epochs.sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
 }
 
-/** On a volume, a crash or an earlier release's pruning can leave a log's folder without objects. */
+/**
+ * On a volume, a crash can leave a log's folder without objects.
+ * Stored data up to 0.3.0: pruning also left such folders.
+ */
 async function isEmpty(
   store: ObjectStore,
   log: ArchivedLog,

@@ -139,8 +139,8 @@ function findHole(logs: readonly ArchivedLogWithChunks[], reached: GtidSet): Arc
 
 /**
  * True if the backup contains every transaction that is missing from the binary log archive. This
- * is decided from the GTID sets of `backup` and `gap`. Older operator releases recorded no GTID
- * sets, so for their records the times are compared instead.
+ * is decided from the GTID sets of `backup` and `gap`.
+ * Stored data up to 0.2.0: the records have no GTID sets, so their times are compared instead.
  */
 export function isBackupAfterArchiveGap(
   backup: ArchivePosition,

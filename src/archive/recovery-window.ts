@@ -18,9 +18,8 @@ export type BackupRecoveryWindow = {
    */
   readonly latest?: string;
   /**
-   * A time after `latest` that may also be restorable. It is set when some logs were archived by an
-   * earlier operator release, whose metadata cannot rule out a gap. Only downloading those logs can
-   * confirm this time.
+   * A time after `latest` that may also be restorable. Stored data up to 0.2.0: it is set when the
+   * metadata of such logs cannot rule out a gap. Only downloading those logs can confirm this time.
    */
   readonly unconfirmedLatest?: string;
   /**
@@ -87,8 +86,8 @@ export function findReachableTime(
   const { isLast, time } = chain.findCheckpoint();
   if (head === undefined || !isLast) return { time, isAtEnd: false, recovered };
   if ("gtids" in head) return { time, isAtEnd: true, recovered };
-  // This archive was written by operator release 0.2.0, whose newest checkpoint (`head`) has a
-  // time but no GTID set. Without GTIDs to compare, trust that time only if every log is intact.
+  // Stored data up to 0.2.0: the newest checkpoint (`head`) has a time but no GTID set. Without
+  // GTIDs to compare, trust that time only if every log is intact.
   const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd, recovered };
 }
@@ -96,8 +95,8 @@ export function findReachableTime(
 /**
  * True if the metadata proves that no transaction is missing between `recovered` and this log.
  *
- * A gap normally shows in `begin.previous`, the GTID set that precedes the log. But earlier
- * operator releases left that field empty even for a cloned server, which does have preceding
+ * A gap normally shows in `begin.previous`, the GTID set that precedes the log.
+ * Stored data up to 0.2.0: that field is empty even for a cloned server, which does have preceding
  * transactions. A restore accepts such a log only if the log's first transaction is in `recovered`.
  *
  * This function sees only GTID sets from the metadata (`covered`), not the log itself. Any interval

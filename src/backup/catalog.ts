@@ -58,9 +58,9 @@ export async function addBackupToCatalog(
 }
 
 /**
- * Adds the missing entries: for example, backups made by operator release 0.2.0 have none at first.
- * The entry of a vanished backup is the only evidence of the loss. It stays as long as retention
- * could delete an older backup in that backup's favour.
+ * Adds the missing entries. Stored data up to 0.2.0: those backups have none at first. The entry of
+ * a vanished backup is the only evidence of the loss. It stays as long as retention could delete an
+ * older backup in that backup's favour.
  * @throws StoreError
  */
 export async function syncBackupCatalog(

@@ -28,16 +28,23 @@ const manifestSchema = z.object({
   backup: z.string(),
   /** The Pod that was cloned. */
   instance: z.string(),
-  /** True if that member's GTID numbering was compared with a peer's. Older manifests lack it. */
+  /**
+   * True if that member's GTID numbering was compared with a peer's.
+   * Stored data up to 0.3.0: absent.
+   */
   donorChecked: z.boolean().optional(),
   serverVersion: z.string(),
   /**
    * lower_case_table_names and innodb_page_size are fixed when a data directory is initialised. A
-   * server with other values cannot open the directory. Older manifests lack both fields.
+   * server with other values cannot open the directory.
+   * Stored data up to 0.2.0: both fields are absent.
    */
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
-  /** The rules of the primary's system time zone (see mysql/backup/time-zones.ts). Older manifests lack it. */
+  /**
+   * The rules of the primary's system time zone (see mysql/backup/time-zones.ts).
+   * Stored data up to 0.3.0: absent.
+   */
   systemZone: z.array(z.object({ since: z.int(), offset: z.int() })).optional(),
   gtidExecuted: z.string(),
   /** The subfolder of the binary log archive that holds the logs written after this backup. */
@@ -62,7 +69,7 @@ export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
  * Returns the point in time that a restore of this backup reaches if no binary logs are replayed.
- * Backups from earlier operator releases have no `completeUntil`, so `copiedAt` is used for them.
+ * Stored data up to 0.2.0: there is no `completeUntil`, so `copiedAt` is used.
  */
 export function backupRecoveryPointTime(
   manifest: Pick<Manifest, "completeUntil" | "copiedAt">,

@@ -234,7 +234,7 @@ async function deletePreviousDataIfNeeded(
 
 /**
  * Reads the parameters of the last restore to this volume. Returns undefined if there was no
- * restore, or if an older operator release ran it.
+ * restore. Stored data up to 0.2.0: those restores recorded no parameters.
  */
 export async function readLastRestoreRequest(volume: string): Promise<unknown> {
   return parseJson(await readFile(`${volume}/${RESTORE_REQUEST_FILE}`, "utf8").catch(() => ""));

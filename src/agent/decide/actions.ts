@@ -93,8 +93,8 @@ export type AgentAction =
   /** Set the member's label in the metadata to its Pod's name. */
   | { readonly type: "set-label" }
   /**
-   * Disable password expiry for the agents' MySQL account. Older operator versions left expiry
-   * enabled.
+   * Disable password expiry for the agents' MySQL account.
+   * Stored data up to 0.1.0: the account was created with expiry enabled.
    */
   | { readonly type: "keep-account" };
 

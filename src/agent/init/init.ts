@@ -78,8 +78,8 @@ const TAKE_OVER_SQL_FILE = "take-over.sql";
 export async function writeMysqldStartupFiles(options: AgentInitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
   // Create MySQL Shell's working directory in two places. This agent version uses the one under
-  // `agentDirectory`. Older versions, which can run after an operator rollback, use the one under
-  // `runDirectory`.
+  // `agentDirectory`. Running Pods up to 0.2.0: those agents, which can run after an operator
+  // rollback, use the one under `runDirectory`.
   for (const directory of [runDirectory, agentDirectoryOf(options)]) {
     await mkdir(`${directory}/shell`, { recursive: true });
   }
@@ -139,8 +139,8 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
  * Writes the SQL file that mysqld runs on each restart to repair the agent's account. Call this
  * only after the agent has logged in with `agentPassword`.
  *
- * Also deletes the SQL files with which the init container initialised the server. In Pods created
- * by earlier operator versions, those files still contain passwords.
+ * Also deletes the SQL files with which the init container initialised the server.
+ * Running Pods up to 0.2.0: those files still contain passwords.
  */
 export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: ClientFileOptions,
@@ -157,8 +157,8 @@ type Directories = Pick<AgentInitOptions, "runDirectory" | "agentDirectory">;
 type ClientFileOptions = Directories & Pick<AgentInitOptions, "settings">;
 
 /**
- * The directory for the agent's own files. A Pod created by an earlier operator version has no such
- * directory, so the agent uses `runDirectory`, which it shares with mysqld.
+ * The directory for the agent's own files. Running Pods up to 0.2.0: there is no such directory, so
+ * the agent uses `runDirectory`, which it shares with mysqld.
  */
 export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories): string {
   return agentDirectory !== undefined && existsSync(agentDirectory) ? agentDirectory : runDirectory;

@@ -9,8 +9,9 @@ import { open } from "node:fs/promises";
 export const RUNNING_MARKER_FILE = "mysqld.running";
 
 /**
- * Opening a pipe for writing without blocking fails unless a process has it open. In a Pod of an
- * earlier release, or an image without mkfifo, the marker is a plain file, and its presence counts.
+ * Opening a pipe for writing without blocking fails unless a process has it open. In an image
+ * without mkfifo, the marker is a plain file, and its presence counts.
+ * Running Pods up to 0.3.0: it is always a plain file.
  */
 export async function isServerRunning(runDirectory: string): Promise<boolean> {
   const flags = constants.O_WRONLY | constants.O_NONBLOCK;

@@ -65,7 +65,10 @@ export class SchemaComparer {
   readonly #local = new ChecksumCache();
   /** Changes now and then while the source is unlocked, because a restart resets its counter. */
   #epoch = 0;
-  /** True if the peer's agent, which may be of an older release, has not shown its triggers and events. */
+  /**
+   * True if the peer's agent has not shown its triggers and events.
+   * Running Pods up to 0.3.0: those agents never do.
+   */
   #hidesPrograms = false;
   #timers: ScanTimer[] = [];
 

@@ -34,7 +34,10 @@ const wantedDatabaseSchema = z.object({
   characterSet,
   collation,
   adopt,
-  /** What the agents have found out. Absent in an entry of release 0.3, which owned every database. */
+  /**
+   * What the agents have found out.
+   * Stored data up to 0.3.0: absent, and the entry owns its database.
+   */
   origin,
   droppedAt,
   /** The `droppedAt` that the user has last acknowledged. */
@@ -46,7 +49,10 @@ const wantedUserSchema = z.object({
   ...entry,
   name: accountNameSchema,
   grants: z.array(databaseGrantSchema),
-  /** The access level Monitor. Among the grants, it would make older agents reject the whole list. */
+  /**
+   * The access level Monitor.
+   * Running Pods up to 0.3.0: among the grants, it would make those agents reject the whole list.
+   */
   monitor: z.boolean().optional(),
   schemaMigrations: user.schemaMigrations,
   xaRecover: user.xaRecover,
@@ -123,7 +129,7 @@ export const applicationsReportSchema = z.object({
     ]),
     message: z.string(),
   })),
-  /** Remarks that leave an entry Ready. Agents of release 0.3 lack this field and the next. */
+  /** Remarks that leave an entry Ready. Running Pods up to 0.3.0: absent, like `origins`. */
   notes: z.array(
     z.object({
       uids: z.array(z.string()),
@@ -131,7 +137,7 @@ export const applicationsReportSchema = z.object({
       message: z.string(),
     }),
   ).optional(),
-  /** Absent up to release 0.4, whose agents ignore `xaRecover`. */
+  /** Running Pods up to 0.4.0: absent, and those agents ignore `xaRecover`. */
   knowsXaRecover: z.boolean().optional(),
   /** By UID, the origins that differ from the entry's. */
   origins: z.record(z.string(), origin.unwrap()).optional(),

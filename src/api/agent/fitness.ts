@@ -65,7 +65,10 @@ export type TrustEvidence = {
   readonly primary?: string | undefined;
 };
 
-/** What a member's agent knows. Older agents report no GTID numbering, which counts as passed. */
+/**
+ * What a member's agent knows.
+ * Running Pods up to 0.3.0: those agents report no GTID numbering, which counts as passed.
+ */
 export type MemberEvidence = Pick<InstanceReport, "gtidNumbering"> & {
   readonly findings?: readonly { readonly reason: string }[] | undefined;
 };

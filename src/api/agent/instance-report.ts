@@ -62,7 +62,7 @@ const memberSchema = z.object({
 
 const instanceReportSchema = z.object({
   observedAt: z.string(), // when the report last changed, in RFC 3339 format
-  agentVersion: z.string().optional(), // absent in reports of release 0.3.0 and older
+  agentVersion: z.string().optional(), // Running Pods up to 0.3.0: absent.
   serverUuid: z.string().optional(),
   serverVersion: z.string().optional(),
   state: z.enum(INSTANCE_STATES),
@@ -88,8 +88,8 @@ const instanceReportSchema = z.object({
   // Hash of the configuration from which the agent computed `pending`. The operator uses the hash
   // to detect that `pending` is out of date; see hashConfigTexts().
   pendingBy: z.string().optional(),
-  // Whether the agent can apply all `pending` settings without a restart. Older agents cannot, and
-  // leave this field out.
+  // Whether the agent can apply all `pending` settings without a restart.
+  // Running Pods up to 0.2.0: those agents cannot, and leave this field out.
   liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
   needRestart: z.array(z.string()).optional(), // the `pending` settings that make it "impossible"
   groupSettingsBy: z.string().optional(), // hashLiveGroupSettings() of the values that mysqld has
@@ -113,7 +113,8 @@ const instanceReportSchema = z.object({
   // Whether this member gives each transaction the same GTID as its peers. "unchecked" lasts from a
   // join or an agent's start until the first conclusive check, and "failed" until a clone.
   gtidNumbering: z.enum(["unchecked", "passed", "failed"]).optional(),
-  setsReadable: z.boolean().optional(), // true if the agent maintains READABLE_LABEL
+  // True if the agent maintains READABLE_LABEL. Running Pods up to 0.4.0: absent.
+  setsReadable: z.boolean().optional(),
   applications: applicationsReportSchema.optional(), // Databases and Users (primary only)
   replica: replicaReportSchema.optional(), // replication from spec.replica.source (primary only)
   replicaBy: z.string().optional(), // hashReplicaOptions() of the spec that `replica` describes

@@ -120,8 +120,8 @@ export const backupStatusSchema = z.object({
 }).describe("Observed state. Read-only.");
 
 /**
- * The variable that lists the Pods that a Job must not copy, separated by commas. It is not an
- * argument, because an older image would reject an unknown flag.
+ * The variable that lists the Pods that a Job must not copy, separated by commas.
+ * Running Pods up to 0.3.0: it is not an argument, because those images reject an unknown flag.
  */
 export const UNFIT_MEMBERS_VARIABLE = "MYSQL_UNFIT_MEMBERS";
 
@@ -132,7 +132,7 @@ export const TRANSFERS_VARIABLE = "MYSQL_TRANSFERS";
 const resultSchema = z.object({
   location: z.string(),
   instance: z.string(),
-  /** Absent if the Job ran an older image, which copies any ONLINE member. */
+  /** Running Pods up to 0.3.0: absent, and such a Job copies any ONLINE member. */
   donorChecked: z.boolean().optional(),
   version: z.string(),
   gtidExecuted: z.string().optional(),
@@ -144,7 +144,7 @@ const resultSchema = z.object({
   leftOut: z.array(z.string()).optional(),
   /** What a Restore of the dump would change or refuse. */
   warnings: z.array(z.string()).optional(),
-  /** From an older image: ENUM and SET columns whose values may not survive a Restore. */
+  /** Running Pods up to 0.3.0: ENUM and SET columns whose values may not survive a Restore. */
   lossyColumns: z.array(z.string()).optional(),
 });
 

@@ -29,7 +29,7 @@ export const initialCopySchema = z.object({
   obstacles: z.array(z.string()),
   /** Where the copy differs from its source, and what will matter at the cut-over. */
   warnings: z.array(z.string()),
-  /** The columns whose values a dump has changed. Absent in an older Job's report. */
+  /** The columns whose values a dump has changed. Stored data up to 0.3.0: absent. */
   changedColumns: z.array(z.string()).optional(),
 });
 

@@ -12,7 +12,7 @@ const factsSchema = z.object({
 
 export type JobFacts = z.infer<typeof factsSchema>;
 
-/** The Jobs of earlier releases report only these phrases. */
+/** Running Pods up to 0.3.0: those Jobs report only these phrases. */
 export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 const NOTHING_WAS_LOADED = "nothing was loaded";
 

@@ -12,7 +12,7 @@
 //       unreplayable                the times and GTIDs of transactions that no replay can apply
 //       check                       which backups reached the present at the last check
 //       pruned                      the GTID set up to which retention has removed logs
-//       backup                      the newest backup's time; older agents read this, not catalog/
+//       backup                      the newest backup's time
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
 //         begin.json                the GTID set before the log, and a copy of "alive" at its start
 //         000000000000-000000004711 a byte range of the log, encrypted if a key is set
@@ -21,7 +21,9 @@
 // EPOCH identifies one unbroken transaction history. A Restore or a recovery plan starts a new
 // epoch, because both can discard transactions, and MySQL then reuses the discarded GTIDs.
 //
-// Some JSON fields are optional because an older operator release (0.2.0) did not write them.
+// Stored data up to 0.2.0: positions lack `gtids`, and begin.json lacks `log` and `checkpoint`.
+// Stored data up to 0.3.0: the records lack `key` and `storedBytes`.
+// Running Pods up to 0.2.0: those agents read "backup", not catalog/.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
@@ -153,8 +155,8 @@ export type ArchiveCheck = z.infer<typeof checkSchema>;
 /**
  * A position in the binary log archive: a time and an optional GTID set. The archive stores such
  * positions in small JSON files: "gap" (the newest gap in the logs), "pruned" (how far logs were
- * deleted) and "backup" (the newest backup). Older archives also use it for "alive" (how far the
- * archive is complete).
+ * deleted) and "backup" (the newest backup).
+ * Stored data up to 0.2.0: "alive" (how far the archive is complete) is also a position.
  */
 export type ArchivePosition = z.infer<typeof markerSchema>;
 /**

@@ -7,7 +7,7 @@
 export const DEFAULT_IMAGE_REPOSITORY = "docker.io/library/mysql";
 
 /**
- * The server image repository that earlier operator versions used by default. Its plain version
- * tags, such as "8.4", have no arm64 image.
+ * Stored data up to 0.2.0: the default server image repository, which those Clusters keep. Its
+ * plain version tags, such as "8.4", have no arm64 image.
  */
 export const ORACLE_IMAGE_REPOSITORY = "container-registry.oracle.com/mysql/community-server";

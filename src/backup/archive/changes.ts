@@ -44,7 +44,8 @@ type SearchOptions = CliBackupStorage & {
   readonly match: string;
   /**
    * Lists whole transactions and runs, with matching inserts and possible cascades. Otherwise an
-   * entry is one transaction's DDL, deletions or updates, on which the clients of 0.4.0 rely.
+   * entry is one transaction's DDL, deletions or updates.
+   * Callers up to 0.4.0: they rely on such entries.
    */
   readonly runs?: boolean;
   /** Like `runs`, but leaves nothing out. */

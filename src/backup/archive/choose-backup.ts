@@ -142,7 +142,7 @@ async function listBackups(root: string, storage: Storage): Promise<StoredBackup
       await getObjectText(store, backupCatalogKey(folder), signal),
     );
     if (entry !== undefined) return [{ ...entry, folder }];
-    // Release 0.2.0 wrote no catalog.
+    // Stored data up to 0.2.0: there is no catalog.
     const manifest = await readManifest(folder, storage);
     if (typeof manifest === "string" || manifest.epoch === undefined) return [];
     return [{

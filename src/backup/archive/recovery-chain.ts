@@ -174,7 +174,7 @@ export class PointInTimeRecoveryPlanner {
     records: readonly GtidsAtOffset[],
   ): string | undefined {
     // Detect a gap that the archive's metadata hides. A cloned server has transactions that are in
-    // none of its binary logs, but earlier operator releases recorded that nothing precedes its
+    // none of its binary logs. Stored data up to 0.2.0: the metadata says that nothing precedes its
     // first log. Accept a log with such metadata only if its first transaction is already
     // recovered, which proves that the log overlaps the backup or an earlier log.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
@@ -209,7 +209,7 @@ export class PointInTimeRecoveryPlanner {
     // All transactions that the archive's metadata lists have been recovered. More could still be
     // lost in two places:
     //   - a damaged last log, whose newest transactions may not be listed yet
-    //   - a damaged log from an earlier operator release, which recorded too little metadata
+    //   - Stored data up to 0.2.0: any damaged log, because it has too little metadata
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??

@@ -22,7 +22,7 @@ import { assertWritable, dumpSessionsOn, findMember } from "../group.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
-  /** The dump's SHA-256, as recorded in its Backup. Version 0.2.0 of the operator recorded none. */
+  /** The dump's SHA-256, as recorded in its Backup. Stored data up to 0.2.0: none is recorded. */
   readonly sha256?: string | undefined;
   readonly rename?: readonly DatabaseRename[];
   /** Called before the first statement that can change data. */

@@ -211,8 +211,8 @@ async function openArchive(
 }
 
 /**
- * Reads the bundle of trusted CA certificates, or the mounted ca.crt if there is no bundle. A Pod
- * that an older operator created has no bundle until tasks/certificates.ts writes one.
+ * Reads the bundle of trusted CA certificates, or the mounted ca.crt if there is no bundle.
+ * Running Pods up to 0.1.0: there is no bundle until tasks/certificates.ts writes one.
  */
 async function readCaBundle(config: AgentConfig): Promise<string> {
   const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");

@@ -51,7 +51,7 @@ const REPORT_GRACE_MS = 30_000;
 const clusterKeyOf = ({ metadata, spec }: ApplicationObject): string[] =>
   spec === undefined ? [] : [`${metadata.namespace}/${spec.cluster.name}`];
 
-/** The watches are optional, because the CRDs and permissions may be those of an older release. */
+/** Running Pods up to 0.2.0: the watches are optional, as those CRDs and Roles lack these kinds. */
 export function kindsWatchedForApplications(namespaces: readonly string[]): WatchedKind[] {
   const indexes = { [APPLICATIONS_BY_CLUSTER]: clusterKeyOf };
   return [databases, users].map((type) => ({ namespaces, isOptional: true, type, indexes }));

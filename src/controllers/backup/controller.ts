@@ -26,7 +26,7 @@ import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /**
  * The watches of the Backup controller. They are optional: the operator starts even if they fail.
- * They can fail when the installed CRDs or RBAC rules come from an older operator version.
+ * Running Pods up to 0.1.0: they fail while those CRDs or RBAC rules are installed.
  */
 export function kindsWatchedForBackups(
   namespaces: readonly string[],

@@ -17,7 +17,7 @@ import { parseTime } from "../../base/clock.ts";
 import { doubtful, STANDBY_DIFFERS } from "../jobs/doubts.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
-/** Release 0.4.0 recorded a rejection only in this message. */
+/** Stored data up to 0.4.0: a rejection is recorded only in this message. */
 const REJECTION_MESSAGE = /has copied (\S+), but .* Do not restore the copy at (\S+), and create/;
 
 const rejected = (instance: string): BackupVerdict => ({
@@ -31,7 +31,8 @@ export function classifyNewBackup(
   { cluster, reports }: Pick<BackupReconcileInput, "cluster" | "reports">,
 ): BackupVerdict | undefined {
   const evidence = trustEvidenceOf(cluster?.status);
-  // An older image ignores the list of unfit members, and the list may have grown since.
+  // The list of unfit members may have grown since the Job began.
+  // Running Pods up to 0.3.0: those Jobs ignore the list.
   if (findRefusal("backup", instance, evidence, reports?.get(instance))) return rejected(instance);
   return doubtful(instance, listDistrust(instance, evidence)[0]?.cause);
 }
@@ -58,7 +59,7 @@ export function distrustOf(
     const [, copied = "", location] = REJECTION_MESSAGE.exec(message) ?? [];
     return location === undefined ? undefined : { ...rejected(copied), location };
   }
-  // Release 0.4.0 recorded its doubts in these two ways.
+  // Stored data up to 0.4.0: doubts are recorded in these two ways.
   const recorded = mayLackTables
     ? "schemas"
     : message.includes(STANDBY_DIFFERS)

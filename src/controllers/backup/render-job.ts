@@ -55,7 +55,8 @@ export function renderBackupJob(
   const unfitMembers = [...findUnfitMembers(cluster, reports).keys()];
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
-    // An older image rejects this flag. Without it, that image would store the dump unencrypted.
+    // Running Pods up to 0.3.0: those images reject this flag. Without it, they would store the
+    // dump unencrypted.
     const encrypt = spec.encryptionKeySecret ? ["--encrypt", "true"] : [];
     return withoutRetryOfPermanentFailure(renderSingleContainerJob(metadata, template, {
       name: BACKUP_CONTAINER,

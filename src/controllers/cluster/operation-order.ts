@@ -52,8 +52,8 @@ type OperationInput = {
   /** The API requests that create or update the objects needed by the Pods, such as Secrets. */
   readonly prerequisites: readonly KubeWrite[];
   /**
-   * Patches that add the spec hash annotation to Pods that an older operator created without it.
-   * The operator compares that hash to find the Pods that need a restart.
+   * Running Pods up to 0.2.0: patches that add the spec hash annotations that those Pods lack. The
+   * operator compares those hashes to find the Pods that need a restart.
    */
   readonly hashBackfill: readonly KubeWrite[];
   readonly preflightActions: readonly KubeWrite[];

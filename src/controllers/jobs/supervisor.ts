@@ -24,7 +24,7 @@ import {
 
 const POLL_INTERVAL_MS = 5_000;
 
-/** The watch is optional, because the permissions may be those of an older release. */
+/** Running Pods up to 0.1.0: the watch is optional, because that release's Role forbids it. */
 export function kindsWatchedForJobs(namespaces: readonly string[]): WatchedKind[] {
   return [{
     namespaces,
@@ -85,7 +85,10 @@ async function observe(
   };
 }
 
-/** Returns "" if the container has just ended, its node is down, or an older Role forbids this. */
+/**
+ * Returns "" if the container has just ended or its node is down.
+ * Running Pods up to 0.3.0: also if that release's Role, which forbids this, is still installed.
+ */
 async function readLogEnd(
   client: KubeClient,
   { container, pod }: { readonly pod: Pod; readonly container: string },

@@ -31,7 +31,7 @@ import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
 /**
  * The Restore controller watches Restores. The watch is optional: the operator starts even if it
- * fails. It can fail if the installed CRDs or RBAC rules are from an older operator release.
+ * fails. Running Pods up to 0.1.0: it fails while those CRDs or RBAC rules are installed.
  */
 export function kindsWatchedForRestores(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: restores }];

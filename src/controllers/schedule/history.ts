@@ -5,7 +5,7 @@
 // no committed transaction is discarded.
 //
 // A Backup's start time decides which history it belongs to. A history ID cannot be used, because
-// dumps and Backups from older operator releases have none.
+// dumps have none.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";

@@ -28,7 +28,7 @@ export function deriveRecloneOffer(
   const cause = report && classifyDamage(report, status);
   if (report === undefined || cause === undefined) return undefined;
   if (!effective.statefulSet.spec.volumeClaimTemplates?.length) return { message: WITHOUT_VOLUMES };
-  // Agents of earlier releases name the errant transactions only in their message.
+  // Running Pods up to 0.3.0: those agents name the errant transactions only in their message.
   const errant = cause === "ReplicaDiverged" ? report.errant ?? report.message : "";
   const { bootstrap, reclone: last } = status;
   // The previous plan's hash makes a retry need a new approval.

@@ -30,7 +30,7 @@ export function listMembers({ metadata, spec, status }: Cluster): string[] {
   return Array.from({ length }, (_, ordinal) => podName(metadata.name, ordinal));
 }
 
-/** Jobs of release 0.4.0 report no ties, and blame the side without the primary. */
+/** Running Pods up to 0.4.0: those Jobs report no ties, and blame the side without the primary. */
 function reportsTie({ differences, isTied }: VerificationReport, members: number): boolean {
   return isTied ??
     differences.some(({ differFrom, server }) =>

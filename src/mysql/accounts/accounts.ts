@@ -43,8 +43,9 @@ const AGENT_PRIVILEGES = splitList(
 const GTID_TAG_PRIVILEGE = "TRANSACTION_GTID_TAG";
 
 /**
- * Privileges that the agent's account lacks if an earlier operator release or MySQL 8.0 created it.
- * An account that lacks only these is not reported as damaged.
+ * The agent's account lacks GTID_TAG_PRIVILEGE if MySQL 8.0 created it.
+ * Stored data up to 0.3.0: it also lacks some or all of AGENT_PRIVILEGES. An account that lacks
+ * only these is not reported as damaged.
  */
 export const PRIVILEGES_ADDED_LATER: readonly string[] = [...AGENT_PRIVILEGES, GTID_TAG_PRIVILEGE];
 

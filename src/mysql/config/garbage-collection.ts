@@ -38,7 +38,8 @@ export function parsePreemptiveCollection(value: unknown): boolean | undefined {
 }
 
 /**
- * The value is persisted, so that the member also rejoins under an older agent.
+ * Running Pods up to 0.3.0: the value is persisted, so that the member also rejoins under such an
+ * agent.
  * @throws SqlError, also while Group Replication runs
  */
 export async function persistPreemptiveCollection(session: Session, isOn: boolean): Promise<void> {

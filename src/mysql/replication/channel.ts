@@ -39,7 +39,7 @@ export type Channel = {
   readonly isDelaying?: boolean;
   /** True if the channel has no source, and applies saved relay logs. */
   readonly isReplay?: boolean;
-  /** True for a channel of an earlier release, whose receiver keeps reconnecting. */
+  /** Stored data up to 0.3.0: true for such a channel, whose receiver keeps reconnecting. */
   readonly reconnects?: boolean;
 };
 

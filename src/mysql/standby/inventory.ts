@@ -13,7 +13,7 @@ export type InventoryAccount = AccountName & {
   readonly oldPassword?: string | undefined;
   /** The privileges, partial revokes, roles and default roles, sorted. */
   readonly rights: readonly string[];
-  /** The UID of the Cluster whose User manages the account. Empty if an older agent left it out. */
+  /** The UID of the Cluster whose User manages the account. Empty if its record names none. */
   readonly declaredIn: string | undefined;
 };
 

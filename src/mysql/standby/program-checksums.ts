@@ -30,7 +30,7 @@ const answerSchema = z.object({
   /** The server's time before the checksums were read. */
   at: z.number(),
   checksums: z.array(z.tuple([z.string(), z.string()])),
-  /** Agents before 0.5.0 do not send these. */
+  /** Running Pods up to 0.4.0: those agents do not send these. */
   details: z.array(z.tuple([z.string(), z.string()])).optional(),
 });
 

@@ -44,7 +44,7 @@ const sourceSeenSchema = z.object({
   restart: z.string(),
   /** How often the source has lost transactions that this site had not received. */
   losses: z.number(),
-  /** Absent for a group, and in a record of release 0.4 or earlier. */
+  /** Absent for a group. Stored data up to 0.4.0: always absent. */
   mark: logMarkSchema.optional(),
   /** When the standby last reconnected without proof that the source has lost nothing. */
   unprovenAt: z.string().optional(),

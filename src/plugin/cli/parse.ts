@@ -29,7 +29,7 @@ type Option = {
 type Tokens = { readonly positionals: string[]; readonly options: Option[] };
 type Scan = Tokens & { readonly name: string; readonly command: Command | undefined };
 
-/** Up to release 0.4, these commands ignored these flags, so scripts may still pass them. */
+/** Callers up to 0.4.0: these commands ignored these flags, so scripts may still pass them. */
 const TOLERANT_COMMANDS = /^(status|connect|top|verify|primary|plan approve|backup now|logs)$/;
 const TOLERATED_FLAGS =
   /^(replica|yes|follow|schedule|database|rename|strict|allow-incomplete|allow-inexact|definer|load|since|match|into|in-place)$/;

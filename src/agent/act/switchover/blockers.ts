@@ -171,8 +171,8 @@ export class SwitchoverBlockerKiller {
       try {
         await killConnection(await this.#sessions.get(member), blocker.id);
       } catch (error) {
-        // Retry as root. If the member has an older agent, the agent's account may lack the
-        // privilege to kill root's connections.
+        // Stored data up to 0.2.0: the agent's account may lack the privilege to kill root's
+        // connections, so retry as root.
         if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
         await killConnection(await this.#sessions.get(member, rootAccount.login), blocker.id);
       }

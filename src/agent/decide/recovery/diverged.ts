@@ -69,7 +69,8 @@ export function decideWhenDiverged(
   const message = describeDivergence(errant, local.data);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
-  // The user may have approved this member's own plan, which agents up to 0.4.0 offer instead.
+  // Running Pods up to 0.4.0: the user may have approved this member's own plan, which those agents
+  // offer instead.
   if (failure !== undefined && errant === "" && !isPlanApproved(plan, cluster)) {
     return decideAfterApplierError({ ...facts, cluster }, local, group, failure);
   }
@@ -115,8 +116,9 @@ function decideAfterApplierError(
 }
 
 /**
- * Continues an approved clone that an older agent began through MySQL Shell, which resets the GTID
- * set and leaves no mark. The server's transactions were saved before that.
+ * Running Pods up to 0.3.0: continues an approved clone that such an agent began through MySQL
+ * Shell, which resets the GTID set and leaves no mark. The server's transactions were saved before
+ * that.
  */
 export function resumeReclone(
   facts: Facts,

@@ -14,8 +14,8 @@ import { findMissingPrivileges, systemPolicyOf } from "../../../mysql/accounts/p
 import type { FoundAccount } from "../../../mysql/accounts/read-accounts.ts";
 
 /**
- * How a MySQL account differs from its definition. "outdated" means that the account works, but an
- * older operator or server created it. Such an account is updated without a warning.
+ * How a MySQL account differs from its definition. "outdated" means that the account works, but
+ * lacks some of PRIVILEGES_ADDED_LATER. Such an account is updated without a warning.
  */
 export type AccountProblemKind = "missing" | "locked" | "password" | "privileges" | "outdated";
 

@@ -85,9 +85,8 @@ export class OldestUsableBackupFinder {
         return { time: entry.until, gap: damage, damagedBackups };
       }
     }
-    // The backup catalog lists no usable backup, but it lacks backups taken by older operator
-    // releases. Those releases recorded only their newest backup, in the archive's file "backup".
-    // So check that file too.
+    // The backup catalog lists no usable backup. Stored data up to 0.2.0: only the newest backup
+    // was recorded, in the archive's file "backup". So check that file too.
     const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     if (isOld && !damage && !choice && isBackupAfterArchiveGap(newest, gap)) {

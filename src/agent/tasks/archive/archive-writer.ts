@@ -109,7 +109,7 @@ export class BinlogArchiveWriter {
     // The server UUID and log number are not enough, because a clone restarts the numbering at 1.
     if (isOwn && begin?.previous === await readPreviousGtids(session, last.number)) {
       const { folder, number } = last;
-      // An old log can have any number of chunks, because earlier releases never closed a log.
+      // Stored data up to 0.3.0: an old log can have any number of chunks, as no agent closed it.
       const trusted = this.#isOld(folder) ? this.#checkpointOffsetIn(folder) : 0;
       const stored = await readStoredBytes(store, { folder, trusted }, signal);
       return this.#continueWith({ folder, number, stored }, begin.previous);
@@ -124,9 +124,9 @@ export class BinlogArchiveWriter {
     log.info(
       "some transactions are neither archived nor in this server's binary logs",
     );
-    // Round the time of the gap up to a whole second. Older agent versions use only this time to
-    // decide whether a backup was taken after the gap. If the time were rounded down, they could
-    // accept a backup from just before the gap.
+    // Round the time of the gap up to a whole second. Running Pods up to 0.2.0: those agents use
+    // only this time to decide whether a backup was taken after the gap. If the time were rounded
+    // down, they could accept a backup from just before the gap.
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });

@@ -251,8 +251,8 @@ export class BinaryLogPurger implements Task {
 
   /**
    * Purges the binary logs numbered below `number`. Falls back to root if the agent's account lacks
-   * BINLOG_ADMIN. Earlier operator releases created the account without that privilege, and a GRANT
-   * cannot run while the disk is full.
+   * BINLOG_ADMIN. Stored data up to 0.2.0: the account was created without that privilege, and a
+   * GRANT cannot run while the disk is full.
    */
   async #purgeBefore(session: Session, number: number): Promise<void> {
     const { clock, local, rootAccount } = this.#options;

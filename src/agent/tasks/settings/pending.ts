@@ -12,7 +12,7 @@ export type MyCnfFile = {
   readonly text: string;
   /**
    * The operator's built-in mysqld settings, without the user's, as they were when `text` was
-   * generated. Undefined in Pods created by early operator versions, which did not record them.
+   * generated. Running Pods up to 0.1.0: undefined, because they were not recorded.
    */
   readonly own?: string | undefined;
 };

@@ -54,7 +54,7 @@ export type PodSizingFacts = {
 export type ServerSizingFacts = PodSizingFacts & {
   readonly variables: ReadonlyMap<string, GlobalVariable>;
   readonly freeBytes: number;
-  /** False in a Pod of an older operator, until the Pod is resized. Only the caches are sized. */
+  /** Running Pods up to 0.2.0: false until the Pod is resized. Only the caches are sized. */
   readonly isEnabled: boolean;
   /** The values of max_connections that the agent has recently chosen. */
   readonly ownConnections: readonly number[];

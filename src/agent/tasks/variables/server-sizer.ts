@@ -86,7 +86,7 @@ export class ServerSizer {
     };
   }
 
-  /** In a Pod of an older operator, automatic sizing begins with the first resize. */
+  /** Running Pods up to 0.2.0: automatic sizing begins with the first resize. */
   #isEnabled({ memory }: PodSizingFacts): boolean {
     const bytes = memory && memoryBytes(memory);
     this.#firstMemory ??= bytes;

@@ -11,9 +11,9 @@ import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
 
 /**
  * Returns the server image repository: `spec.repository`, else the operator's
- * `--mysql-server-image` flag, else the default. Older operators defaulted to Oracle's repository.
- * A Cluster that already uses that repository keeps it, because a different image name would
- * restart every member.
+ * `--mysql-server-image` flag, else the default.
+ * Stored data up to 0.2.0: the default was Oracle's repository. A Cluster that already uses that
+ * repository keeps it, because a different image name would restart every member.
  */
 export function chooseServerImageRepository(
   snapshot: ClusterSnapshot,
@@ -28,8 +28,8 @@ export function chooseServerImageRepository(
 
 /**
  * Returns the server image name that the operator wrote into the StatefulSet, before admission
- * control could rewrite the name. The name is read from a Pod template annotation. Older operators
- * wrote no such annotation, and then the container's image is used.
+ * control could rewrite the name. The name is read from a Pod template annotation.
+ * Stored data up to 0.2.0: there is no such annotation, so the container's image is used.
  */
 export function serverImageOfStatefulSet(statefulSet: StatefulSet | undefined): string | undefined {
   const template = statefulSet?.spec.template;

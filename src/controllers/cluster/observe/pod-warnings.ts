@@ -37,7 +37,8 @@ export async function fetchPodWarningEvents(
       items.filter(({ involvedObject }) => lacksPods || involvedObject.kind !== "StatefulSet"),
     );
   } catch (error) {
-    if (isForbidden(error)) return new Map(); // an older Role may not allow listing Events
+    // Running Pods up to 0.1.0: that release's Role does not allow listing Events.
+    if (isForbidden(error)) return new Map();
     throw error;
   }
 }

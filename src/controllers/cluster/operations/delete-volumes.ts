@@ -60,8 +60,8 @@ export function planVolumeDeletion(snapshot: ClusterSnapshot): KubeWrite[] {
 }
 
 /**
- * Sets the StatefulSet's claim retention policy `whenDeleted` to "Retain". Older operator versions
- * set it to "Delete", which made the StatefulSet own the claims.
+ * Sets the StatefulSet's claim retention policy `whenDeleted` to "Retain".
+ * Stored data up to 0.1.0: it may be "Delete", which makes the StatefulSet own the claims.
  */
 function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): KubeWrite[] {
   const statefulSet = ownedStatefulSet(snapshot);

@@ -93,8 +93,8 @@ export function isFromOldStatefulSetRevision(
  * True if a running Pod differs from the StatefulSet's template in a way that needs a restart.
  *
  * Admission control may rewrite a Pod's images and resources. For those fields, this function
- * compares the annotations that record the original values. For a Pod from an older operator
- * version, it compares only labels and annotations, which is enough to detect a user's change.
+ * compares the annotations that record the original values. Running Pods up to 0.2.0: it compares
+ * only labels and annotations, which is enough to detect a user's change.
  */
 export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownedStatefulSet(snapshot)?.spec.template;
@@ -124,7 +124,10 @@ function comparablePart(container: Container): Container {
   return { ...same, volumeMounts: same.volumeMounts?.filter(isRequiredVolume) ?? [] };
 }
 
-/** Older Pods lack the slow query log's volume. Their agents report that if the log is wanted. */
+/**
+ * Running Pods up to 0.2.0: they lack the slow query log's volume. Their agents report that if the
+ * log is wanted.
+ */
 function isRequiredVolume({ name }: { readonly name: string }): boolean {
   return name !== SLOW_LOG_MOUNT.name;
 }

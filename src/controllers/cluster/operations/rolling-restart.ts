@@ -112,8 +112,8 @@ export function planRollingRestart(
   if (delay !== undefined) return { members, blocker: waitingRestartBlocker(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
-  // Wait for the agent's switchover check only if the restart causes a switchover. Do not wait for
-  // an older agent, which never reports such a check.
+  // Wait for the agent's switchover check only if the restart causes a switchover.
+  // Running Pods up to 0.2.0: those agents never report such a check, so do not wait for them.
   if (!switchesOver || first.report.switchover === undefined) return { members };
   const checking = first.name;
   if (first.report.switchover === "clear") return { members, checking };

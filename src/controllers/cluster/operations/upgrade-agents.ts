@@ -97,8 +97,8 @@ export function classifyAgent(pod: Pod, report: InstanceReport, named: string): 
 
 /**
  * True if the Pod's agent does not run the target image. The agent's image name is read from a Pod
- * annotation, which holds the name before admission control rewrote it. If an older operator left
- * that annotation missing or out of date, the name is read from the container spec.
+ * annotation, which holds the name before admission control rewrote it. Running Pods up to 0.2.0:
+ * that annotation is missing or out of date, so the name is read from the container spec.
  */
 function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   const agent = agentOf(pod.spec);

@@ -89,8 +89,8 @@ export function renderReplicasService(context: RenderContext): Service {
 }
 
 /**
- * The Service `<cluster>-readable` selects the members that the agents have labelled. With older
- * agents, it selects the secondaries, or all members while none is ready.
+ * The Service `<cluster>-readable` selects the members that the agents have labelled.
+ * Running Pods up to 0.4.0: it selects the secondaries, or all members while none is ready.
  */
 export function renderReadableService(context: RenderContext, pods: readonly Pod[]): Service {
   const { name } = context.cluster.metadata;

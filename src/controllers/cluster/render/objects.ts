@@ -173,8 +173,8 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: agentLeaseName(name),
     tls: spec.sslSecret !== undefined,
-    // Omit the "archive" key if `spec.archive` is not set. The file then stays identical to the one
-    // that older operators wrote, so an operator upgrade does not change it.
+    // Omit the "archive" key if `spec.archive` is not set. Stored data up to 0.4.0: the file has no
+    // such key either, so an operator upgrade does not change it.
     ...(spec.archive !== undefined && { archive: spec.archive }),
     ...(context.nativeForeignKeys && hasSqlLayerForeignKeys(spec.version) &&
       { nativeForeignKeys: true }),

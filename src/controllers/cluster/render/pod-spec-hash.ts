@@ -48,7 +48,7 @@ const MAY_BE_EMPTY = [
   "volumes",
 ] as const;
 
-/** The default of earlier releases, which the API server has stored in their Clusters. */
+/** Stored data up to 0.3.0: the default, which the API server has stored in those Clusters. */
 export const SHORT_GRACE_PERIOD_SECONDS = 120;
 
 export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec): string {

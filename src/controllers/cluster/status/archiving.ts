@@ -97,8 +97,8 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
  * Keeps a stored ArchiveLate condition until an agent reports a new recovery window. An archiving
  * failure thus stays visible across restarts and failovers.
  *
- * Older agents never report a recovery window. So if the status has no window, the failure is
- * cleared as soon as a primary is ONLINE and reports no archiving error.
+ * Running Pods up to 0.2.0: those agents never report a recovery window. So if the status has no
+ * window, the failure is cleared as soon as a primary is ONLINE and reports no archiving error.
  */
 function unresolvedFailure(
   { cluster, primaries }: ArchivingConditionInput,

@@ -169,8 +169,9 @@ export function mostSevereAgentWaitReason(
 ): ConditionReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // Prefer the cause to the symptom. Missing InnoDB Cluster metadata (MetadataDamaged) also makes
-  // older agents report ForeignData, so return MetadataDamaged if both are reported.
+  // Prefer the cause to the symptom.
+  // Running Pods up to 0.3.0: missing InnoDB Cluster metadata (MetadataDamaged) also makes those
+  // agents report ForeignData, so return MetadataDamaged if both are reported.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }

@@ -104,7 +104,7 @@ export function describeSupersededSettings(
   }).map(({ metadata }) => `Waiting for the changed ConfigMap to reach ${metadata.name}`);
 }
 
-/** Older agents do not report what they have applied. */
+/** Running Pods up to 0.3.0: those agents do not report what they have applied. */
 export function describePendingGroupSettings(
   { parsed, reports }: Pick<ClusterSnapshot, "parsed" | "reports">,
 ): string[] {

@@ -148,8 +148,8 @@ function describeResult(point: RecoveryPoint | undefined, advice: string | undef
 }
 
 /**
- * True if the Job was created for this Cluster and its current spec. A Job from an older operator
- * has no hash annotation, and is assumed to match the spec.
+ * True if the Job was created for this Cluster and its current spec.
+ * Running Pods up to 0.2.0: such a Job has no hash annotation, and is assumed to match the spec.
  */
 function isForThisSpec(job: Job, cluster: Cluster, source: InitialDataSource): boolean {
   const { annotations, ownerReferences = [] } = job.metadata;

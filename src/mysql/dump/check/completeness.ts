@@ -34,7 +34,7 @@ const FRAMES: readonly Frame[] = [
     missing: "the statement that restores COLLATION_CONNECTION",
   },
 ];
-/** Version 0.2.0 of the operator appended these statements after the closing line. */
+/** Stored data up to 0.2.0: those dumps may have these statements after the closing line. */
 const ENABLE_EVENT = /^ALTER DEFINER = `_*`@`_*` EVENT `_*`\.`_*` ENABLE$/;
 
 export class CompletenessCheck {

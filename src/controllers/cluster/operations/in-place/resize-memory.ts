@@ -23,7 +23,7 @@ export function desiredMemoryBytes(template: Template): number {
 
 export function decideShrinkStep(pod: Pod, { report }: Instance, template: Template): ShrinkStep {
   const desired = desiredMemoryBytes(template);
-  // An older agent does not size mysqld, and it reports no `liveSettings` either.
+  // Running Pods up to 0.2.0: those agents neither size mysqld nor report `liveSettings`.
   const isSized = report?.liveSettings !== undefined;
   if (!isSized || desired >= memoryBytes(grantedServerMemory(pod))) return "proceed";
   if (pod.metadata.annotations?.[MEMORY_TARGET_ANNOTATION] !== String(desired)) return "announce";
