@@ -29,8 +29,8 @@ const OLDER_IMAGE = "the Cluster's agent image is older than this plugin";
 const START_TIMEOUT_MS = 300_000;
 
 /**
- * Returns the Job's flags, and the period in UTC. `fallback` has the flags for the image of release
- * 0.4.0, if that can run the search.
+ * Returns the Job's flags, and the period in UTC. Running Pods up to 0.4.0: `fallback` has the
+ * flags for their image, if that can run the search.
  * @throws KubectlError
  */
 export function planSearch(

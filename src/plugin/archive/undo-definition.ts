@@ -58,7 +58,7 @@ export async function undo(
   flags: UndoFlags,
 ): Promise<PluginCommandResult> {
   if ([flags.apply, flags.into, flags["in-place"]].filter(Boolean).length > 1) {
-    // Release 0.4.0 exits with 1 here.
+    // Callers up to 0.4.0: they expect the exit code 1 here.
     throw new KubectlError("give only one of --apply, --into and --in-place");
   }
   const target = parseUndoTarget(text, io.clock.now());
