@@ -35,8 +35,9 @@ export function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string |
 
 /** Ignores what only the Pod has, because admission adds selectors and tolerations to Pods. */
 function selectsOtherNodes(template: PodSpec, pod: PodSpec): boolean {
+  // Under the name nodeSelector, a key that only the Pod has would count.
   const selection = ({ affinity, nodeSelector }: PodSpec): object => ({
-    nodeSelector,
+    labels: nodeSelector,
     required: affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
   });
   const hasNewToleration = (template.tolerations ?? []).some((wanted) =>
