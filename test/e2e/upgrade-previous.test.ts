@@ -42,9 +42,9 @@ async function restoresEveryRow(t: Test, database: Database, written: Report): P
     return Date.parse(latest) > Date.parse(time) || `the window ends at ${latest}`;
   });
   const copy = { ...database, name: "copy" };
-  await apply(
-    manifest(copy, { members: 1, initFrom: { backup: { name: "earlier" }, until: { time } } }),
-  );
+  const initFrom = { backup: { name: "earlier" }, until: { time } };
+  // The manual's installation has the public image as its default.
+  await apply(manifest(copy, { members: 1, repository: "localhost/mysql-server", initFrom }));
   await waitUntilRight(copy, 1, 600_000);
   await everyRowIsEverywhere(t, copy, written);
   await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
