@@ -24,8 +24,8 @@ const SECONDS = Number(process.env["MEMORY_SECONDS"] ?? 20);
 const LIMIT_MS = 600_000;
 /** The agents and the test need some of the connections. */
 const OWN_CONNECTIONS = 8;
-/** The two images of a sysbench row in the binary log. */
-const UPDATE_BYTES = 382;
+/** The two images of a sysbench row, and its share of the write set. */
+const UPDATE_BYTES = 405;
 const SORT = "SELECT COUNT(*) FROM (SELECT c, pad, COUNT(*) FROM sbtest.sbtest1 " +
   "GROUP BY c, pad ORDER BY pad, c LIMIT 1000000) sorted";
 
