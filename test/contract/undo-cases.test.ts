@@ -278,6 +278,18 @@ await t.test(
   },
 );
 
+await t.test("a time zone is found for a column with a non-ASCII name", { timeout }, async (t) => {
+  await setUp([]);
+  await stage.write(
+    "CREATE TABLE app.t (id INT PRIMARY KEY, créé TIMESTAMP, day DATE AS (DATE(créé)) STORED)",
+    "SET time_zone = '+05:30'",
+    "INSERT INTO app.t VALUES (1, '2020-01-01', DEFAULT)",
+  );
+  t.match(await stage.undo(await stage.write("DELETE FROM app.t")), { outcome: "Applied" });
+  const days = await asRoot(stage.primary, (one) => one.query("SELECT day FROM app.t"));
+  t.strictSame(days, [["2020-01-01"]]);
+});
+
 await t.test("a range may include the operator's own statements", { timeout }, async (t) => {
   const right = await setUp(ROWS);
   const gtids = await stage.write(

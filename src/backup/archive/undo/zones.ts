@@ -2,6 +2,7 @@
 // whose expressions depend on the zone is written in one that gives the stored values.
 
 import { TerminalError } from "../../../base/errors.ts";
+import { queryText } from "../../../mysql/dump/session.ts";
 import { SqlText } from "../../../mysql/dump/sql-text.ts";
 import { parseTable } from "../../../mysql/dump/syntax.ts";
 import { DEFAULT_ZONE_SQL, planZones } from "../../../mysql/dump/write/zones.ts";
@@ -21,8 +22,11 @@ export async function chooseZones(
     const plan = planZones(elements, String(server?.zone));
     if (plan === undefined) continue;
     for (const [zone, holds] of plan.conditions) {
-      const misfits = await scratch.query(`SELECT 1 FROM ${table.images} WHERE NOT (${holds})
-        AND ${SEQ} IN (SELECT old FROM ${PLAN} WHERE tbl = ${table.number}) LIMIT 1`);
+      const misfits = await queryText(
+        scratch,
+        `SELECT 1 FROM ${table.images} WHERE NOT (${holds})
+        AND ${SEQ} IN (SELECT old FROM ${PLAN} WHERE tbl = ${table.number}) LIMIT 1`,
+      );
       if (misfits.length > 0) continue;
       table.timeZone = zone;
       break;
