@@ -8,7 +8,7 @@ import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
 import { FINDING_REASONS } from "./agent/findings.ts";
 import { REPLICA_STATES } from "./agent/replica.ts";
-import { WAIT_REASONS } from "./agent/wait-reasons.ts";
+import { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
@@ -300,4 +300,11 @@ const TYPE_ORDER = [
 
 function byType(a: Condition, b: Condition): number {
   return TYPE_ORDER.indexOf(a.type) - TYPE_ORDER.indexOf(b.type);
+}
+
+/** Disk problems that block commits, although the member still reports ONLINE. */
+export const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
+
+export function isDiskReason(reason: string | undefined): boolean {
+  return DISK_REASONS.some((one) => one === reason);
 }

@@ -8,6 +8,7 @@
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { isDiskReason } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
@@ -217,7 +218,7 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)
       .map(({ name }) => name),
     podsWithDiskProblem: (status?.instances ?? [])
-      .filter(({ waiting }) => waiting === "DiskFull" || waiting === "DiskStalled")
+      .filter(({ waiting }) => isDiskReason(waiting))
       .map(({ name }) => name),
     paused: spec.paused,
     wasStopped: status?.stopped !== undefined,

@@ -8,11 +8,10 @@ import { clusters } from "../../../api/group.ts";
 import { type Pod, pods } from "../../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
 import type { ViewMember } from "../../../mysql/queries.ts";
+import { isDiskReason } from "../../../api/conditions.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, ownMemberRow } from "../../decide/facts.ts";
 import { podNameOfMember } from "../../settings.ts";
-
-const DISK_REASONS = ["DiskFull", "DiskStalled"];
 
 /** ONLINE members other than this one, the most up to date first. */
 export function switchoverCandidates(local: LocalServerState): readonly ViewMember[] {
@@ -65,7 +64,7 @@ export async function chooseSwitchoverTarget(
         : undefined);
     if (unfitness !== undefined) unfit.push(unfitness);
     const isStaying = pod !== undefined && pod.metadata.deletionTimestamp === undefined;
-    const mayWrite = !DISK_REASONS.includes(report?.waiting?.reason ?? "");
+    const mayWrite = !isDiskReason(report?.waiting?.reason);
     if (unfitness?.cause === "space" && isStaying && mayWrite) lastResort ??= target;
     if (unfitness || !isStaying) continue;
     const isSlow = report?.warmingUp === true || reportsLag(report);

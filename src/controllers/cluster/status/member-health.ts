@@ -3,7 +3,13 @@
 
 import { isFindingReason } from "../../../api/agent/findings.ts";
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
-import { type ConditionReason, findCondition, type WaitReason } from "../../../api/conditions.ts";
+import {
+  type ConditionReason,
+  DISK_REASONS,
+  findCondition,
+  isDiskReason,
+  type WaitReason,
+} from "../../../api/conditions.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -34,9 +40,6 @@ export type MemberSummary = {
   readonly replica: ReplicaSummary | undefined;
   readonly problems: readonly Problem[];
 };
-
-/** Disk problems that block commits, although the member still reports ONLINE. */
-const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
 
 /**
  * An agent that cannot proceed reports a wait reason. The reasons listed here persist until the
@@ -160,7 +163,7 @@ function isJoining(
 }
 
 export function hasFullOrStalledDisk({ report }: Instance): boolean {
-  return report?.waiting !== undefined && DISK_REASONS.includes(report.waiting.reason);
+  return isDiskReason(report?.waiting?.reason);
 }
 
 export function mostSevereAgentWaitReason(
