@@ -97,7 +97,9 @@ class Metric {
 }
 
 const add = (values: number[], at: number, by: number) => values[at] = (values[at] ?? 0) + by;
-const escape = (text: string) => text.replace(/[\\"\n]/g, "\\$&").replaceAll("\n", "n");
+/** Few values need escaping, and the test is much cheaper than the replacements. */
+const escape = (text: string) =>
+  /[\\"\n]/.test(text) ? text.replace(/[\\"\n]/g, "\\$&").replaceAll("\n", "n") : text;
 
 export class MetricRegistry {
   readonly #metrics = new Map<string, Metric>();

@@ -2,7 +2,7 @@
 // password without containing the password. It also lets the agent check whether an account still
 // has the password from its Secret.
 
-import { createHash } from "node:crypto";
+import { createHash, hash as hashOnce } from "node:crypto";
 
 export const SHA2_PLUGIN = "caching_sha2_password";
 
@@ -90,5 +90,5 @@ function encodeCryptBase64(digest: Buffer): string {
 }
 
 function sha256(parts: readonly Buffer[]): Buffer {
-  return createHash("sha256").update(Buffer.concat(parts)).digest();
+  return hashOnce("sha256", Buffer.concat(parts), "buffer");
 }
