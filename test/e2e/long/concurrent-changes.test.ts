@@ -127,8 +127,11 @@ function others(issue: Issue): Record<string, Change> {
     "another image of the operator": async (database, turn) => {
       const image = `${TODAY.image}-${turn}`;
       await tagImage(TODAY.image, image);
-      const set = ["set", "image", "deployment/mysql-operator", `operator=${image}`];
-      await kubectl(["-n", "mysql-operator", ...set]);
+      // deploy/minimal takes the agents' image from this annotation, not from the container.
+      const metadata = { annotations: { "mysql.oracle.com/agent-image": image } };
+      const spec = { containers: [{ name: "operator", image }] };
+      const patch = JSON.stringify({ spec: { template: { metadata, spec } } });
+      await kubectl(["-n", "mysql-operator", "patch", "deployment/mysql-operator", "-p", patch]);
       return everyPod(database, async (pod) => (await agents(database))[pod], image);
     },
   };
