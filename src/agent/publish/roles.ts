@@ -89,10 +89,14 @@ export class RoleLabelWriter {
     return this.#refusals.findings;
   }
 
-  /** Call with each watched version of the primary Service. A switchover moves it on purpose. */
-  noteService(service: Service): void {
+  /**
+   * Call with each watched version of the primary Service. A switchover moves it on purpose: either
+   * this agent's, or the one that the Pod `upgradeCandidate` runs for an agent upgrade.
+   */
+  noteService(service: Service, upgradeCandidate: string | undefined): void {
     const pod = this.#wanted?.primary?.pod;
     if (pod === undefined || this.#options.clock.monotonic() < this.#heldUntil) return;
+    if (upgradeCandidate !== undefined && selectsOnly(service, upgradeCandidate)) return;
     this.#isServiceWrong ||= !selectsOnly(service, pod);
   }
 

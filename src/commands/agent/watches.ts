@@ -10,7 +10,7 @@ import type { KubeObject } from "../../kube/object.ts";
 import { watch, type WatchOptions } from "../../kube/watch.ts";
 
 type Options = ContextFields<"client" | "clock" | "identity" | "log" | "primaryService"> & {
-  readonly cluster: Pick<ClusterResourceClient, "noteChange">;
+  readonly cluster: Pick<ClusterResourceClient, "facts" | "noteChange">;
   readonly roles: Pick<RoleLabelWriter, "noteService">;
 };
 
@@ -32,6 +32,8 @@ export function startWatches(options: Options, signal: AbortSignal): void {
   if (primaryService === null) return;
   watchOne(primaryService, {
     type: services,
-    take: (event) => event.type === "apply" && !event.unreadable && roles.noteService(event.object),
+    take: (event) =>
+      event.type === "apply" && !event.unreadable &&
+      roles.noteService(event.object, cluster.facts?.upgradeCandidate),
   });
 }

@@ -302,9 +302,9 @@ function primaryWithService() {
     roles.want({ labels: new Map(), primary: { pod: "main-0", viewId: "1:3" } }, NEVER);
     await settle();
   };
-  const edit = (selector: object) => {
+  const edit = (selector: object, upgradeCandidate?: string) => {
     state.selector = selector;
-    roles.noteService(service() as never);
+    roles.noteService(service() as never, upgradeCandidate);
   };
   return { edit, roles, state, tick };
 }
@@ -322,6 +322,17 @@ t.test("an edit of the primary Service is corrected in the next iteration", asyn
   edit({ "statefulset.kubernetes.io/pod-name": "main-1" });
   for (let second = 0; second < 10; second++) await tick();
   t.equal(state.patches, 1, "a slow switchover's own move is no edit");
+});
+
+t.test("the primary's agent does not undo the redirect of an agent upgrade", async (t) => {
+  const { edit, state, tick } = primaryWithService();
+  await tick();
+  edit({ "statefulset.kubernetes.io/pod-name": "main-1" }, "main-1");
+  await tick();
+  t.equal(state.patches, 0);
+  edit({ "statefulset.kubernetes.io/pod-name": "main-2" }, "main-1");
+  await tick();
+  t.equal(state.patches, 1, "a move to any other Pod is corrected");
 });
 
 t.test("a refused correction of the primary Service is reported", async (t) => {
