@@ -1,48 +1,66 @@
-// The three-member Cluster and the sysbench data that `bench.sh sql-overhead` uses.
+// The Clusters and the sysbench data that `bench.sh sql-overhead` uses.
 
-import { type Database, manifest, primaryOf, type Spec, sql } from "../../test/e2e/database.ts";
+import { secretsOf } from "../../test/e2e/backups.ts";
+import {
+  type Database,
+  manifest,
+  primaryOf,
+  secondariesOf,
+  type Spec,
+  sql,
+} from "../../test/e2e/database.ts";
 import { untilApplied } from "../../test/e2e/day-two.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
-import { installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
+import { sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 
-const MEMORY_GIB = 3;
-/** About 570 MB of data. */
-export const DATA = { "tables": 4, "table-size": 600_000 };
-export const database: Database = { namespace: "bench-sql", name: "main" };
-const PODS = ["main-0", "main-1", "main-2"];
+export type LoadedCluster = Database & { readonly data: Readonly<Record<string, number>> };
 
-async function onPrimary(statement: string): Promise<string[]> {
+const MEMORY_GIB = 3;
+const TABLES = 4;
+const WORKLOAD = "oltp_read_write";
+
+async function onPrimary(database: Database, statement: string): Promise<string[]> {
   return await sql(database, await primaryOf(database), statement);
 }
 
-/** Waits until every member has the primary's transactions, and returns the seconds that it took. */
-export async function catchUp(): Promise<number> {
-  const start = Date.now();
-  const [gtids = ""] = await onPrimary("SELECT REPLACE(@@gtid_executed, '\\n', '')");
+/** Waits until every member has the primary's transactions. */
+export async function catchUp(database: Database): Promise<void> {
+  const [gtids = ""] = await onPrimary(database, "SELECT REPLACE(@@gtid_executed, '\\n', '')");
+  const pods = await secondariesOf(database);
   await waitFor("the secondaries", 600_000, async () => {
     const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids}', 20)`;
-    const late = await Promise.all(PODS.map((pod) => sql(database, pod, wait)));
+    const late = await Promise.all(pods.map((pod) => sql(database, pod, wait)));
     return late.flat().every((code) => code === "0") || "behind";
   });
-  return (Date.now() - start) / 1000;
 }
 
-/** `objects` are those that the spec refers to. */
-export async function createLoadedCluster(spec: Spec = {}, objects: object[] = []): Promise<void> {
-  await installSysbench();
-  await kubectl(["create", "namespace", database.namespace]);
+/** Runs eight clients, and returns their transactions per second. */
+export async function runLoad(cluster: LoadedCluster, seconds: number): Promise<number> {
+  const options = { ...cluster.data, "threads": 8, "time": seconds, "rand-type": "uniform" };
+  return (await sysbench(cluster, { workload: WORKLOAD, options })).perSecond;
+}
+
+/** Creates a Cluster in a namespace of its own. A row takes about 240 bytes. */
+export async function createLoadedCluster(
+  title: string,
+  rows: number,
+  spec: Spec = {},
+): Promise<LoadedCluster> {
+  const data = { "tables": TABLES, "table-size": rows / TABLES };
+  const cluster = { namespace: `bench-sql-${title}`, name: "main", data };
+  await kubectl(["create", "namespace", cluster.namespace]);
   await apply(
-    ...objects,
-    manifest(database, {
+    ...secretsOf(cluster.namespace),
+    manifest(cluster, {
       resources: { server: { limits: { memory: `${MEMORY_GIB}Gi` } } },
       volumeClaimTemplate: { spec: { resources: { requests: { storage: "20Gi" } } } },
       ...spec,
     }),
   );
-  await untilApplied(database, 300_000);
-  await onPrimary("CREATE DATABASE sbtest");
-  const options = { ...DATA, threads: 2 };
-  await sysbench(database, { workload: "oltp_read_write", command: "prepare", options });
-  await catchUp();
+  await untilApplied(cluster, 300_000);
+  await onPrimary(cluster, "CREATE DATABASE sbtest");
+  const options = { ...data, threads: 2 };
+  await sysbench(cluster, { workload: WORKLOAD, command: "prepare", options });
+  return cluster;
 }

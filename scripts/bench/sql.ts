@@ -1,7 +1,6 @@
 // bench.sh sql: sysbench against one replication group for each configuration. In each round, the
 // groups take short turns in a random order. The control has our settings, and so shows the noise.
 
-import { randomInt } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -9,6 +8,7 @@ import { cgroupFolder, deviceOf, unreclaimableMib } from "../../test/e2e/process
 import type { SysbenchResult } from "../../test/e2e/sysbench.ts";
 import { formatRatio, mean, pairedRatio } from "./paired-ratio.ts";
 import { median, table } from "./report.ts";
+import { shuffled } from "./shuffled.ts";
 import { type Data, Group, loadData, runSysbench } from "./sql-group.ts";
 import { ourConfiguration, peerConfigurations, type Variables } from "./sql-rules.ts";
 import { cpuSeconds, dayAndMachine } from "./usage.ts";
@@ -113,11 +113,6 @@ async function measure(group: Group, workload: Workload, data: Data): Promise<Sa
     syncs: (syncs() - before.syncs) / transactions,
     mib: Math.max(...group.pids.map(unreclaimableMib)),
   };
-}
-
-function shuffled<T>(items: readonly T[]): T[] {
-  const waiting = [...items];
-  return items.flatMap(() => waiting.splice(randomInt(waiting.length), 1));
 }
 
 async function takeTurns(
