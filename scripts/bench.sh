@@ -33,6 +33,7 @@
 #
 # The following take up to about 10 minutes each on a local three-node cluster named PREFIX
 # (default: bench). A running cluster is reused. It is kept after an error or with KEEP_CLUSTER=1.
+# With --before VERSION|COMMIT, failover, handover, outage and rolling first run with that operator.
 #
 #   failover [--runs 6]    write outage after SIGKILL of the primary's mysqld, and the delay of the
 #                          role labels and the Service; each run has a plain crash, and two crashes
@@ -54,8 +55,9 @@
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent [--before VERSION|COMMIT]
 #                          CPU and memory of idle agents
-#   sql-overhead [--runs 2] [--seconds 30]
-#                          the throughput that agents and archive cost, and after a rolling restart
+#   sql-overhead [--runs 8] [--seconds 10] [--restarts 1]
+#                          the throughput that the archive costs, beside a control, and the
+#                          throughput after a rolling restart
 #   replica [--runs 3] [--seconds 30] [--members 3] [--percent 50,...] [--method Clone]
 #                          a standby's lag behind a plain MySQL 8.4 under half its maximum write load;
 #                          the standby runs the default version, or 8.4 if it is a clone

@@ -16,7 +16,7 @@ import { waitFor } from "../../test/e2e/wait.ts";
 import { type Figure, ratio } from "./figures.ts";
 import { publishedAt } from "./roles-right.ts";
 import { electedAt, RolesSeen } from "./roles-seen.ts";
-import { bench, clearCrashHistory, readRuns } from "./stage.ts";
+import { bench, clearCrashHistory, readFlags, readRuns } from "./stage.ts";
 
 type Blocking = {
   readonly name: string;
@@ -42,7 +42,10 @@ const BLOCKINGS: readonly Blocking[] = [{
   write: "ALTER TABLE blocked.items FORCE",
   pauses: [],
 }];
-const CASES = [undefined, ...BLOCKINGS];
+const flags = readFlags("before");
+/** Up to 0.4.0, a blocked failover never ends, so a comparison has only plain crashes. */
+const blockings = flags["before"] === undefined ? BLOCKINGS : [];
+const CASES = [undefined, ...blockings];
 /** With equal weights, the group elects the member with the lowest UUID. */
 const ELECTION_ORDER_SQL = `SELECT SUBSTRING_INDEX(MEMBER_HOST, '.', 1)
   FROM performance_schema.replication_group_members
@@ -83,7 +86,7 @@ async function untilOneIsWritable(database: Database, pods: readonly string[]): 
   });
 }
 
-await bench("failover", readRuns(6) * CASES.length, () => {
+await bench("failover", readRuns(6, flags) * CASES.length, () => {
   const elected: number[] = [];
   const published: number[] = [];
   const written: number[] = [];
@@ -120,10 +123,10 @@ await bench("failover", readRuns(6) * CASES.length, () => {
       { what: "elected → labels and Service updated", of: "median", values: published, most: 0.5 },
       { what: "SIGKILL → first acknowledged row", of: "median", values: written },
       ratio("write outage / election time", { values: written, others: elected, most: 1.1 }),
-      ...BLOCKINGS.flatMap(({ name, pauses: values }): Figure[] => [
+      ...blockings.flatMap(({ name, pauses: values }): Figure[] => [
         { what: `write outage with ${name}`, of: "median", values },
         ratio("that outage / the plain crash's", { values, others: written, most: 1.3 }),
       ]),
     ],
   };
-}, {});
+}, { before: flags["before"] });

@@ -24,8 +24,8 @@ import {
   type Version,
 } from "../../test/e2e/versions.ts";
 import { switchOverBySql } from "./by-hand.ts";
-import { compareToMedian, type Figure } from "./figures.ts";
-import { bench, MEMBERS, type Play, readFlags } from "./stage.ts";
+import { compareToMedian } from "./figures.ts";
+import { bench, MEMBERS, readFlags, type Scenario } from "./stage.ts";
 
 const DRAIN_MS = 180_000;
 
@@ -37,8 +37,6 @@ async function drain(node: string): Promise<void> {
     await kubectl(["uncordon", node]);
   }
 }
-
-type Scenario = { play: Play; figures: () => readonly Figure[] };
 
 function currentVersionScenario(): Scenario {
   const deleted: number[] = [];
@@ -117,7 +115,7 @@ function releaseScenario(commit: string): Scenario {
   };
 }
 
-const flags = readFlags("made-by");
+const flags = readFlags("made-by", "before");
 const madeBy = flags["made-by"];
 if (madeBy === undefined) await bench("handover", 20, currentVersionScenario, flags);
 else await bench("handover", 9, () => releaseScenario(madeBy), flags);

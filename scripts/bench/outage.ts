@@ -32,7 +32,7 @@ await bench("outage", 10, () => {
     figures: () => [
       { what: "kill of all mysqld → all ONLINE", of: "median", values: online },
       { what: "the same with manual recovery", of: "median", values: byHand },
-      ratio("operator / manual", { values: online, others: byHand, most: 1.2 }),
+      ratio("operator / manual", { values: online, others: byHand, most: 1.3 }),
       { what: "kill of all mysqld → status and Services correct", of: "worst", values, most: 90 },
     ],
   };

@@ -4,10 +4,13 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
+import { CLUSTER_LABEL } from "../../src/api/labels.ts";
 import { type Database, manifest, type Spec, waitUntilRight } from "../../test/e2e/database.ts";
 import { wholeAt } from "../../test/e2e/healing.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
 import { startWriterOutside } from "../../test/e2e/outside-writer.ts";
+import { withVersion } from "../../test/e2e/versions.ts";
+import { waitFor } from "../../test/e2e/wait.ts";
 import { countOf, type Writer, wrongRows } from "../../test/e2e/writer.ts";
 import { type Figure, figureTable, isMet } from "./figures.ts";
 import { dayAndMachine } from "./usage.ts";
@@ -20,6 +23,7 @@ const HEAL_MS = 300_000;
 export type Play = (stage: Stage, run: number) => Promise<(healed: Healed) => Promise<void>>;
 /** Creates the objects that the Cluster's spec refers to, and returns that spec. */
 type SpecOf = (database: Database) => Promise<Spec>;
+export type Scenario = { spec?: SpecOf; play: Play; figures: () => readonly Figure[] };
 export type Stage = { readonly database: Database; readonly writer: Writer };
 export type Healed = {
   /** When the Cluster became healthy and stayed so, in milliseconds since 1970. */
@@ -54,36 +58,44 @@ export async function runWithExitCode(measure: () => Promise<boolean>): Promise<
   }
 }
 
-/** Runs a bench as the flags say, and prints its figures. */
+/** Runs a bench as the flags say, and prints its figures. `--before` first runs it with that operator. */
 export async function bench(
   name: string,
   defaultRuns: number,
-  prepare: () => { spec?: SpecOf; play: Play; figures: () => readonly Figure[] },
-  flags = readFlags(),
+  prepare: () => Scenario,
+  flags = readFlags("before"),
 ): Promise<void> {
   const runs = readRuns(defaultRuns, flags);
-  const { play, figures, spec } = prepare();
+  const { before } = flags;
+  await runWithExitCode(async () => {
+    if (before !== undefined) {
+      process.stdout.write(`With the operator of ${before}:\n`);
+      await withVersion(before, () => measure(name, runs, prepare()));
+      process.stdout.write("\nWith this operator:\n");
+    }
+    return await measure(name, runs, prepare());
+  });
+}
+
+/** Returns whether every target is met. */
+async function measure(name: string, runs: number, scenario: Scenario): Promise<boolean> {
+  const { play, figures, spec } = scenario;
   const database: Database = { namespace: `bench-${name}`, name: "main" };
   const cleanups: (() => Promise<void>)[] = [];
-  await runWithExitCode(async () => {
-    try {
-      const stage = await begin(database, cleanups, spec);
-      for (let run = 1; run <= runs; run++) await oneRun(stage, run, play);
-      const report = await stage.writer.stop();
-      const say = (text: string): void => void process.stdout.write(`${text}\n`);
-      const { lost, twice } = await wrongRows(database, report, say);
-      const wrong = lost.size + twice.size;
-      process.stdout.write(
-        `${dayAndMachine()}, ${runs} runs, ${countOf(report)} rows acknowledged\n\n${
-          figureTable(figures(), wrong)
-        }\n`,
-      );
-      await remove(database);
-      return wrong === 0 && figures().every(isMet);
-    } finally {
-      for (const end of cleanups.toReversed()) await end();
-    }
-  });
+  try {
+    const stage = await begin(database, cleanups, spec);
+    for (let run = 1; run <= runs; run++) await oneRun(stage, run, play);
+    const report = await stage.writer.stop();
+    const say = (text: string): void => void process.stdout.write(`${text}\n`);
+    const { lost, twice } = await wrongRows(database, report, say);
+    const wrong = lost.size + twice.size;
+    say(`${dayAndMachine()}, ${runs} runs, ${countOf(report)} rows acknowledged\n`);
+    say(figureTable(figures(), wrong));
+    await remove(database);
+    return wrong === 0 && figures().every(isMet);
+  } finally {
+    for (const end of cleanups.toReversed()) await end();
+  }
 }
 
 async function begin(
@@ -124,5 +136,10 @@ export async function clearCrashHistory({ namespace }: Database, pod: string): P
 
 export async function remove({ namespace }: Database): Promise<void> {
   await kubectl(["-n", namespace, "delete", "mysqlclusters", "--all"]);
+  // A namespace that still has Pods is looked at again only after a part of their grace period.
+  await waitFor("the members' Pods are gone", HEAL_MS, async () => {
+    const left = await kubectl(["-n", namespace, "get", "pods", "-l", CLUSTER_LABEL, "-o", "name"]);
+    return left.trim() === "" || left;
+  }, 1000);
   await kubectl(["delete", "namespace", namespace], { limitMs: 600_000 }); // the next benchmark recreates it
 }
