@@ -65,10 +65,10 @@ function mentionsOfEarlierReleases(text: string): string[] {
   return [...numbers.filter((number) => number in RELEASE_COMMITS), ...captures(text, phrase)];
 }
 
-t.test("only three pages of the manual mention earlier releases", async (t) => {
+t.test("only two pages of the manual mention earlier releases", async (t) => {
   const sample = "Up to 0.3.0. Earlier versions, an older release series, 10.1.0.0/16 and v0.2.0";
   t.strictSame(mentionsOfEarlierReleases(sample), ["0.3.0", "Earlier versions"]);
-  const allowed = ["upgrade.md", "reference/backup-format.md", "benchmarks.md"]
+  const allowed = ["upgrade.md", "reference/backup-format.md"]
     .map((page) => `deploy/docs/${page}`);
   for (const page of find("README.md", "deploy/docs/**/*.md")) {
     if (!allowed.includes(page)) t.strictSame(mentionsOfEarlierReleases(read(page)), [], page);
