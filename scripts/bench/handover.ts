@@ -117,5 +117,8 @@ function releaseScenario(commit: string): Scenario {
 
 const flags = readFlags("made-by", "before");
 const madeBy = flags["made-by"];
+if (madeBy !== undefined && flags["before"] !== undefined) {
+  throw new Error("--made-by and --before each install an earlier operator: use only one of them");
+}
 if (madeBy === undefined) await bench("handover", 20, currentVersionScenario, flags);
 else await bench("handover", 9, () => releaseScenario(madeBy), flags);
