@@ -75,6 +75,7 @@ const CASES: [string, string?][] = [
   [`CREATE TRIGGER ${META}.tr BEFORE INSERT ON ${META}.x1 FOR EACH ROW DO 0`],
   [`CREATE VIEW ${META}.w2 AS SELECT 1 one FROM ${META}.clusters`],
   ["TRUNCATE mysql.time_zone"],
+  ["DROP TABLE IF EXISTS mysql.undo_of_mysql_operator"],
   ["OPTIMIZE TABLE mysql.db"],
   ["DROP VIEW shop.outer_view"],
 ];

@@ -29,6 +29,9 @@ export const REPLAY_OBSTACLES = {
 /** The applier skips a "filtered" statement without an error. It stops at the other kinds. */
 export type ReplayObstacle = keyof typeof REPLAY_OBSTACLES;
 
+/** `undo --apply` drops this table of the schema `mysql` as a barrier. The table never exists. */
+export const UNDO_BARRIER_TABLE = "undo_of_mysql_operator";
+
 /** The schemas that a backup drops and the replay filters. */
 const isMetadata = (schema: string): boolean => /^mysql_innodb_cluster_metadata/.test(schema);
 const APPLIER_TABLE = /^(slave_\w+_info|gtid_executed)$/;
@@ -105,7 +108,7 @@ function findTableObstacle(
   if (read.some(({ schema }) => isMetadata(schema))) return "metadata";
   if (verb === "CREATE") return undefined;
   const isSystemTable = changed.some(({ name, schema }) =>
-    schema === "mysql" && (isList || APPLIER_TABLE.test(name))
+    schema === "mysql" && name !== UNDO_BARRIER_TABLE && (isList || APPLIER_TABLE.test(name))
   );
   if (isSystemTable) return "systemTable";
   const imports = wordAt(tokens.length - 1) === "TABLESPACE" &&

@@ -1,8 +1,11 @@
 // A live group and a scratch server, which many undos share. The scratch server starts each undo
 // empty, and replays the primary's own binary logs instead of an archive.
 
+import { readFileSync } from "node:fs";
 import { type Mysqld, startMysqld } from "../../../fixtures/mysqld/mod.ts";
 import type { UndoReport } from "../../../src/api/backup/undo-report.ts";
+import { BinlogScanner } from "../../../src/mysql/archive/file.ts";
+import { findReplayObstacle } from "../../../src/mysql/archive/replay-obstacles.ts";
 import { readContent } from "../application-sql/compare.ts";
 import {
   catchUp,
@@ -155,7 +158,16 @@ export class UndoStage {
     };
   }
 
+  /** @throws if the undo has written a transaction that the archive would record as a gap */
   async undo(gtids: string, overrides: Overrides = {}): Promise<UndoReport> {
-    return await runUndo(await this.prepare(gtids), overrides);
+    const place = await this.prepare(gtids);
+    const [status] = await asRoot(this.primary, (one) => one.query("SHOW BINARY LOG STATUS"));
+    const log = `${this.primary.directory}/data/${status?.[0]}`;
+    const report = await runUndo(place, overrides);
+    new BinlogScanner((transaction) => {
+      const obstacle = findReplayObstacle(transaction);
+      if (obstacle) throw new Error(`a gap (${obstacle}): ${transaction.statement?.text}`);
+    }).push(readFileSync(log));
+    return report;
   }
 }

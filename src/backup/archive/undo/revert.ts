@@ -4,6 +4,7 @@
 import type { UndoReport } from "../../../api/backup/undo-report.ts";
 import { TerminalError } from "../../../base/errors.ts";
 import { createProgressLogger } from "../../../base/progress.ts";
+import { UNDO_BARRIER_TABLE } from "../../../mysql/archive/replay-obstacles.ts";
 import { renderRowChange, type RowChange } from "../../../mysql/archive/row-events.ts";
 import type { OpenSession } from "../../../mysql/dump/session.ts";
 import type { Definition } from "../../../mysql/dump/write/definitions.ts";
@@ -23,7 +24,7 @@ import {
 import { type BatchLimits, type Group, readBatches } from "./plan.ts";
 import { isStagedTrigger, planCreations } from "./staging.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
-import { acceptRowEvents, encodeRows, WORK_SCHEMA, type Workspace } from "./workspace.ts";
+import { acceptRowEvents, encodeRows, type Workspace } from "./workspace.ts";
 
 export type RevertOptions = Workspace & {
   readonly live: Session;
@@ -51,7 +52,7 @@ const MAX_ATTEMPTS = 10;
 const RETRY_DELAY_MS = 500;
 const IMAGES = { insert: ["old"], update: ["new", "old"], delete: ["new"] } as const;
 /** It changes nothing, but no transaction overtakes DDL on a secondary. */
-const BARRIER_SQL = `DROP TABLE IF EXISTS mysql.${WORK_SCHEMA}`;
+const BARRIER_SQL = `DROP TABLE IF EXISTS mysql.${UNDO_BARRIER_TABLE}`;
 const RACE_WARNING = "a client may have changed reverted rows through a cascade that a secondary " +
   "applies too early; compare the members with `kubectl mysql verify`";
 
