@@ -1,5 +1,5 @@
 // Checks which stored backups can still be rolled forward to the present. It reads only listings and
-// metadata, so it finds lost objects and keys, but not changed content.
+// metadata, so it finds lost objects and keys, but changed content only where a restore has met it.
 
 import {
   type ArchiveCheck,
@@ -22,6 +22,7 @@ import {
   listLogChunks,
   readArchiveIndex,
 } from "./archive-index.ts";
+import { describeChangedChunk } from "./changed-chunks.ts";
 import { isRejected } from "./distrust.ts";
 import { findReachableTime } from "./recovery-window.ts";
 
@@ -29,6 +30,8 @@ export type CheckedBackup = BackupCatalogEntry & {
   readonly folder: string;
   /** The size of the chunks that the storage lists. */
   readonly listedBytes: number;
+  /** Describes a chunk with wrong content. */
+  readonly change?: string | undefined;
 };
 
 export type StoredState = {
@@ -75,9 +78,11 @@ export async function readStoredState(
     if (await isRejected(store, folder, signal)) continue;
     let listedBytes = 0;
     for await (const { bytes } of store.list(`${folder}/data/`, signal)) listedBytes += bytes;
+    const change = await describeChangedChunk(store, folder, signal);
     // Retention deletes the manifest first, so a removal does not look like lost chunks.
-    if (await hasManifest(store, folder, signal)) backups.push({ ...entry, folder, listedBytes });
-    else absent.push(folder);
+    if (await hasManifest(store, folder, signal)) {
+      backups.push({ ...entry, folder, listedBytes, change });
+    } else absent.push(folder);
   }
   backups.sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
   return { index: { ...index, logs }, backups, absent };
@@ -104,9 +109,10 @@ export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput)
   let repair: Pick<CheckResult, "hole" | "needsNewLog"> = { needsNewLog: false };
   let complete: GtidSet | undefined;
   for (const backup of backups) {
-    const { folder, gtids, key, listedBytes, storedBytes = listedBytes } = backup;
+    const { change, folder, gtids, key, listedBytes, storedBytes = listedBytes } = backup;
     const held = new GtidSet(gtids);
     if (listedBytes < storedBytes) causes.set(folder, `the backup ${folder} has lost objects`);
+    else if (change !== undefined) causes.set(folder, change);
     else if (lost.has(key)) causes.set(folder, `the backup ${folder} needs ${LOST_KEY}`);
     if (
       causes.has(folder) || index.stops?.some((stop) => !held.contains(new GtidSet(stop.gtids)))

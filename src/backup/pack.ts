@@ -4,6 +4,7 @@
 
 import { mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { ChangedChunkError } from "../archive/changed-chunks.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { type Logger, silentLogger } from "../base/log.ts";
@@ -90,11 +91,7 @@ export async function downloadDataDirectory(
     const name = chunkName(number);
     const sealed = await store.get(`${folder}/${name}`, signal);
     if (sealed === undefined) throw new Error(`${folder}/${name} is missing in the storage`);
-    if (sha256(sealed) !== manifest.chunks[number]?.sha256) {
-      throw new Error(
-        `${folder}/${name} is damaged: its SHA-256 differs from the manifest's`,
-      );
-    }
+    assertChunkUnchanged(sealed, { folder, manifest, number });
     const data = await decryptAndDecompress(sealed, name, key);
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
       const file = await open(join(directory, path), "r+");
@@ -113,6 +110,16 @@ export async function downloadDataDirectory(
     await file.datasync().finally(() => file.close());
   }
   for (const path of ["", ...manifest.folders]) await syncFolder(join(directory, path));
+}
+
+/** @throws ChangedChunkError */
+export function assertChunkUnchanged(
+  sealed: Buffer,
+  { folder, manifest, number }: { folder: string; manifest: Manifest; number: number },
+): void {
+  const expected = manifest.chunks[number]?.sha256 ?? "";
+  if (sha256(sealed) === expected) return;
+  throw new ChangedChunkError({ folder, name: chunkName(number), sha256: expected });
 }
 
 /** Starts logging progress. Call the returned function with the size of each finished chunk. */

@@ -10,12 +10,11 @@ import {
   SUPPORTED_MYSQL_SERIES,
 } from "../api/cluster/version.ts";
 import { TerminalError } from "../base/errors.ts";
-import { sha256 } from "../base/hash.ts";
 import { runInParallel } from "../base/parallel.ts";
 import { canonicalVariableName } from "../mysql/config/enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "../mysql/config/option-file.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import { type BackupLocation, DEFAULT_TRANSFERS } from "./pack.ts";
+import { assertChunkUnchanged, type BackupLocation, DEFAULT_TRANSFERS } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
 export type RestoreTargetServer = {
@@ -107,9 +106,7 @@ export async function verifyBackupChunks(
     const key = `${folder}/${chunkName(number)}`;
     const stored = await store.get(key, signal);
     if (stored === undefined) throw new TerminalError(`${key} is missing in the storage`);
-    if (sha256(stored) !== manifest.chunks[number]?.sha256) {
-      throw new Error(`${key} is damaged: its SHA-256 differs from the manifest's`);
-    }
+    assertChunkUnchanged(stored, { folder, manifest, number });
     report(Math.min(total, ++done * manifest.chunkBytes));
   });
 }

@@ -19,6 +19,7 @@ import {
 import { type BackupVerdict, withDistrustWarning } from "../api/backup/distrust.ts";
 import { isClusterFolder, manifestObjectKey } from "../api/backup/log-archive.ts";
 import type { PreviousDataPolicy } from "../api/backup/restore.ts";
+import { ChangedChunkError, markChangedChunk } from "../archive/changed-chunks.ts";
 import { admitBackup } from "../archive/distrust.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
@@ -141,6 +142,13 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   try {
     if (mayDelete && hasData) await deletePreviousDataIfNeeded(chosen, manifest, location, signal);
     await downloadDataDirectory(unpacking, manifest, location, signal);
+  } catch (error) {
+    if (error instanceof ChangedChunkError) {
+      // The credentials may only read.
+      await markChangedChunk(location.store, { ...error.chunk, epoch: manifest.epoch }, signal)
+        .catch((err: unknown) => log.warn("cannot mark the damaged chunk", { err }));
+    }
+    throw error;
   } finally {
     await location.store.close();
   }

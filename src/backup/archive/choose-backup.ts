@@ -9,6 +9,7 @@ import {
   parseBackupCatalogEntry,
 } from "../../api/backup/log-archive.ts";
 import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-index.ts";
+import { describeChangedChunk } from "../../archive/changed-chunks.ts";
 import { readDistrust } from "../../archive/distrust.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
@@ -62,7 +63,11 @@ export function listCandidates(
   );
 }
 
-/** Returns the backup's folder. It reads the needed logs, but not the backup's data. @throws TerminalError, StoreError */
+/**
+ * Returns the backup's folder. It reads the needed logs, but of the backup's data only the chunks
+ * that a restore has found changed.
+ * @throws TerminalError, StoreError
+ */
 export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal): Promise<string> {
   const { log, path: root } = options;
   if (options.until === "") {
@@ -86,7 +91,8 @@ export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal):
       const problem = typeof manifest === "string"
         ? manifest
         : (options.target && describeWhyServerCannotOpenBackup(manifest, options.target)) ??
-          await describeChunkUploadProblem(store, { folder, manifest }, signal);
+          await describeChunkUploadProblem(store, { folder, manifest }, signal) ??
+          await describeChangedChunk(store, folder, signal);
       if (problem !== undefined) {
         log.warn("this backup is passed over", { folder, problem });
         problems.push(`${folder}: ${problem}`);

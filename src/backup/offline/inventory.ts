@@ -1,5 +1,6 @@
 // `backup list`: lists the backups in a storage. It reads object listings, manifests and the
-// metadata of the binary log archive. It downloads no backup data, logs or dumps.
+// metadata of the binary log archive. It downloads no logs or dumps, and of a backup's data only the
+// chunks that a restore has found changed.
 
 import { ENCRYPTED_DUMP_SUFFIX, isDumpPath } from "../../api/backup/backup.ts";
 import { type BackupVerdict, DISTRUST_LEVELS } from "../../api/backup/distrust.ts";
@@ -15,6 +16,7 @@ import {
   type BinaryLogArchiveIndex,
   readArchiveIndex,
 } from "../../archive/archive-index.ts";
+import { describeChangedChunk } from "../../archive/changed-chunks.ts";
 import { distrustMarkKey, readDistrust } from "../../archive/distrust.ts";
 import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -227,7 +229,8 @@ async function readBackup(
     serverVersion: manifest.serverVersion,
     gtidExecuted: manifest.gtidExecuted,
   };
-  const problem = findChunkProblem(manifest, sizes);
+  const problem = findChunkProblem(manifest, sizes) ??
+    await describeChangedChunk(store, location, signal);
   if (problem !== undefined) return { ...described, state: "incomplete", problem };
   return { ...described, state: "complete", ...await findWindow(location, manifest) };
 }

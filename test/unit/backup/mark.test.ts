@@ -1,11 +1,11 @@
-// Rejected and doubtful backups in a folder, against every reader of the storage.
+// Rejected, doubtful and changed backups in a folder, against every reader of the storage.
 
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { OldestUsableBackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
 import { RESTORED_BACKUP_INFO_FILE } from "../../../src/api/agent/pod-paths.ts";
-import { readStoredState } from "../../../src/archive/check.ts";
+import { classifyBackups, readStoredState } from "../../../src/archive/check.ts";
 import { readDistrust } from "../../../src/archive/distrust.ts";
 import { addBackupToCatalog } from "../../../src/backup/catalog.ts";
 import { loadDump } from "../../../src/backup/dump/load-dump.ts";
@@ -186,4 +186,56 @@ t.test("a mark that the storage does not keep is an error", async (t) => {
   const { mark, store } = await stage(t);
   store.put = () => Promise.resolve();
   await t.rejects(mark(NEW, "rejected"), { message: /accepted .* but does not have it/ });
+});
+
+const CHANGED = /new-a\/data\/000000 is damaged: its SHA-256 differs/;
+
+/** Changes a byte of the backup's chunk, and returns a function that puts it back. */
+function changeChunk(home: string, folder: string): () => void {
+  const file = `${home}/store/${folder}/data/000000`;
+  const original = readFileSync(file);
+  writeFileSync(file, Buffer.from(original).fill(original[12]! ^ 1, 12, 13));
+  return () => writeFileSync(file, original);
+}
+
+t.test("every reader avoids a chunk that a restore has found changed", async (t) => {
+  const { choose, home, options, run, store } = await stage(t);
+  const causes = async () => {
+    const state = await readStoredState({ store, root, epoch }, signal);
+    return classifyBackups({ ...state, keys: [], knownGaps: [] }).causes;
+  };
+  const key = `${root}/logs/${epoch}/check`;
+  const check = { next: timeOf(9), inputs: "same", usable: [OLD, NEW], damaged: {}, absent: [] };
+  await putJsonObject(store, { key, record: check }, signal);
+  const putBack = changeChunk(home, NEW);
+  t.equal(await choose(), NEW, "the sizes do not show the change");
+
+  const request = { ...options, path: root, until: "latest" };
+  await t.rejects(restoreBackup(request, signal), { message: CHANGED });
+  t.equal(await choose(), OLD);
+  t.match((await causes()).get(NEW), CHANGED);
+  t.strictSame(JSON.parse(readFileSync(`${home}/store/${key}`, "utf8")), { ...check, inputs: "" });
+  t.match(await run("list"), /old-a .* complete .*\n.*new-a .* incomplete [^]* is damaged/);
+  await restoreBackup(request, signal);
+  t.match(readFileSync(`${home}/volume/${RESTORED_BACKUP_INFO_FILE}`, "utf8"), OLD);
+
+  const putBackOld = changeChunk(home, OLD);
+  await t.rejects(restoreBackup({ ...request, path: OLD }, signal), { message: /is damaged/ });
+  await t.rejects(choose(), { message: /no backup before the target is usable.* is damaged/ });
+
+  putBack();
+  putBackOld();
+  t.equal(await choose(), NEW, "the marks do not count once the chunks are right");
+  t.strictSame([...await causes()], []);
+  await removeBackup({ ...options, path: `${root}/backups/new` }, signal);
+  t.strictSame(await listObjectKeys(store, NEW, signal), []);
+});
+
+t.test("a restore that cannot write the mark still reports the changed chunk", async (t) => {
+  const { home, options } = await stage(t);
+  changeChunk(home, NEW);
+  writeFileSync(`${home}/store/${NEW}/changed`, "a file in place of the marks' folder");
+  await t.rejects(restoreBackup({ ...options, path: NEW, until: "" }, signal), {
+    message: CHANGED,
+  });
 });

@@ -1,0 +1,70 @@
+// A listing cannot show that a backup's chunk has other content, so the restore that finds one leaves
+// a mark. The mark only says which chunk to read again: it needs no removal once the chunk is put
+// back, and a download that was corrupted in transit condemns no backup.
+
+import {
+  binlogArchiveFolder,
+  parseArchiveCheck,
+  storageRootOfBackup,
+} from "../api/backup/log-archive.ts";
+import { sha256 } from "../base/hash.ts";
+import { listObjectKeys, type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
+import { getObjectText, putJsonObject } from "../objectstore/records.ts";
+
+export type ChangedChunk = {
+  readonly folder: string;
+  /** For example, data/000000. */
+  readonly name: string;
+  /** The manifest's hash. The mark repeats it, because an agent may lack the manifest's key. */
+  readonly sha256: string;
+};
+
+const MARKS = "changed/";
+const MARK = /^(data\/\d+)-([0-9a-f]{64})$/;
+
+const describeChange = ({ folder, name }: Omit<ChangedChunk, "sha256">): string =>
+  `${folder}/${name} is damaged: its SHA-256 differs from the manifest's`;
+
+export class ChangedChunkError extends Error {
+  readonly chunk: ChangedChunk;
+
+  constructor(chunk: ChangedChunk) {
+    super(describeChange(chunk));
+    this.chunk = chunk;
+  }
+}
+
+/** Also makes the check of the archive `epoch` due, which corrects the window. @throws StoreError */
+export async function markChangedChunk(
+  store: ObjectStore,
+  { epoch, folder, name, sha256 }: ChangedChunk & { readonly epoch: string | undefined },
+  signal: AbortSignal,
+): Promise<void> {
+  const mark = `${folder}/${MARKS}${name}-${sha256}`;
+  // A bucket's retention policy refuses an overwrite.
+  if (await store.get(mark, signal) === undefined) {
+    await store.put(mark, toUploadBody(Buffer.from("{}")), signal);
+  }
+  if (epoch === undefined) return;
+  const key = `${binlogArchiveFolder(storageRootOfBackup(folder), epoch)}/check`;
+  const check = parseArchiveCheck(await getObjectText(store, key, signal));
+  if (check) await putJsonObject(store, { key, record: { ...check, inputs: "" } }, signal);
+}
+
+/** Describes the first marked chunk whose content is still wrong. @throws StoreError */
+export async function describeChangedChunk(
+  store: ObjectStore,
+  folder: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const prefix = `${folder}/${MARKS}`;
+  for (const mark of await listObjectKeys(store, prefix, signal)) {
+    const [, name, expected] = MARK.exec(mark.slice(prefix.length)) ?? [];
+    if (name === undefined) continue;
+    const stored = await store.get(`${folder}/${name}`, signal);
+    if (stored !== undefined && sha256(stored) !== expected) {
+      return describeChange({ folder, name });
+    }
+  }
+  return undefined;
+}
