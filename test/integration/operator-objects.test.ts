@@ -1,6 +1,7 @@
 // The operator against the real API server: the objects of a new Cluster, and that nothing is written when
 // nothing has changed, for the smallest and the largest spec.
 
+import { isDeepStrictEqual } from "node:util";
 import t from "tap";
 import {
   type ClusterSpec,
@@ -11,7 +12,9 @@ import { clusters } from "../../src/api/group.ts";
 import { requiredOwnedObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { isControlledBy } from "../../src/api/owner.ts";
 import { configMaps, pods, secrets, serviceMonitors, statefulSets } from "../../src/api/kinds.ts";
-import { events } from "../../src/api/kinds.ts";
+import { events, services } from "../../src/api/kinds.ts";
+import type { KubeObject } from "../../src/kube/object.ts";
+import type { ResourceType } from "../../src/kube/resource.ts";
 import { SERVICE_MONITORS } from "../e2e/service-monitors.ts";
 import { EVERYTHING } from "../unit/controllers/cluster/builders.ts";
 import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
@@ -114,6 +117,44 @@ t.test("a Cluster's objects", async (t) => {
       });
     }
     t.strictSame((await sets.get(ref, LIMIT))?.metadata.labels, { ...right, team: "a" });
+  });
+
+  await t.test("an edited port is corrected, and a foreign port stays", async (t) => {
+    const namespace = await world.namespace("ports");
+    world.operator(t, ["--namespace=ports"]);
+    await world.create(namespace, { members: 1, services: { replicas: { type: "NodePort" } } });
+    await world.untilCondition(namespace, "Ready", "False Creating");
+    const set = (path: string, value: unknown) => ({ op: "add", path, value });
+    const corrects = async (type: ResourceType<KubeObject>, name: string, ...body: object[]) => {
+      const [objects, ref] = [world.client.of(type), { namespace, name }];
+      const read = async () => (await objects.get(ref, LIMIT) as { spec?: object }).spec;
+      const right = await read();
+      await objects.patch(ref, { body, contentType: "json" }, LIMIT);
+      await waitFor(`${name} without ${JSON.stringify(body)}`, SECONDS, async () => {
+        const found = await read();
+        return isDeepStrictEqual(found, right) || JSON.stringify(found);
+      });
+    };
+    const podUids = async () =>
+      (await world.list(pods, namespace)).map(({ metadata }) => metadata.uid);
+    await waitFor("the Pod", SECONDS, async () => (await podUids()).length === 1 || "none");
+    const before = await podUids();
+    await corrects(services, "main-primary", set("/spec/ports", [{ port: 3307 }]));
+    const body = [set("/spec/ports/-", { name: "admin", port: 33062 })];
+    for (const name of ["main", "main-primary", "main-replicas", "main-readable"]) {
+      await corrects(services, name, set("/spec/ports/0/port", 3307));
+      const ref = { namespace, name };
+      await world.client.of(services).patch(ref, { body, contentType: "json" }, LIMIT);
+      await corrects(services, name, set("/spec/ports/0/protocol", "UDP"));
+    }
+    for (const list of ["containers", "initContainers"] as const) {
+      const [{ spec } = {}] = await world.list(statefulSets, namespace);
+      const index = spec?.template.spec[list]?.findIndex(({ ports }) => ports !== undefined);
+      const path = `/spec/template/spec/${list}/${index}/ports/0/containerPort`;
+      await corrects(statefulSets, "main", set(path, 3307));
+    }
+    await world.untilCondition(namespace, "Ready", "False Creating");
+    t.strictSame(await podUids(), before, "no Pod is replaced");
   });
 
   await t.test("only Clusters in watched namespaces are reconciled", async (t) => {

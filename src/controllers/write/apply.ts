@@ -1,7 +1,8 @@
 // Executes a plan's writes in order, and logs each one with its reason.
 //
 // After an action fails, the remaining actions still run, unless they are marked
-// `skipAfterFailure`. The first error is returned. Nothing is retried here.
+// `skipAfterFailure`. The first error is returned. A write is sent again only in a changed form, or
+// after a correction of the object.
 
 import { pods } from "../../api/kinds.ts";
 import { describeError } from "../../base/errors.ts";
@@ -12,6 +13,7 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { KubeRequest } from "../../kube/request.ts";
 import { resourcePath, type ResourceType } from "../../kube/resource.ts";
 import { describeFirstDifference } from "./difference.ts";
+import { planPortCorrections } from "./edited-ports.ts";
 import { APPLIED_HASH_ANNOTATION } from "./fingerprint.ts";
 import type { WebhookMutationCache } from "./overruled.ts";
 import type { WriteResponseCache } from "./recent-writes.ts";
@@ -172,7 +174,18 @@ async function apply(
 ): Promise<boolean> {
   const intent = object.metadata.annotations?.[APPLIED_HASH_ANNOTATION] ?? "";
   if (live !== undefined && overruled.intentOf(live) === intent) return false;
-  const result = await client.of(resource).apply(object, { fieldManager: FIELD_MANAGER }, signal);
+  const objects = client.of(resource);
+  const send = () => objects.apply(object, { fieldManager: FIELD_MANAGER }, signal);
+  const result = await send().catch(async (error: unknown) => {
+    const isInvalid = error instanceof ApiError && error.httpStatus === 422;
+    const corrections = isInvalid ? planPortCorrections(object, live) : [];
+    if (live === undefined || corrections.length === 0) throw error;
+    const guards = Object.entries(preconditionsOf(live))
+      .map(([key, value]) => ({ op: "replace", path: `/metadata/${key}`, value }));
+    const body = [...guards, ...corrections];
+    recent.note(await objects.patch(live.metadata, { body, contentType: "json" }, signal));
+    return await send();
+  });
   recent.note(result);
   const difference = describeFirstDifference(object, result);
   if (difference !== undefined) {

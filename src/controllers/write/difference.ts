@@ -9,6 +9,7 @@
 //   - The notation of a quantity. The API server normalises it (1000m becomes 1).
 
 import { quantityValue } from "../../api/quantity.ts";
+import { PORT_KEYS } from "./edited-ports.ts";
 
 /** Paths whose strings are quantities. */
 const QUANTITY_PATH = /\.(requests|limits)\.[^.]+$|\.sizeLimit$/;
@@ -22,7 +23,7 @@ const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
   env: ["name"],
   imagePullSecrets: ["name"],
   initContainers: ["name"],
-  ports: ["containerPort", "port", "protocol"],
+  ports: PORT_KEYS,
   topologySpreadConstraints: ["topologyKey", "whenUnsatisfiable"],
   volumeMounts: ["mountPath"],
   volumes: ["name"],

@@ -87,6 +87,48 @@ t.test("a write that an admission webhook reverts is not repeated in every recon
   t.equal(server.stored.spec.type, "NodePort");
 });
 
+t.test("an edited port is corrected only if the apply is invalid, and only as observed", async (t) => {
+  const withPort = (port: number) => service("ClusterIP", { ports: [{ name: "mysql", port }] });
+  const correction = [
+    { op: "replace", path: "/metadata/uid", value: "u" },
+    { op: "replace", path: "/metadata/resourceVersion", value: "7" },
+    { op: "add", path: "/spec/ports/0/port", value: 3306 },
+  ];
+  const rows: [number, number, unknown[]][] = [
+    [422, 3307, ["apply", correction, "apply"]],
+    [422, 3306, ["apply"]],
+    [403, 3307, ["apply"]],
+  ];
+  for (const [httpStatus, port, expected] of rows) {
+    const { metadata, ...rest } = withPort(port);
+    const live = { ...rest, metadata: { ...metadata, resourceVersion: "7" } };
+    const sent: unknown[] = [];
+    const objects = {
+      apply: async () => {
+        sent.push("apply");
+        throw new ApiError("apply", httpStatus, { status: {} });
+      },
+      patch: async (_ref: unknown, { body }: PatchOptions) => {
+        sent.push(body);
+        return live;
+      },
+    };
+    const clock = new FakeClock();
+    const { failure } = await performWrites(
+      [{ type: "apply", resource: services, object: withPort(3306), live, reason: "differs" }],
+      {
+        client: { of: () => objects } as unknown as KubeClient,
+        recent: new WriteResponseCache(clock),
+        overruled: new WebhookMutationCache(clock),
+        log,
+      },
+      never,
+    );
+    t.strictSame(sent, expected);
+    t.match(failure?.error, { httpStatus });
+  }
+});
+
 t.test("a write is repeated each time another client reverts it", async (t) => {
   const { server, pass } = start();
   for (let i = 1; i <= 3; i++) {
