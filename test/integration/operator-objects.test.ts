@@ -119,7 +119,7 @@ t.test("a Cluster's objects", async (t) => {
     t.strictSame((await sets.get(ref, LIMIT))?.metadata.labels, { ...right, team: "a" });
   });
 
-  await t.test("an edited port is corrected, and a foreign port stays", async (t) => {
+  await t.test("an edited port or traffic policy is corrected, and a foreign port stays", async (t) => {
     const namespace = await world.namespace("ports");
     world.operator(t, ["--namespace=ports"]);
     await world.create(namespace, { members: 1, services: { replicas: { type: "NodePort" } } });
@@ -146,6 +146,9 @@ t.test("a Cluster's objects", async (t) => {
       const ref = { namespace, name };
       await world.client.of(services).patch(ref, { body, contentType: "json" }, LIMIT);
       await corrects(services, name, set("/spec/ports/0/protocol", "UDP"));
+    }
+    for (const name of ["main-primary", "main-replicas", "main-readable"]) {
+      await corrects(services, name, set("/spec/internalTrafficPolicy", "Local"));
     }
     for (const list of ["containers", "initContainers"] as const) {
       const [{ spec } = {}] = await world.list(statefulSets, namespace);

@@ -128,7 +128,15 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
   const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
   return {
     ...renderObjectMetadata(context, { type: services, name: wanted.name }, annotations),
-    spec: { type, ...sources, ...traffic, ...wanted.selector, ports: MYSQL_SERVICE_PORTS },
+    spec: {
+      type,
+      ...sources,
+      ...traffic,
+      // The default is set so that an edit is corrected. "Local" cuts off clients on other nodes.
+      internalTrafficPolicy: "Cluster",
+      ...wanted.selector,
+      ports: MYSQL_SERVICE_PORTS,
+    },
   };
 }
 
