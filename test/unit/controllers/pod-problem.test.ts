@@ -60,7 +60,7 @@ t.test("describePodProblem() gives the same cause throughout a crash loop", asyn
 });
 
 const event = (
-  object: [kind: string, name: string],
+  object: [kind: string, name: string, uid?: string],
   reason: string,
   message: string,
   at: number,
@@ -68,7 +68,7 @@ const event = (
   apiVersion: "v1",
   kind: "Event",
   metadata: { name: `${reason}.${at}`, namespace: "db" },
-  involvedObject: { kind: object[0], name: object[1] },
+  involvedObject: { kind: object[0], name: object[1], uid: object[2] ?? "current" },
   ...{ type: "Warning", reason, message, lastTimestamp: `2026-01-01T00:00:0${at}Z` },
 });
 
@@ -113,10 +113,45 @@ t.test("an old failure to create a Pod is not quoted for a member that was stopp
     of: () => ({ list: () => Promise.resolve({ items }) }),
   } as unknown as KubeClient;
   const pods = [aPod(0, { containers: { state: { waiting: { reason: "ContainerCreating" } } } })];
-  const metadata = { creationTimestamp: "2026-01-01T00:00:00Z" };
+  const metadata = { uid: "current", creationTimestamp: "2026-01-01T00:00:00Z" };
   for (const [replicas, quoted] of [[1, 0], [2, 1]]) {
     const seen = { pods, statefulSet: { metadata, spec: { replicas } } as StatefulSet, now: NOW };
     t.equal((await fetchPodWarningEvents(client, seen, new AbortController().signal)).size, quoted);
+  }
+});
+
+t.test("only Events of the current Pod, unbound claim and StatefulSet are quoted", async (t) => {
+  const waiting = aPod(0, { containers: { state: { waiting: { reason: "ContainerCreating" } } } });
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data-main-0" } }];
+  const metadata = { uid: "set", creationTimestamp: "2026-01-01T00:00:00Z" };
+  const seen = {
+    pods: [{
+      ...waiting,
+      metadata: { ...waiting.metadata, uid: "pod" },
+      spec: { ...waiting.spec, volumes },
+    }],
+    statefulSet: { metadata, spec: { replicas: 2 } } as StatefulSet,
+    now: NOW,
+  };
+  const rows: [kind: string, name: string, uid: string, phase: string, quoted: string[]][] = [
+    ["Pod", "main-0", "pod", "Pending", ["Failed: current"]],
+    ["StatefulSet", "main", "set", "Pending", ["Failed: current"]],
+    ["PersistentVolumeClaim", "data-main-0", "claim", "Pending", ["Failed: current"]],
+    ["PersistentVolumeClaim", "data-main-0", "claim", "Bound", []],
+  ];
+  for (const [kind, name, uid, phase, expected] of rows) {
+    const quoted = async (...items: Event[]) => {
+      const get = async () => ({ metadata: { uid: "claim" }, status: { phase } });
+      const client = {
+        of: () => ({ get, list: async () => ({ items }) }),
+      } as unknown as KubeClient;
+      return [
+        ...(await fetchPodWarningEvents(client, seen, new AbortController().signal)).values(),
+      ];
+    };
+    const former = event([kind, name, "former"], "Failed", "former", 2);
+    t.strictSame(await quoted(former), [], `a former ${kind}`);
+    t.strictSame(await quoted(event([kind, name, uid], "Failed", "current", 1), former), expected);
   }
 });
 

@@ -18,6 +18,10 @@ export function hasUnstartedPods(
   return pods.length < replicas || !pods.every(hasMysqlContainerStarted);
 }
 
+export function claimNamesOf({ spec }: Pod): string[] {
+  return spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
+}
+
 /** The warning that explains why a Pod does not exist or has not started. */
 export function findPodStartWarning(
   { name, pod }: { readonly name: string; readonly pod: Pod | undefined },
@@ -26,11 +30,9 @@ export function findPodStartWarning(
 ): string | undefined {
   if (pod === undefined) return warnings.get(kindAndNameKey(statefulSets.kind, clusterName));
   if (hasMysqlContainerStarted(pod)) return undefined;
-  const claims =
-    pod.spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
   const found = [
     kindAndNameKey("Pod", name),
-    ...claims.map((claim) => kindAndNameKey("PersistentVolumeClaim", claim)),
+    ...claimNamesOf(pod).map((claim) => kindAndNameKey("PersistentVolumeClaim", claim)),
   ]
     .flatMap((id) => warnings.get(id) ?? []);
   return found.length === 0 ? undefined : found.join("; ");

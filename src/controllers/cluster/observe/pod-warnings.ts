@@ -1,4 +1,6 @@
 // Reads the warning Events that explain why a Pod is missing or does not start.
+//
+// Events outlive their objects, and a recreated object has the same name, so they are matched by UID.
 
 import { type Event, events, type Pod, type StatefulSet } from "../../../api/kinds.ts";
 import { parseTime } from "../../../base/clock.ts";
@@ -6,7 +8,8 @@ import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
-import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
+import { claimNamesOf, hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
+import { fetchNamedClaims } from "./claims.ts";
 
 /** Events are read only after a Pod has been starting for this long. */
 const EVENT_LOOKUP_DELAY_MS = 8_000;
@@ -22,7 +25,8 @@ export async function fetchPodWarningEvents(
   signal: AbortSignal,
 ): Promise<PodWarnings> {
   if (statefulSet === undefined || !hasUnstartedPods(pods, statefulSet)) return new Map();
-  const isOverdue = [statefulSet, ...pods.filter((pod) => !hasMysqlContainerStarted(pod))]
+  const unstarted = pods.filter((pod) => !hasMysqlContainerStarted(pod));
+  const isOverdue = [statefulSet, ...unstarted]
     .some(({ metadata }) =>
       now - (parseTime(metadata.creationTimestamp) ?? now) > EVENT_LOOKUP_DELAY_MS
     );
@@ -31,10 +35,17 @@ export async function fetchPodWarningEvents(
   const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_LISTED_EVENTS };
   try {
     const { items } = await client.of(events).list(selection, signal);
+    const names = unstarted.flatMap(claimNamesOf)
+      .filter((name) => items.some(({ involvedObject }) => involvedObject.name === name));
+    const claims = await fetchNamedClaims(client, { namespace, names }, signal);
+    // A failure to provision a volume is over once the claim is bound.
+    const unbound = claims.filter(({ status }) => status?.phase !== "Bound");
     // A failure to create a Pod is over once the StatefulSet has all that it wants.
     const lacksPods = pods.length < (statefulSet.spec.replicas ?? 0);
+    const current = [...unstarted, ...unbound, ...lacksPods ? [statefulSet] : []];
+    const uids = new Set(current.map(({ metadata }) => metadata.uid));
     return latestWarningEventByObject(
-      items.filter(({ involvedObject }) => lacksPods || involvedObject.kind !== "StatefulSet"),
+      items.filter(({ involvedObject }) => uids.has(involvedObject.uid)),
     );
   } catch (error) {
     // Running Pods up to 0.1.0: that release's Role does not allow listing Events.
