@@ -147,7 +147,7 @@ const OPERATOR_REASONS = {
   ReclonePending: "only a new copy repairs the standby; approve the plan in status.plans",
   Archived: "point-in-time recovery is possible; status.recoveryWindow shows the time range",
   NoArchive: "spec.archive is not set",
-  ArchiveUnconfirmed: "the primary's agent is starting or outdated, and reports no recovery window",
+  ArchiveUnconfirmed: "the primary's agent awaits a checkpoint of the archive, or is outdated",
   NoBackup: "the archive's storage has no backup to replay the logs on",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   DataDiffers: "a comparison found that a member's data differs, or a standby's from its source",

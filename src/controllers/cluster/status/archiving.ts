@@ -90,7 +90,12 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
       (reported.gap ? `. Not every backup is usable: ${reported.gap.cause}` : "");
     return { status: "True", reason: "Archived", message };
   }
-  return reported === undefined && unresolvedFailure(facts) || unconfirmedCondition(primaries);
+  if (reported !== undefined) {
+    const message = "The backup is newer than the archive's last reported checkpoint. " +
+      "Point-in-time recovery becomes possible with the next checkpoint";
+    return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
+  }
+  return unresolvedFailure(facts) ?? unconfirmedCondition(primaries);
 }
 
 /**
@@ -117,7 +122,8 @@ function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
     return { status: "Unknown", reason: "NoPrimary", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
-    "If this persists, see the condition Applied: the Pod may have been created before " +
+    "It does so after its first checkpoint, which follows a start, a Restore or a change of the " +
+    "primary. If this persists, see the condition Applied: the Pod may have been created before " +
     "spec.archive was set, or the agent may be an older version";
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }

@@ -203,3 +203,17 @@ t.test("NoBackup names the cause of the archive's gap", async (t) => {
   });
   t.match(message, /Create a physical Backup.* The newest gap: transaction u:7 imports/);
 });
+
+t.test("ArchiveUnconfirmed names the ordinary cause", async (t) => {
+  const rows: [object, RegExp][] = [
+    [{}, /after its first checkpoint, which follows a start, a Restore .* If this persists/],
+    [{ archived: NO_BACKUP }, /^The backup is newer than .* with the next checkpoint$/],
+  ];
+  for (const [report, message] of rows) {
+    const condition = deriveArchivingCondition({
+      ...{ cluster: known(), stopping: undefined, now: Date.parse(NO_BACKUP.latest) },
+      primaries: [{ name: "main-0", report } as never],
+    });
+    t.match(condition, { status: "Unknown", reason: "ArchiveUnconfirmed", message });
+  }
+});
