@@ -75,6 +75,7 @@ export class Instance {
   readonly #firstPort: number;
   readonly #root: string;
   #server: ChildProcess | undefined;
+  #serverOutput = (): string => "";
   #agent: { stop: AbortController; ended: Promise<void> } | undefined;
 
   private constructor(
@@ -248,8 +249,9 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
 
   /** The container `mysql`. */
   startServer(): void {
-    const { child, ended } = this.#script("mysqld.sh");
+    const { child, ended, output } = this.#script("mysqld.sh");
     this.#server = child;
+    this.#serverOutput = output;
     ended.then(({ output }) => writeFile(join(this.#root, "mysqld.log"), output())).catch(() => {});
   }
 
@@ -339,8 +341,14 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     return `http://127.0.0.1:${port}${path}`;
   }
 
+  /** The error for a refused connection quotes the server's log, which the teardown deletes. */
   sql(statement: string): Promise<Row[]> {
-    return query(this.#login, statement);
+    return query(this.#login, statement).catch((error) => {
+      if (error.code === "ECONNREFUSED") {
+        error.message += `; ${this.pod} last logged:\n${this.#serverOutput().slice(-4000)}`;
+      }
+      throw error;
+    });
   }
 
   /** Statements in turn on one connection. */
