@@ -17,7 +17,8 @@ export const SOURCE_USER = "mover";
 
 const FOLLOW = "REPLICATION SLAVE, REPLICATION CLIENT, SELECT, EVENT";
 const PRIVILEGES = {
-  Clone: `${FOLLOW}, BACKUP_ADMIN`,
+  // A clone needs neither SHOW VIEW nor TRIGGER, but the comparison before a cut-over does.
+  Clone: `${FOLLOW}, SHOW VIEW, TRIGGER, BACKUP_ADMIN`,
   Dump: `${FOLLOW}, SHOW VIEW, TRIGGER, LOCK TABLES`,
 };
 export type CopyMethod = keyof typeof PRIVILEGES;
