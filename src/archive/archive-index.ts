@@ -23,6 +23,7 @@ import {
 } from "../api/backup/log-archive.ts";
 import { type ObjectStore, parseListing, requestEach } from "../objectstore/object-store.ts";
 import { getObjectText } from "../objectstore/records.ts";
+import { listUnchangedLogChunks } from "./changed-chunks.ts";
 
 /**
  * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined
@@ -100,7 +101,7 @@ export async function readArchiveIndex(
   };
 }
 
-/** Adds every log's chunks, which takes a listing of the entire epoch. @throws StoreError */
+/** Adds every log's usable chunks, which takes a listing of the entire epoch. @throws StoreError */
 export async function addChunksToIndex(
   store: ObjectStore,
   index: BinaryLogArchiveIndex,
@@ -108,7 +109,7 @@ export async function addChunksToIndex(
 ): Promise<BinaryLogArchiveIndex<ArchivedLogWithChunks>> {
   const read = async (log: ArchivedLogWithMetadata) => ({
     ...log,
-    chunks: await listLogChunks(store, log, signal),
+    chunks: await listUnchangedLogChunks(store, log, signal),
   });
   return { ...index, logs: await requestEach(index.logs, read) };
 }

@@ -19,10 +19,9 @@ import {
   type ArchivedLogWithChunks,
   type ArchiveFolderLocation,
   type BinaryLogArchiveIndex,
-  listLogChunks,
   readArchiveIndex,
 } from "./archive-index.ts";
-import { describeChangedChunk } from "./changed-chunks.ts";
+import { describeChangedChunk, listUnchangedLogChunks } from "./changed-chunks.ts";
 import { isRejected } from "./distrust.ts";
 import { findReachableTime } from "./recovery-window.ts";
 
@@ -66,7 +65,7 @@ export async function readStoredState(
   const logs = [];
   // One log at a time, and as one range, because an agent has little memory.
   for (const log of index.logs) {
-    const to = contiguousBytes(await listLogChunks(store, log, signal));
+    const to = contiguousBytes(await listUnchangedLogChunks(store, log, signal));
     logs.push({ ...log, chunks: [{ from: 0, to }] });
   }
   const backups: CheckedBackup[] = [];

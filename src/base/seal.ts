@@ -16,9 +16,11 @@ const TAG_BYTES = 16;
 export const MIN_ENCRYPTION_KEY_LENGTH = 32;
 /**
  * Use a low zstd compression level. On database files, higher levels take four times the CPU time
- * and save no space.
+ * and save no space. Without its checksum, zstd decompresses many changed bytes without an error.
  */
-const ZSTD_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+const ZSTD_OPTIONS = {
+  params: { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 },
+};
 
 /** zstd returns to the event loop whenever its output buffer is full, by default every 16 KiB. */
 const OUTPUT_BYTES = 256 << 10;

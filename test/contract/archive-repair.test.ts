@@ -1,8 +1,9 @@
 // The recovery window shrinks with each loss, and grows again when a member has filled the hole.
 
-import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
+import { checkRecoveryTarget } from "../../src/backup/archive/open-recovery.ts";
 import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
 import { removeBackup } from "../../src/backup/remove.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../src/base/seal.ts";
@@ -61,6 +62,31 @@ t.test("the archive is checked and repaired", async (t) => {
   t.match(await window(), lost(/logs after .* have lost objects/));
   t.match(await repair(), whole, "a deleted log is uploaded again");
 
+  await t.test(safety("a changed log counts as lost once a restore has read it"), async (t) => {
+    await insert(50);
+    await window();
+    const chunk = stored("logs/*/*/0*").at(-1)!;
+    const original = readFileSync(chunk);
+    const changed = original.map((byte, at) => at === 20 ? byte ^ 1 : byte);
+    const check = () =>
+      checkRecoveryTarget(
+        { ...recovery.place, path: backup, until: "latest" },
+        AbortSignal.timeout(60_000),
+      );
+    await t.rejects(check(), /encrypted with a key that was not given/);
+    t.same(stored("logs/*/*/*.changed.*"), [], "a missing key marks nothing");
+
+    mkdirSync(recovery.place.encryptionDirectory);
+    writeFileSync(`${recovery.place.encryptionDirectory}/key`, "b".repeat(32));
+    writeFileSync(chunk, changed);
+    await t.rejects(check(), /\d is damaged\. /);
+    t.match(await window(), lost(/logs after .* have lost objects/));
+    writeFileSync(chunk, original);
+    t.match(await window(), whole, "the mark is void once the chunk is put back");
+    writeFileSync(chunk, changed);
+    t.match(await repair(), whole, "the log is uploaded again");
+  });
+
   await insert(5);
   primary = await stage.start(4102);
   await stage.shell(4101, "cluster", "add-instance", "127.0.0.1:4102", "--recoveryMethod=clone");
@@ -70,11 +96,11 @@ t.test("the archive is checked and repaired", async (t) => {
   t.match(await repair(), whole, "the former primary fills the gap of a cloned one");
 
   await t.test(safety("the repaired archive restores every row with the new key"), async (t) => {
-    mkdirSync(recovery.place.encryptionDirectory);
-    writeFileSync(`${recovery.place.encryptionDirectory}/key`, "b".repeat(32));
     const { replay, server } = await recovery.unpack(t, backup);
     t.equal((await replay("latest")).point.gtidExecuted, await executed(primary));
-    t.same(await server.query("SELECT GROUP_CONCAT(id) ids FROM shop.t"), [{ ids: "1,2,3,4,5,6" }]);
+    t.same(await server.query("SELECT GROUP_CONCAT(id) ids FROM shop.t"), [{
+      ids: "1,2,3,4,5,6,50",
+    }]);
   });
 
   await t.test(safety("a log with an errant transaction fills nothing"), async (t) => {

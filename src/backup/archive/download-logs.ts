@@ -1,14 +1,15 @@
 // Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts chooses.
 
 import { open, rm } from "node:fs/promises";
+import { archivedLogId, type BinlogChunk, binlogChunkName } from "../../api/backup/log-archive.ts";
 import {
-  type ArchivedLog,
-  archivedLogId,
-  type BinlogChunk,
-  binlogChunkName,
-} from "../../api/backup/log-archive.ts";
-import { listLogChunks, readArchiveIndex } from "../../archive/archive-index.ts";
+  type ArchivedLogWithMetadata,
+  listLogChunks,
+  readArchiveIndex,
+} from "../../archive/archive-index.ts";
+import type { ChangedLogChunk } from "../../archive/changed-chunks.ts";
 import type { Clock } from "../../base/clock.ts";
+import { sha256 } from "../../base/hash.ts";
 import type { Logger } from "../../base/log.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import { createProgressLogger } from "../../base/progress.ts";
@@ -44,6 +45,8 @@ export type LogDownloadOptions = {
   readonly fileOf?: (number: number) => string;
   /** Applies and deletes the saved logs whenever they reach `bytes`. Their numbers then start at 1. */
   readonly batches?: { readonly bytes: number; readonly apply: (batch: LogBatch) => Promise<void> };
+  /** Called for a needed chunk that is unreadable although its key was given. */
+  readonly onChangedChunk?: (chunk: ChangedLogChunk) => Promise<void>;
   readonly clock: Clock;
   readonly log: Logger;
 };
@@ -139,7 +142,12 @@ export async function downloadArchivedLogs(
   return { ...logs, warning };
 }
 
-type LoadedChunk = BinlogChunk & { key: string; data?: Buffer; problem?: string };
+type LoadedChunk = BinlogChunk & {
+  key: string;
+  data?: Buffer;
+  problem?: string;
+  changed?: ChangedLogChunk;
+};
 
 /**
  * Yields the bytes of an archived log in order. Where two chunks overlap, the shared bytes are
@@ -147,11 +155,12 @@ type LoadedChunk = BinlogChunk & { key: string; data?: Buffer; problem?: string 
  * `content.damage`.
  */
 export async function* readChunks(
-  log: ArchivedLog,
+  log: ArchivedLogWithMetadata,
   content: Pick<BinaryLogTransactionCollector, "damage" | "readBytes">,
-  { keys, store }: Pick<LogDownloadOptions, "keys" | "store">,
+  { keys, onChangedChunk, store }: Pick<LogDownloadOptions, "keys" | "onChangedChunk" | "store">,
   signal: AbortSignal,
 ): AsyncGenerator<{ data: Buffer; key: string }> {
+  const hasKey = log.begin?.key === "" || keys.some(({ id }) => id === log.begin?.key);
   const load = async (range: BinlogChunk): Promise<LoadedChunk> => {
     const name = binlogChunkName(range.from, range.to);
     const chunk = { ...range, key: `${log.folder}/${name}` };
@@ -161,19 +170,21 @@ export async function* readChunks(
     if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
     const wrongKey = "is damaged, or encrypted with a key that was not given: " +
       "name the archive's Secret as until.encryptionKeySecret";
-    return { ...chunk, problem: !data && isEncrypted(sealed) ? wrongKey : "is damaged" };
+    if (!data && isEncrypted(sealed) && !hasKey) return { ...chunk, problem: wrongKey };
+    return { ...chunk, problem: "is damaged", changed: { key: chunk.key, sha256: sha256(sealed) } };
   };
   const weigh = ({ from, to }: BinlogChunk): number =>
     Math.max(to - from, MIN_PREFETCH_BYTES_PER_CHUNK);
   const chunks = await listLogChunks(store, log, signal);
   for await (const chunk of prefetch(chunks, load, { limit: PREFETCH_BYTES, weigh })) {
-    const { data, from, key, problem, to } = chunk;
+    const { changed, data, from, key, problem, to } = chunk;
     const at = content.readBytes;
     // Skip bytes that were already read. A retried upload may have stored overlapping chunks.
     if (to <= at) continue;
     if (from > at) content.damage = `${log.folder} lacks its bytes from ${at} to ${from}`;
     else if (data === undefined) content.damage = `${key} ${problem}`;
     else yield { data: data.subarray(at - from), key };
+    if (changed !== undefined) await onChangedChunk?.(changed);
     if (content.damage !== undefined) return;
   }
 }

@@ -3,6 +3,7 @@
 import { withDistrustWarning } from "../../api/backup/distrust.ts";
 import { manifestObjectKey, storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import { type ChangedLogChunk, markChangedLogChunk } from "../../archive/changed-chunks.ts";
 import { describeChoice, readChoices } from "../../archive/choices.ts";
 import { admitBackup } from "../../archive/distrust.ts";
 import { formatExactTime } from "../../base/clock.ts";
@@ -98,7 +99,14 @@ export async function prepareRecovery(
     }
     const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
     const place = { store, root: storageRootOfBackup(path), keys };
-    const logs = await downloadArchivedLogs({ ...options, ...place, backup, until }, signal);
+    // The credentials may only read.
+    const onChangedChunk = (chunk: ChangedLogChunk): Promise<void> =>
+      markChangedLogChunk(store, chunk, signal)
+        .catch((err: unknown) => options.log.warn("cannot mark the damaged chunk", { err }));
+    const logs = await downloadArchivedLogs(
+      { ...options, ...place, backup, until, onChangedChunk },
+      signal,
+    );
     const { copiedAt, epoch } = backup;
     const choices = epoch === undefined ? [] : await readChoices({ ...place, epoch }, signal);
     const passed = choices.findLast(({ at }) =>

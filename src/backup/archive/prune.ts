@@ -1,16 +1,8 @@
 // Removes archived binary logs that no stored backup needs. Every backup in the storage is
 // considered, regardless of which schedule made it.
 
-import {
-  type ArchivedLog,
-  binlogArchiveFolder,
-  binlogChunkName,
-} from "../../api/backup/log-archive.ts";
-import {
-  listArchiveFolders,
-  listLogChunks,
-  readArchivedLogMetadata,
-} from "../../archive/archive-index.ts";
+import { type ArchivedLog, binlogArchiveFolder } from "../../api/backup/log-archive.ts";
+import { listArchiveFolders, readArchivedLogMetadata } from "../../archive/archive-index.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
@@ -109,9 +101,8 @@ export async function pruneArchivedLogs(
  * Job finishes deleting it.
  */
 async function deleteLog(store: ObjectStore, log: ArchivedLog, signal: AbortSignal): Promise<void> {
-  const chunks = await listLogChunks(store, log, signal);
-  const keys = ["begin.json", ...chunks.map(({ from, to }) => binlogChunkName(from, to))]
-    .map((name) => `${log.folder}/${name}`);
+  const end = `${log.folder}/end.json`;
+  const keys = (await listObjectKeys(store, `${log.folder}/`, signal)).filter((key) => key !== end);
   await deleteObjects(store, { keys, first: "/begin.json" }, signal);
-  await store.delete(`${log.folder}/end.json`, signal);
+  await store.delete(end, signal);
 }

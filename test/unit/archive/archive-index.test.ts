@@ -4,6 +4,7 @@ import { mkdirSync } from "node:fs";
 import t from "tap";
 import { buildSyntheticArchive } from "../../../fixtures/objectstore/synthetic-archive.ts";
 import { readArchiveIndex } from "../../../src/archive/archive-index.ts";
+import { markChangedLogChunk } from "../../../src/archive/changed-chunks.ts";
 import { downloadArchivedLogs } from "../../../src/backup/archive/download-logs.ts";
 import { pruneArchivedLogs } from "../../../src/backup/archive/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -59,6 +60,8 @@ t.test("retention lists neither the backups' data nor the logs that it keeps", a
     ["c/backups/1/manifest.json", json({})],
     ["c/catalog/1", json({ epoch: "e", until: copiedAt, gtids: gtidsAfter(2) })],
   ]);
+  const chunk = s3.keys().sort().find((key) => /\/\d+-\d+$/.test(key));
+  await markChangedLogChunk(store, { key: chunk!, sha256: "0".repeat(64) }, signal);
   t.equal(await pruneArchivedLogs({ store, root: "c", key: undefined, clock, log }, signal), 4);
   t.equal(s3.keys().filter((key) => key.startsWith("c/logs/")).length, 3 * 3_002 + 1);
   t.match(String(s3.read("c/logs/e/pruned")), gtidsAfter(2));

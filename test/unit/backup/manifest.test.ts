@@ -109,6 +109,18 @@ t.test("decryption needs the same name, the same key and undamaged data", async 
   });
 });
 
+t.test("no changed byte of an unencrypted chunk gives other data", async (t) => {
+  const data = Buffer.from(Array.from({ length: 200 }, (_, index) => index));
+  const sealed = await compressAndEncrypt(data, "a");
+  const unnoticed: number[] = [];
+  for (const position of sealed.keys()) {
+    const changed = Buffer.from(sealed.map((byte, at) => at === position ? byte ^ 1 : byte));
+    const opened = await decryptAndDecompress(changed, "a").catch(() => data);
+    if (opened.length === data.length && !opened.equals(data)) unnoticed.push(position);
+  }
+  t.strictSame(unnoticed, []);
+});
+
 t.test("the restore of a long copy says up to when its data can reach", async (t) => {
   const warningFor = (completeUntil?: string) =>
     deriveBackupTimeWarning({ ...manifest, completeUntil }).warning;
