@@ -30,10 +30,9 @@ t.setTimeout(LIMIT.timeout);
 const main = { namespace: await restrictedNamespace(t, "manual-clients"), name: "main" };
 const type = await openTerminal(t, main.namespace);
 const cwd = t.testdirName;
-const tools = (await shell("fixtures/clients/install.sh")).trim().split("\n").at(-1);
-await shell(
-  `cp -r fixtures/clients/* fixtures/pools/go/go.* '${cwd}'; ln -s '${tools}'/* '${cwd}'`,
-);
+await shell(`tools=$(fixtures/clients/install.sh)
+  cp -r fixtures/clients/* fixtures/pools/go/go.* '${cwd}'
+  ln -s "$tools"/* '${cwd}'`);
 writeFileSync(
   join(cwd, "resolv.conf"),
   `nameserver ${IPV4.dns}\nsearch cluster.local\noptions ndots:5\n`,
