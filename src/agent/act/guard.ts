@@ -184,7 +184,9 @@ export class FencingLoop {
     { at, before, member }: { at: number; before: MemberFacts | undefined; member: MemberFacts },
   ): Promise<void> {
     if (member.superReadOnly) this.#readOnlyAt = at;
-    else this.#isOwnFence = false;
+    // A secondary is read-only anyway, and its election must end that only after the backlog.
+    const isSecondary = at > this.#fencedAt && isOnline(member) && !isPrimary(member);
+    if (!member.superReadOnly || isSecondary) this.#isOwnFence = false;
     const { acting, disk, leaving, paused, recorded } = this.#options.context(at);
     const isFencedPrimary = this.#isOwnFence && isPrimary(member) && !acting;
     this.#fencedPrimarySince = isFencedPrimary ? this.#fencedPrimarySince ?? at : undefined;
