@@ -78,7 +78,10 @@ export class BlockingClientCloser implements Task {
   /** The UUID of the primary, while this member is a secondary. */
   #primary: string | undefined;
   #election: Election | undefined;
-  #blocked: { readonly cause: string; readonly since: number } | undefined;
+  /** `since` restarts with each cause. The user's limit counts from `firstAt`. */
+  #blocked:
+    | { readonly cause: string; readonly since: number; readonly firstAt: number }
+    | undefined;
   /** Closed connections keep their locks until they have rolled back. */
   #closing = new Set<number>();
   #closedAt = -Infinity;
@@ -173,8 +176,9 @@ export class BlockingClientCloser implements Task {
       return;
     }
     const since = this.#options.clock.monotonic();
-    if (this.#blocked?.cause !== cause) this.#blocked = { cause, since };
-    if (this.#msSince(this.#blocked.since) < afterMs) return;
+    const { firstAt = since } = this.#blocked ?? {};
+    if (this.#blocked?.cause !== cause) this.#blocked = { cause, since, firstAt };
+    if (this.#msSince(cause === "limit" ? firstAt : this.#blocked.since) < afterMs) return;
     const open = [...blockers.values()].filter(({ id }) => !this.#closing.has(id));
     await Promise.all(open.map((client) => this.#closeClient(session, client, cause)));
     this.#closing = new Set(blockers.keys());
