@@ -39,11 +39,11 @@ const WRITE_RETRY_DELAY_MS = 1_000;
 const MAX_SUSPENSION_MS = 5_000;
 const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's role label. Another agent with an outdated view of the
- * group may have overwritten the label. These rechecks run shortly after each role change, and for
- * as long as the member is neither a primary nor a secondary.
+ * How often the agent rechecks its own Pod's role label, and those that it has removed. Another agent
+ * with an outdated view of the group may have overwritten them. These rechecks run shortly after each
+ * role change, and for as long as one of these members is neither a primary nor a secondary.
  */
-const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
+const LABEL_RECHECK_INTERVAL_MS = 5_000;
 
 export type RoleLabelWriterOptions =
   & ContextFields<"client" | "identity" | "primaryService" | "clock" | "log">
@@ -72,7 +72,7 @@ export class RoleLabelWriter {
   #isServiceWrong = false;
   #appliedAt = -Infinity;
   #changedAt = -Infinity;
-  #ownLabelCheckedAt = -Infinity;
+  #recheckedAt = -Infinity;
   #notBefore = -Infinity;
   #working = false;
   #wanted: RoleLabelPlan | undefined;
@@ -113,17 +113,18 @@ export class RoleLabelWriter {
     const outside = plan.labels.get(this.#options.identity.podName) === null;
     const isNew = !isSamePlan(plan, this.#appliedPlan);
     if (isNew) this.#changedAt = now;
-    const isOwnLabelDue = (outside || now - this.#changedAt < RESYNC_INTERVAL_MS) &&
-      now - this.#ownLabelCheckedAt >= OWN_LABEL_CHECK_INTERVAL_MS;
+    const hasOutsider = [...plan.labels.values()].includes(null);
+    const isRecheckDue = (hasOutsider || now - this.#changedAt < RESYNC_INTERVAL_MS) &&
+      now - this.#recheckedAt >= LABEL_RECHECK_INTERVAL_MS;
     const isDue = isNew || this.#isServiceWrong || now - this.#appliedAt >= RESYNC_INTERVAL_MS;
     // A member that has left the group removes its Pod's role label at once, even while hold() has
     // suspended label updates.
     const held = now < this.#heldUntil && !outside;
-    if (!(isDue || isOwnLabelDue) || held || this.#working || now < this.#notBefore) return;
+    if (!(isDue || isRecheckDue) || held || this.#working || now < this.#notBefore) return;
     this.#working = true;
     this.#isServiceWrong = false;
-    this.#ownLabelCheckedAt = now;
-    const work = isDue ? this.#apply(plan, signal) : this.#labelOwnPod(plan, signal);
+    this.#recheckedAt = now;
+    const work = isDue ? this.#apply(plan, signal) : this.#recheck(plan, signal);
     work.then(() => {
       this.#appliedPlan = plan;
       if (isDue) this.#appliedAt = now;
@@ -177,10 +178,10 @@ export class RoleLabelWriter {
     await move().catch((error: unknown) => isConflict(error) ? move() : Promise.reject(error));
   }
 
-  async #labelOwnPod({ labels }: RoleLabelPlan, signal: AbortSignal): Promise<void> {
+  async #recheck({ labels }: RoleLabelPlan, signal: AbortSignal): Promise<void> {
     const { podName } = this.#options.identity;
-    const role = labels.get(podName);
-    if (role !== undefined) await this.#label(podName, role, signal);
+    const due = [...labels].filter(([pod, role]) => pod === podName || role === null);
+    await Promise.all(due.map(([pod, role]) => this.#label(pod, role, signal)));
   }
 
   async #apply(plan: RoleLabelPlan, signal: AbortSignal): Promise<void> {
