@@ -23,6 +23,7 @@ import {
   type Facts,
   type GtidDifference,
   hasData,
+  isPrimary,
   type LocalServerState,
   type OutageFacts,
   type PeerState,
@@ -257,7 +258,12 @@ export class ObservationCollector {
       members.map((session) => session && readRecoveryChannelCredentials(session)),
     );
     const logins = theirs.map((login): [Endpoint, Login | undefined] => [identity.local, login]);
-    if (group.primary !== undefined) logins.push([parseAddress(group.primary), ours]);
+    // The group lists a primary that has died until it is expelled, and may have other primaries.
+    const primaries = group.online.filter(({ member }) => isPrimary(member)).map((one) =>
+      one.address
+    );
+    const primary = primaries.find((one) => one === group.primary) ?? primaries[0] ?? group.primary;
+    if (primary !== undefined) logins.push([parseAddress(primary), ours]);
     const refused = await Promise.all(
       logins.map(([server, login]) => this.#isRefused(server, login)),
     );
