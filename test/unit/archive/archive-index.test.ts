@@ -60,7 +60,7 @@ t.test("retention lists neither the backups' data nor the logs that it keeps", a
     ["c/backups/1/manifest.json", json({})],
     ["c/catalog/1", json({ epoch: "e", until: copiedAt, gtids: gtidsAfter(2) })],
   ]);
-  const chunk = s3.keys().sort().find((key) => /\/\d+-\d+$/.test(key));
+  const chunk = s3.keys().toSorted().find((key) => /\/\d+-\d+$/.test(key));
   await markChangedLogChunk(store, { key: chunk!, sha256: "0".repeat(64) }, signal);
   t.equal(await pruneArchivedLogs({ store, root: "c", key: undefined, clock, log }, signal), 4);
   t.equal(s3.keys().filter((key) => key.startsWith("c/logs/")).length, 3 * 3_002 + 1);
