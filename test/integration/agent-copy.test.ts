@@ -146,6 +146,11 @@ t.test("a member copies its data outside the group", async (t) => {
     const { began, donor } = await untilCopying();
     t.equal(donor, second, "a secondary is the donor");
     await joiner.stopAgent();
+    await t.rejects(
+      joiner.sql("START GROUP_REPLICATION"),
+      { errno: 3663, message: /provisioned by CLONE INSTANCE/ },
+      "MySQL lets no late MySQL Shell make it join, as the simulation assumes",
+    );
     const restarted = joiner.lines.length;
     await setPaused(true);
     await joiner.startAgent();

@@ -367,4 +367,93 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // The agent still took super_read_only for its own, long after the member had rejoined: guard.ts.
+    name: "a new primary that was once fenced stays read-only until it has applied its backlog",
+    plan: {
+      seed: 3268,
+      members: 3,
+      formed: true,
+      rejoinTries: 3,
+      replicationLag: { maxSeconds: 12 },
+      faults: [
+        fault("freezeAgentAt", { at: 7124, forMs: 23600, ordinal: 1, other: 1, dice: 0.2707 }),
+        fault("lag", { at: 16252, forMs: 58094, ordinal: 1, dice: 0.6743 }),
+        fault("killAll", { at: 22896, forMs: 6822, ordinal: 2, dice: 0.4848 }),
+        fault("killShell", { at: 22896, forMs: 6062, ordinal: 0, dice: 0.2529 }),
+        fault("killServer", { at: 31805, forMs: 6265, ordinal: 0, dice: 0.4324 }),
+        fault("killServer", { at: 52014, forMs: 5000, ordinal: 0, dice: 0.4791 }),
+      ],
+    },
+  },
+  {
+    // Each change of the cause restarted the client's time: blocking-clients.ts.
+    name: "another member's rejoin does not extend a blocking client's limit",
+    plan: {
+      seed: 2019,
+      members: 5,
+      formed: true,
+      rejoinTries: 0,
+      replicationLag: { maxSeconds: 17, closeBlockingClientsAfterSeconds: 18 },
+      faults: [
+        fault("blockApplier", { at: 8300, forMs: 51112, ordinal: 4, dice: 0.4718 }),
+        fault("killServer", { at: 8678, forMs: 5000, ordinal: 0, dice: 0.4141 }),
+        fault("deletePod", { at: 22051, forMs: 42760, ordinal: 0, other: 2, dice: 0.1361 }),
+      ],
+    },
+  },
+  {
+    // The coordinator read the other Pods only every 30 s: roles.ts.
+    name: "an isolated member loses the role label that a thawed agent has given it",
+    plan: {
+      seed: 9277,
+      members: 5,
+      formed: true,
+      multiPrimary: true,
+      rejoinTries: 0,
+      replicationLag: {},
+      faults: [
+        fault("killServer", { at: 12934, forMs: 5000, ordinal: 0, dice: 0.1319 }),
+        fault("freezeServer", { at: 21518, forMs: 48560, ordinal: 1, other: 3, dice: 0.0339 }),
+        fault("apiAway", { at: 34007, forMs: 28520, ordinal: 2, dice: 0.6871 }),
+        fault("isolate", { at: 37513, forMs: 58040, ordinal: 2, other: 1, dice: 0.4185 }),
+      ],
+    },
+  },
+  {
+    // The login went to the primary that had just died, and its failure proved nothing: observer.ts.
+    name: "a member of a multi-primary group checks its recovery password on a member that answers",
+    plan: {
+      seed: 2405,
+      members: 5,
+      formed: true,
+      multiPrimary: true,
+      rejoinTries: 0,
+      faults: [
+        fault("killAll", { at: 7039, forMs: 4535, ordinal: 0, dice: 0.8731 }),
+        fault("changeRows", { at: 10303, forMs: 4993, ordinal: 0, dice: 0.3107 }),
+        fault("deletePod", { at: 19509, forMs: 21800, ordinal: 1, other: 2, dice: 0.7156 }),
+        fault("apiFails", { at: 23687, forMs: 24980, ordinal: 4, other: 3, dice: 0.075 }),
+        fault("killServer", { at: 47537, forMs: 6889, ordinal: 0, dice: 0.5928 }),
+      ],
+    },
+  },
+  {
+    // The model lacked MySQL's refusal to start Group Replication during a clone: sql.ts.
+    name: "a thawed MySQL Shell cannot make a member join during its clone",
+    plan: {
+      seed: 9984,
+      members: 3,
+      formed: true,
+      multiPrimary: true,
+      rejoinTries: 3,
+      recovery: { completeOutage: "Automatic", diverged: "Reclone" },
+      faults: [
+        fault("killAll", { at: 23367, forMs: 3250, ordinal: 2, dice: 0.5903 }),
+        fault("compareSlowly", { at: 23431, forMs: 20000, ordinal: 2, dice: 0.0182 }),
+        fault("freezeAgent", { at: 33718, forMs: 28980, ordinal: 0, dice: 0.1114 }),
+        fault("writeByHand", { at: 39050, forMs: 31040, ordinal: 2, other: 1, dice: 0.6584 }),
+      ],
+    },
+  },
 ];

@@ -250,6 +250,7 @@ export function start(server: Mysqld, world: SqlWorld, answer: Answer): void {
   if (server.group.starting || server.group.state !== "OFFLINE") {
     return answer(new Refusal(3093, "Group Replication is already running"));
   }
+  if (server.clone) return answer(new Refusal(3663, "A clone is running"));
   if (server.channel.isApplying) return answer(new Refusal(3092, "A channel is running"));
   if (server.volume.groupName === "") {
     return answer(new Refusal(3092, "The server is not configured properly"));
