@@ -9,6 +9,7 @@ import { invalidateSpec } from "./invalid-spec.ts";
 import { holdLock } from "./lock-holder.ts";
 import type { Fault, FaultKind } from "./schedule.ts";
 import { Volume } from "./server.ts";
+import type { Transaction } from "./transactions.ts";
 import { CLIENT } from "./writer.ts";
 
 type Carry = (world: World, instance: Incarnation, fault: Fault) => void;
@@ -126,11 +127,13 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
     const { uuid: source } = server;
     world.note(`${server.address} is written by hand`);
     world.hasDamagedData = true;
-    server.volume.execute({
+    const write: Transaction = {
       source,
       number: executed.last(source) + 1,
       effect: { type: "account" },
-    });
+    };
+    world.writtenByHand.push(write);
+    server.volume.execute(write);
   },
   // A write with the binary log off, and a comparison that finds it.
   changeRows: (world, { server }) => {

@@ -456,4 +456,24 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // The check blamed the agent for a write that came after its decision: shell-reboot.ts.
+    name: "a member that is written by hand during a forced reboot keeps that write",
+    plan: {
+      seed: 1038,
+      members: 5,
+      formed: true,
+      multiPrimary: false,
+      rejoinTries: 3,
+      recovery: { completeOutage: "Automatic", diverged: "Report" },
+      faults: [
+        fault("powerOff", { at: 6000, forMs: 15000, ordinal: 3, dice: 0.6954 }),
+        fault("purge", { at: 20000, forMs: 3679, ordinal: 3, dice: 0 }),
+        fault("isolate", { at: 25302, forMs: 12168, ordinal: 1, other: 3, dice: 0.9084 }),
+        fault("killAll", { at: 27962, forMs: 14189, ordinal: 4, dice: 0.9989 }),
+        fault("compareSlowly", { at: 38334, forMs: 23820, ordinal: 4, dice: 0.8809 }),
+        fault("writeByHand", { at: 39002, forMs: 1574, ordinal: 1, other: 4, dice: 0.8484 }),
+      ],
+    },
+  },
 ];

@@ -30,8 +30,8 @@ export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
       throw new ShellError(`The instance '${address}' doesn't belong to the Cluster.`);
     }
   }
-  const ahead = others.find((other) => seed.volume.all.missing(other.volume.all).length > 0);
-  if (ahead !== undefined && options.force !== "true") {
+  const lacking = others.flatMap((other) => seed.volume.all.missing(other.volume.all));
+  if (lacking.length > 0 && options.force !== "true") {
     throw new ShellError("To reboot a Cluster with GTID conflits, use 'force' and 'primary'");
   }
   const reason = others.map((other) => incompatibility(seed, other)).find(Boolean);
@@ -47,7 +47,9 @@ export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
     if (!seed.active) throw new ShellError("Lost connection", 2013);
     seed.offlineMode = false;
     const force = options.force === "true";
-    run.world.deeds.reboots(seed, { force, ahead: ahead !== undefined });
+    // No agent can foresee such a write. Its member diverges, as by a write just after the reboot.
+    const ahead = lacking.some((one) => !run.isLaterWriteByHand(one));
+    run.world.deeds.reboots(seed, { force, ahead });
     // On the seed alone, with the binary log on.
     const { executed } = seed.volume;
     const number = executed.last(seed.uuid) + 1;

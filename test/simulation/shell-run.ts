@@ -51,10 +51,17 @@ export class ShellRun {
   readonly #helped = new Set<Mysqld>();
   /** Servers that it is connected to, each in the run of that moment. */
   readonly #sessions = new Map<Mysqld, Process>();
+  readonly #earlierWritesByHand: number;
 
   constructor(world: World, place: string) {
     this.world = world;
     this.place = place;
+    this.#earlierWritesByHand = world.writtenByHand.length;
+  }
+
+  /** Whether an administrator wrote it after the agent had started this run. */
+  isLaterWriteByHand(transaction: Transaction): boolean {
+    return this.world.writtenByHand.includes(transaction, this.#earlierWritesByHand);
   }
 
   /** Waits, then does something. */

@@ -62,6 +62,7 @@ export class World {
   foreign = false;
   /** A fault has changed one member's data, so the agents may distrust members. */
   hasDamagedData = false;
+  readonly writtenByHand: Transaction[] = [];
   readonly deeds = new Deeds(this);
   readonly waste = new Waste(this);
   readonly recovery: Recovery;
