@@ -62,6 +62,15 @@ t.test("the archive is checked and repaired", async (t) => {
   t.match(await window(), lost(/logs after .* have lost objects/));
   t.match(await repair(), whole, "a deleted log is uploaded again");
 
+  await t.test("a checkpoint that is being overwritten condemns no backup", async (t) => {
+    const [alive = ""] = stored("logs/*/alive");
+    const original = readFileSync(alive);
+    writeFileSync(alive, "");
+    await t.rejects(recovery.check(primary, "primary", key), /alive is missing or unreadable/);
+    writeFileSync(alive, original);
+    t.match((await recovery.archive(primary, { key })).window, whole);
+  });
+
   await t.test(safety("a changed log counts as lost once a restore has read it"), async (t) => {
     await insert(50);
     await window();

@@ -122,6 +122,10 @@ export class ArchiveChecker implements Task {
     if (before?.inputs === inputs && startedAt < Date.parse(before.next)) return before;
 
     const state = await readStoredState({ ...location, epoch }, this.#stop.signal);
+    // The archiver keeps rewriting it, and some storages return an empty object meanwhile.
+    if (state.index.head === undefined) {
+      throw new Error(`the checkpoint ${place.epochFolder}/alive is missing or unreadable`);
+    }
     const { causes, hole, needsNewLog, usable } = classifyBackups({
       ...state,
       keys,
