@@ -1,5 +1,6 @@
-// Finds where the archive ends, for a writer that starts. The number of requests does not depend on
-// the archive's age: only recent log folders are listed, and the chunks of at most one log.
+// Finds where the archive ends, for a writer that starts or a member that purges. The number of
+// requests does not depend on the archive's age: only recent log folders are listed, and the chunks
+// of at most one log.
 
 import {
   type ArchivedLog,
@@ -8,11 +9,14 @@ import {
   type BinlogFileEndRecord,
   byChunkOffset,
   contiguousBytes,
+  parseArchiveCheckpoint,
   parseArchivedLogFolders,
   parseBinlogChunkKey,
   parseBinlogFileEndRecord,
+  parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
+import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type ObjectStore, parseListing } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 
@@ -45,6 +49,26 @@ export async function findArchiveEnd(
     }
   }
   return { last, isLastClosed: false, end: undefined };
+}
+
+/**
+ * Returns the transactions that the archive no longer needs, or undefined without a checkpoint. A
+ * writer that is behind uploads many logs between two checkpoints, so those logs count too.
+ * @throws StoreError
+ */
+export async function readArchivedGtids(
+  store: ObjectStore,
+  epochFolder: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const head = parseArchiveCheckpoint(await getObjectText(store, `${epochFolder}/alive`, signal));
+  if (head === undefined) return undefined;
+  const since = archivedLogFolderBound(epochFolder, formatTime(Date.parse(head.until)));
+  const last = parseArchivedLogFolders(await store.folders(`${epochFolder}/`, signal, since)).at(
+    -1,
+  );
+  const text = last && await getObjectText(store, `${last.folder}/begin.json`, signal);
+  return unionGtidSets(head.gtids, parseBinlogFileStartRecord(text)?.previous ?? "");
 }
 
 /**

@@ -7,7 +7,6 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import {
   binlogArchiveFolder,
-  parseArchiveCheckpoint,
   transactionHistoryId,
   type TransactionHistoryIdInputs,
 } from "../../../api/backup/log-archive.ts";
@@ -17,11 +16,11 @@ import { describeError } from "../../../base/errors.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
-import { getObjectText } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerState } from "../../decide/facts.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { ArchiveClosedMarker } from "./archive-closing.ts";
+import { readArchivedGtids } from "./archive-end.ts";
 import { OldestUsableBackupFinder } from "./archive-window.ts";
 import { type BinlogArchiveLocation, BinlogArchiveWriter } from "./archive-writer.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
@@ -145,10 +144,9 @@ export class BinlogArchiver implements Task {
     const epoch = transactionHistoryId(history);
     const location = epoch === undefined ? undefined : await this.#options.place();
     if (epoch === undefined || location === undefined) return undefined;
-    const key = `${binlogArchiveFolder(location.root, epoch)}/alive`;
-    const text = await getObjectText(location.store, key, this.#stop.signal)
+    const folder = binlogArchiveFolder(location.root, epoch);
+    const stored = await readArchivedGtids(location.store, folder, this.#stop.signal)
       .finally(() => location.store.close());
-    const stored = parseArchiveCheckpoint(text)?.gtids;
     if (this.#uploaded?.epoch !== epoch) return stored;
     return unionGtidSets(this.#uploaded.gtids, stored ?? "");
   }

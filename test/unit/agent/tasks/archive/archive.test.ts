@@ -3,7 +3,11 @@
 import t, { type Test } from "tap";
 import { deriveAppliedUntil } from "../../../../../src/agent/standby/decide/lag.ts";
 import { BinlogArchiver } from "../../../../../src/agent/tasks/archive/archive.ts";
-import { parseArchiveCheckpoint } from "../../../../../src/api/backup/log-archive.ts";
+import {
+  archivedLogFolderName,
+  parseArchiveCheckpoint,
+} from "../../../../../src/api/backup/log-archive.ts";
+import { formatTime } from "../../../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
 import { BINLOG_MAGIC_NUMBER } from "../../../../../src/mysql/archive/file.ts";
 import type { Session } from "../../../../../src/mysql/session.ts";
@@ -117,6 +121,22 @@ t.test("a primary with a backlog stores no checkpoint", async (t) => {
   await run(12);
   t.equal(checkpoint()?.gtids, `${UUID}:1-6`);
   t.equal(archive.failure, "");
+});
+
+t.test("a secondary may purge the logs that were uploaded after the last checkpoint", async (t) => {
+  const primary = start(t);
+  const secondary = start(t);
+  t.equal(await secondary.archive.readArchived(HISTORY), undefined);
+  await primary.run(10);
+  for (const [key, data] of primary.objects) secondary.objects.set(key, data);
+  t.equal(await secondary.archive.readArchived(HISTORY), `${UUID}:1-5`);
+  for (const number of [2, 3]) {
+    const time = formatTime(primary.clock.now() + number * 1_000);
+    const name = archivedLogFolderName({ time, server: UUID, number });
+    const begin = JSON.stringify({ format: 1, previous: `${UUID}:1-${number * 10}` });
+    secondary.objects.set(`c/logs/aaaaaaaa-0/${name}/begin.json`, Buffer.from(begin));
+  }
+  t.equal(await secondary.archive.readArchived(HISTORY), `${UUID}:1-30`);
 });
 
 t.test("unresponsive backup storage is reported", async (t) => {
