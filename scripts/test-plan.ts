@@ -272,7 +272,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       { files: ["contract/undo-cases"], env: { UNDO_SERIES: "8.4" } },
       extended("integration/agent-lag", { LAG_ELECTIONS: "10" }),
       extended("contract/application-sql", { SQL_SEEDS: "300", SQL_REFERENCE: "8.4" }),
-      extended("contract/application-sql*", {
+      extended("contract/{application-sql*,zoned-columns}", {
         SQL_SEEDS: "100",
         SQL_REFERENCE: "8.4",
         SQL_SERIES: "8.4",

@@ -67,7 +67,11 @@ async function startOver(...statements: string[]): Promise<void> {
 
 for (const [form, examples] of Object.entries(LEFT_OUT)) {
   await t.test(form, LIMIT, async (t) => {
-    for (const { avoid, instead, repair, setup = [], shownBy } of examples) {
+    for (const { avoid, errorOn84, instead, repair, setup = [], shownBy } of examples) {
+      if (errorOn84 !== undefined && series === "8.4") {
+        await t.rejects(startOver(...setup, ...instead), { errno: errorOn84 }, instead.join("; "));
+        continue;
+      }
       await startOver(...setup, ...instead);
       t.strictSame(await compareSchemas(), [], instead.join("; "));
       t.strictSame(await readContent(secondary, "app"), await readContent(primary, "app"));

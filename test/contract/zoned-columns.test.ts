@@ -22,42 +22,52 @@ await stage.write(
 const session = await openTestSession(stage.primary, clock, { ...login, user: "reader" });
 t.teardown(() => session.close());
 
-await t.test("the warning lasts as long as the members can differ", { timeout }, async (t) => {
-  const task = new ZonedColumnObserver({
-    clock,
-    identity: a.identity(0),
-    local: { withSession: (use) => use(session) },
-  });
-  task.observe({ local: a.up(a.member(0)) } as never);
-  const insert = async (id: number) => {
+const REMEDIES = [
+  { remedy: "the type is DATETIME", change: "MODIFY at DATETIME", days: "2019-12-31,2020-01-01" },
+  ...series === "8.4" ? [] : [{
+    remedy: "the expression names its zone",
+    change: "MODIFY day DATE AS (DATE(CAST(at AT TIME ZONE 'UTC' AS DATETIME))) STORED",
+    days: "2019-12-31,2019-12-31",
+  }],
+];
+
+for (const { change, days, remedy } of REMEDIES) {
+  await t.test(`the warning lasts until ${remedy}`, { timeout }, async (t) => {
+    const task = new ZonedColumnObserver({
+      clock,
+      identity: a.identity(0),
+      local: { withSession: (use) => use(session) },
+    });
+    task.observe({ local: a.up(a.member(0)) } as never);
+    const insert = async (id: number) => {
+      await stage.write(
+        "SET time_zone = '+05:30'",
+        "BEGIN",
+        `INSERT INTO app.log VALUES (${id})`,
+        `INSERT INTO app.sales (id, at) VALUES (${id}, '2020-01-01')`,
+        "COMMIT",
+      );
+      await stage.catchUp();
+      await task.run();
+      const read = "SELECT day FROM app.sales ORDER BY id";
+      return await Promise.all(
+        stage.group.members.map(async (one) =>
+          String(await asRoot(one, (client) => client.query(read)))
+        ),
+      );
+    };
     await stage.write(
-      "SET time_zone = '+05:30'",
-      "BEGIN",
-      `INSERT INTO app.log VALUES (${id})`,
-      `INSERT INTO app.sales (id, at) VALUES (${id}, '2020-01-01')`,
-      "COMMIT",
+      "DROP TABLE IF EXISTS app.log, app.sales",
+      "CREATE TABLE app.log (id INT PRIMARY KEY)",
+      "CREATE TABLE app.sales (id INT PRIMARY KEY, at TIMESTAMP, day DATE AS (DATE(at)) STORED)",
     );
-    await stage.catchUp();
-    await task.run();
-    const read = "SELECT day FROM app.sales ORDER BY id";
-    return await Promise.all(
-      stage.group.members.map(async (one) =>
-        String(await asRoot(one, (client) => client.query(read)))
-      ),
-    );
-  };
-  await stage.write(
-    "CREATE TABLE app.log (id INT PRIMARY KEY)",
-    "CREATE TABLE app.sales (id INT PRIMARY KEY, at TIMESTAMP, day DATE AS (DATE(at)) STORED)",
-  );
-  t.strictSame(await insert(1), ["2020-01-01", "2019-12-31"]);
-  t.match(task.findings, [{ reason: "GeneratedColumnsUnsafe", message: /: app\.sales\.day\. / }]);
-  await stage.write(
-    "ALTER TABLE app.sales MODIFY day DATE AS (DATE(CAST(at AT TIME ZONE 'UTC' AS DATETIME))) STORED",
-  );
-  t.strictSame(await insert(2), Array(2).fill("2019-12-31,2019-12-31"));
-  t.strictSame(task.findings, []);
-});
+    t.strictSame(await insert(1), ["2020-01-01", "2019-12-31"]);
+    t.match(task.findings, [{ reason: "GeneratedColumnsUnsafe", message: /: app\.sales\.day\. / }]);
+    await stage.write("SET time_zone = '+00:00'", `ALTER TABLE app.sales ${change}`);
+    t.strictSame(await insert(2), [days, days]);
+    t.strictSame(task.findings, []);
+  });
+}
 
 await t.test("only columns that depend on the time zone are named", { timeout }, async (t) => {
   await stage.write(

@@ -5,6 +5,8 @@ export type Example = {
   readonly setup?: readonly string[];
   readonly avoid: readonly string[];
   readonly instead: readonly string[];
+  /** The error with which MySQL 8.4 refuses an alternative that the manual offers only for 9.7. */
+  readonly errorOn84?: number;
   /** The applier's error, the object that SchemasDiffer names, or "verify" if only that notices. */
   readonly shownBy: number | string;
   /** Makes the members equal again after SchemasDiffer. */
@@ -49,8 +51,8 @@ const renumbered = (change: string, shownBy: string): Example => ({
   shownBy,
 });
 
-const inTwoZones = (time: string): string[] => [
-  `CREATE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP, day DATE AS (DATE(${time})) STORED)`,
+const inTwoZones = (time: string, type = "TIMESTAMP"): string[] => [
+  `CREATE TABLE t (id INT PRIMARY KEY, ts ${type}, day DATE AS (DATE(${time})) STORED)`,
   "BEGIN",
   ...["+00:00", "+05:30"].flatMap((zone, id) => [
     `SET time_zone = '${zone}'`,
@@ -133,9 +135,10 @@ export const LEFT_OUT: Readonly<Record<string, readonly Example[]>> = {
       },
     ],
   "Writes from sessions with different time zones to a table with a stored generated column such as `DATE(ts)` of a `TIMESTAMP`":
-    [{
+    [{ avoid: inTwoZones("ts"), instead: inTwoZones("ts", "DATETIME"), shownBy: "verify" }, {
       avoid: inTwoZones("ts"),
       instead: inTwoZones("CAST(ts AT TIME ZONE 'UTC' AS DATETIME)"),
+      errorOn84: 1305,
       shownBy: "verify",
     }],
   "An `ALTER TABLE` that moves `AUTO_INCREMENT` to a new column and keeps the old column": [

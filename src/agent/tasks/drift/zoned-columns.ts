@@ -45,9 +45,10 @@ export class ZonedColumnObserver implements Task {
     const more = this.#names.length > MAX_NAMES ? " and others" : "";
     const message = "these stored generated columns depend on the session's time zone: " +
       `${this.#names.slice(0, MAX_NAMES).join(", ")}${more}. If sessions use different zones, ` +
-      "secondaries, standbys and point-in-time restores can get other values. In each " +
-      "expression, replace the TIMESTAMP with CAST(name AT TIME ZONE 'UTC' AS DATETIME), or make " +
-      `it an ordinary column. Then run kubectl mysql verify ${clusterName} -n ${namespace}`;
+      "secondaries, standbys and point-in-time restores can get other values. Make them " +
+      "ordinary columns, or change the TIMESTAMP columns that they use to DATETIME. On MySQL 9.7, " +
+      "you can instead use CAST(name AT TIME ZONE 'UTC' AS DATETIME) in each expression. " +
+      `Then run kubectl mysql verify ${clusterName} -n ${namespace}`;
     return [{ reason: "GeneratedColumnsUnsafe", message }];
   }
 
