@@ -69,7 +69,8 @@ for (const [form, examples] of Object.entries(LEFT_OUT)) {
   await t.test(form, LIMIT, async (t) => {
     for (const { avoid, errorOn84, instead, repair, setup = [], shownBy } of examples) {
       if (errorOn84 !== undefined && series === "8.4") {
-        await t.rejects(startOver(...setup, ...instead), { errno: errorOn84 }, instead.join("; "));
+        const errno = await startOver(...setup, ...instead).catch((error) => error.errno);
+        t.equal(errno, errorOn84, instead.join("; "));
         continue;
       }
       await startOver(...setup, ...instead);
