@@ -38,9 +38,8 @@ export async function findArchiveEnd(
   signal: AbortSignal,
 ): Promise<ArchiveEnd> {
   let last: ArchivedLog | undefined;
-  const recent = archivedLogFolderBound(epochFolder, formatTime(now - RECENT_MS));
-  for (const after of [recent, undefined]) {
-    const logs = parseArchivedLogFolders(await store.folders(`${epochFolder}/`, signal, after));
+  for (const since of [now - RECENT_MS, undefined]) {
+    const logs = await listLogs(store, { epochFolder, since }, signal);
     last = logs.at(-1);
     for (const log of logs.toReversed()) {
       const text = await getObjectText(store, `${log.folder}/end.json`, signal);
@@ -63,12 +62,22 @@ export async function readArchivedGtids(
 ): Promise<string | undefined> {
   const head = parseArchiveCheckpoint(await getObjectText(store, `${epochFolder}/alive`, signal));
   if (head === undefined) return undefined;
-  const since = archivedLogFolderBound(epochFolder, formatTime(Date.parse(head.until)));
-  const last = parseArchivedLogFolders(await store.folders(`${epochFolder}/`, signal, since)).at(
-    -1,
-  );
+  const logs = await listLogs(store, { epochFolder, since: Date.parse(head.until) }, signal);
+  const last = logs.at(-1);
   const text = last && await getObjectText(store, `${last.folder}/begin.json`, signal);
   return unionGtidSets(head.gtids, parseBinlogFileStartRecord(text)?.previous ?? "");
+}
+
+/** Lists the log folders from a time on, or all of them. */
+async function listLogs(
+  store: ObjectStore,
+  { epochFolder, since }: { readonly epochFolder: string; readonly since: number | undefined },
+  signal: AbortSignal,
+): Promise<readonly ArchivedLog[]> {
+  const after = since === undefined
+    ? undefined
+    : archivedLogFolderBound(epochFolder, formatTime(since));
+  return parseArchivedLogFolders(await store.folders(`${epochFolder}/`, signal, after));
 }
 
 /**
