@@ -238,6 +238,22 @@ await t.test("a set that was partly undone gets the right remedy", { timeout }, 
   t.strictSame(await read(), right);
 });
 
+await t.test("a later DROP of a child table gets the right remedy", { timeout }, async (t) => {
+  const right = await setUp([
+    ...ROWS,
+    "CREATE TABLE c (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE SET NULL)",
+    "INSERT INTO c VALUES (1, 1), (2, 2)",
+  ]);
+  const first = await stage.write("DELETE FROM app.t WHERE id = 1");
+  const second = await stage.write("DROP TABLE app.c");
+  t.match(await stage.undo(first), {
+    outcome: "Refused",
+    message: `${second}. If that was a mistake too, and is not undone yet, add it to the GTIDs`,
+  });
+  t.match(await stage.undo(`${first},${second}`), { outcome: "Applied" });
+  t.strictSame(await read(), right);
+});
+
 await t.test("an empty table keeps the exact default of a FLOAT", { timeout }, async (t) => {
   await setUp(["CREATE TABLE t (id INT PRIMARY KEY, f FLOAT NOT NULL DEFAULT 1234567.9)"]);
   t.match(await stage.undo(await stage.write("DROP TABLE app.t")), { outcome: "Applied" });

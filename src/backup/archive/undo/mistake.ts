@@ -52,6 +52,7 @@ const POLL_INTERVAL_MS = 10;
 
 const statementOf = ({ statement }: BinlogTransaction): QueryEvent | undefined =>
   statement?.text === "BEGIN" ? undefined : statement;
+const isRevertible = (verb: string | undefined): boolean => verb === "DROP" || verb === "TRUNCATE";
 
 export class Mistake {
   readonly tables: Map<string, TrackedTable> = new Map();
@@ -198,11 +199,13 @@ export class Mistake {
         : [...this.tables.values()].find(({ schema }) =>
           keyOf(schema, "") === keyOf(target.schema, "")
         );
-      if (table) {
-        throw new TerminalError(
-          `${table.label} was altered since the mistake, by the ${verb} statement ${gtid}`,
-        );
-      }
+      if (table === undefined) continue;
+      const remedy = isRevertible(verb)
+        ? ". If that was a mistake too, and is not undone yet, add it to the GTIDs"
+        : "";
+      throw new TerminalError(
+        `${table.label} was altered since the mistake, by the ${verb} statement ${gtid}${remedy}`,
+      );
     }
   }
 
@@ -247,7 +250,7 @@ export class Mistake {
     };
     if (WITHOUT_EFFECT.test(statement.text)) return;
     if (statement.text.startsWith("XA ")) refuse("is part of an XA transaction");
-    if (verb !== "DROP" && verb !== "TRUNCATE") {
+    if (!isRevertible(verb)) {
       refuse("is not a DELETE, UPDATE, INSERT, TRUNCATE, DROP TABLE or DROP DATABASE");
     }
     if (bytes > MAX_STATEMENT_BYTES) refuse("names too many tables");
