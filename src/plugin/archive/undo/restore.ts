@@ -147,9 +147,9 @@ function describeLaterWrites(
   ];
 }
 
-/** @throws KubectlError if the archive cannot reach the target */
+/** @throws KubectlError if the archive cannot reach the target, or a named transaction precedes it */
 async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint | undefined> {
-  const { cluster, target: { until: { gtid } } } = request;
+  const { cluster, target: { gtids, until: { gtid } } } = request;
   const mayArrive = (): boolean =>
     gtid === undefined ||
     optional(() => readExecutedGtids(io, cluster).contains(new GtidSet(gtid))) !== false;
@@ -158,8 +158,18 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
     await waitForNextUpload(io, cluster);
     result = await runCheck(io, request);
   }
-  if (typeof result !== "string") return result;
-  throw new KubectlError(`The target cannot be restored: ${result}.\nNothing was created.`);
+  if (typeof result === "string") {
+    throw new KubectlError(`The target cannot be restored: ${result}.\nNothing was created.`);
+  }
+  // A primary can commit concurrent transactions out of GTID order.
+  const kept = gtids?.minus(gtids.minus(new GtidSet(result?.gtidExecuted)));
+  if (kept?.size) {
+    throw new KubectlError(
+      `The restored data would contain ${kept}, committed before ${gtid}.\n` +
+        `Repeat the command with ${kept}.\nNothing was created.`,
+    );
+  }
+  return result;
 }
 
 /**

@@ -284,6 +284,19 @@ t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
   }
 });
 
+t.test("a restore that would keep a named transaction is refused", async (t) => {
+  const reaching = (gtids: string): World => {
+    const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:${gtids}` });
+    return Object.assign(new World(), { steps: [{ log: JSON.stringify({ point }), exitCode: 0 }] });
+  };
+  for (const [flags, kind] of [[{}, "Cluster"], [{ "in-place": true }, "Restore"]] as const) {
+    const [named, other] = [reaching("1-4:6"), reaching("1-4:10")];
+    await t.rejects(named.undo(flags), RegExp(`Repeat the command with ${UUID}:6\\.`));
+    await other.undo(flags);
+    t.strictSame([named.kinds, other.kinds], [["Job"], ["Job", kind]]);
+  }
+});
+
 t.test("a script needs no answer, and no permission for Jobs", async (t) => {
   const world = Object.assign(new World(), { before: failOn("get statefulset", "(Forbidden)") });
   await world.undo({ "in-place": true, "dry-run": true });
