@@ -10,6 +10,7 @@ import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { figureTable } from "../../../scripts/bench/figures.ts";
+import { gtidOfEvent } from "../../../src/mysql/replication/gtid.ts";
 import { Chance } from "../../model/random.ts";
 import { safety } from "../../safety.ts";
 import { approve, planFor } from "../approval.ts";
@@ -167,6 +168,17 @@ async function backUpStandby(t: Test, stage: Stage): Promise<void> {
   await everyRowIsOnBothSites(t, stage);
 }
 
+/** A primary can commit concurrent transactions out of GTID order, so the last may not be the highest. */
+async function lastLogged(site: Site, group: string): Promise<string> {
+  const primary = await primaryOf(site);
+  for (const log of (await sql(site, primary, "SHOW BINARY LOGS")).toReversed()) {
+    const events = await sql(site, primary, `SHOW BINLOG EVENTS IN '${log.split("\t")[0]}'`);
+    const last = events.map(gtidOfEvent).findLast((gtid) => gtid?.startsWith(`${group}:`));
+    if (last !== undefined) return last;
+  }
+  throw new Error(`${primary} has logged no transaction of ${group}`);
+}
+
 async function loseActiveSite(t: Test, stage: Stage): Promise<void> {
   const { home, link, remote, writer } = stage;
   await makeActive(t, stage, remote);
@@ -185,9 +197,8 @@ async function loseActiveSite(t: Test, stage: Stage): Promise<void> {
   const offer = await planFor(home, { reason: "CutoverPending" });
   t.comment(`${offer.message}\n${JSON.stringify(offer.plans)}`);
   const { lastTransaction, lastTransactionTime = "" } = offer.plans[0]?.promotion ?? {};
-  const [gtids = ""] = await sql(home, await primaryOf(home), "SELECT @@gtid_executed");
-  const last = new RegExp(`${group}[-:\\d]*[-:](\\d+)`).exec(gtids)?.[1];
-  t.equal(lastTransaction, `${group}:${last}`, "the plan names the last applied transaction");
+  const last = await lastLogged(home, group);
+  t.equal(lastTransaction, last, "the plan names the last applied transaction");
   const time = Date.parse(lastTransactionTime);
   t.ok(beforeCut <= time && time <= afterCut, `and its time, ${afterCut - time} ms before the cut`);
   await waitForWrites(writer, home.address, "refused", 100);
