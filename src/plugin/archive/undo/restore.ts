@@ -161,9 +161,17 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
   if (typeof result === "string") {
     throw new KubectlError(`The target cannot be restored: ${result}.\nNothing was created.`);
   }
+  if (gtids === undefined || gtids.size === 1) return result;
   // A primary can commit concurrent transactions out of GTID order.
-  const kept = gtids?.minus(gtids.minus(new GtidSet(result?.gtidExecuted)));
-  if (kept?.size) {
+  if (result?.gtidExecuted === undefined) {
+    io.progress(
+      "Warning: if these transactions were concurrent, the restored data may contain some of them. " +
+        `To be sure, give only the earliest: kubectl mysql changes ${cluster.metadata.name} -o json shows it as "gtid"`,
+    );
+    return result;
+  }
+  const kept = gtids.minus(gtids.minus(new GtidSet(result.gtidExecuted)));
+  if (kept.size > 0) {
     throw new KubectlError(
       `The restored data would contain ${kept}, committed before ${gtid}.\n` +
         `Repeat the command with ${kept}.\nNothing was created.`,

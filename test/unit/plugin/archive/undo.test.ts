@@ -297,6 +297,14 @@ t.test("a restore that would keep a named transaction is refused", async (t) => 
   }
 });
 
+t.test("several GTIDs get a warning if their order is not checked", async (t) => {
+  for (const [target, isWarned] of [[`${UUID}:5-6`, true], [`${UUID}:5`, false]] as const) {
+    const world = Object.assign(new World(), { before: failOn("get statefulset", "(Forbidden)") });
+    await world.undo({}, target);
+    t.strictSame([world.kinds, /may contain some/.test(world.output)], [["Cluster"], isWarned]);
+  }
+});
+
 t.test("a script needs no answer, and no permission for Jobs", async (t) => {
   const world = Object.assign(new World(), { before: failOn("get statefulset", "(Forbidden)") });
   await world.undo({ "in-place": true, "dry-run": true });
