@@ -11,8 +11,6 @@ import {
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { ExtraTransactions } from "./decide/facts.ts";
 
-const intersect = (one: GtidSet, other: GtidSet): GtidSet => one.minus(one.minus(other));
-
 export class ExtraTransactionChecker {
   readonly #local: Pick<LocalServerObserver, "withSession">;
   readonly #internal = new GtidSet();
@@ -36,11 +34,11 @@ export class ExtraTransactionChecker {
     const unchecked = extra.minus(this.#internal).minus(this.#errant);
     const result = {
       unchecked: unchecked.toString(),
-      internal: intersect(extra, this.#internal).toString(),
-      errant: intersect(extra, this.#errant).toString(),
+      internal: extra.intersect(this.#internal).toString(),
+      errant: extra.intersect(this.#errant).toString(),
     };
     // A source sends a transaction just before it commits it, so one comparison proves nothing.
-    const confirmed = intersect(unchecked, this.#suspects);
+    const confirmed = unchecked.intersect(this.#suspects);
     this.#suspects = unchecked;
     if (confirmed.size > 0 && !this.#isScanning) void this.#scan(confirmed);
     if (unchecked.size === 0) {

@@ -161,6 +161,10 @@ export class GtidSet {
     return result;
   }
 
+  intersect(other: GtidSet): GtidSet {
+    return this.minus(this.minus(other));
+  }
+
   /** Formats the set as MySQL does, but without line breaks. */
   toString(): string {
     let [text, previous] = ["", ""];

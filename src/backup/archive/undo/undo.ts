@@ -208,7 +208,7 @@ async function readMistake(options: UndoOptions, work: Workspace, live: Session)
     "the Cluster has not executed",
   );
   const gtids = new GtidSet(await readExecutedGtids(scratch));
-  refuseAny(named.minus(named.minus(gtids)), "the restored backup already contains");
+  refuseAny(named.intersect(gtids), "the restored backup already contains");
   await createWorkspace(work);
   const mistake = new Mistake(work, named, {
     gtids,

@@ -170,7 +170,7 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
     );
     return result;
   }
-  const kept = gtids.minus(gtids.minus(new GtidSet(result.gtidExecuted)));
+  const kept = gtids.intersect(new GtidSet(result.gtidExecuted));
   if (kept.size > 0) {
     throw new KubectlError(
       `The restored data would contain ${kept}, committed before ${gtid}.\n` +
