@@ -333,18 +333,20 @@ async function startHelmCluster(t: Test) {
   return { images, run };
 }
 
-t.test("Helm upgrades release 0.4.0 to both new images, and rolls back", async (t) => {
-  const { images, run } = await startHelmCluster(t);
-  const previous = join(earlierRelease(t, "0.4.0"), "deploy");
-  run(helm, "install", "ours", previous, "--create-namespace", "--set", `registry=${REGISTRY}`);
-  run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values");
-  t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
-  run(helm, "rollback", "ours", "1");
-  t.strictSame(images(), [
-    `${REGISTRY}/mysql-operator-minimal:0.4.0`,
-    `${REGISTRY}/mysql-operator:0.4.0`,
-  ]);
-});
+for (const release of ["0.4.0", "0.5.0"] as const) {
+  t.test(`Helm upgrades release ${release} to both new images, and rolls back`, async (t) => {
+    const { images, run } = await startHelmCluster(t);
+    const previous = join(earlierRelease(t, release), "deploy");
+    run(helm, "install", "ours", previous, "--create-namespace", "--set", `registry=${REGISTRY}`);
+    run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values");
+    t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
+    run(helm, "rollback", "ours", "1");
+    t.strictSame(images(), [
+      `${REGISTRY}/mysql-operator-minimal:${release}`,
+      `${REGISTRY}/mysql-operator:${release}`,
+    ]);
+  });
+}
 
 t.test("Helm upgrades release 0.3.0, and rolls back", async (t) => {
   const { images, run } = await startHelmCluster(t);

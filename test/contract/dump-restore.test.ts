@@ -252,11 +252,12 @@ t.test(safety("the dumps of earlier releases restore"), LIMIT, async (t) => {
   const look = () => mysql(`${CHECKSUMS}; ${WHAT_IS_THERE}; USE old; ${SCHEMA}`);
   const before = await look();
   await importText("DO 1;"); // waits for the secondary, which version 0.2.0 does not do
-  for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+  for (const release of ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] as const) {
     const code = `${folder}/${release}`;
     unpackReleasedSource(release, code);
-    const { dumpDatabases, storeDump } = await import(`${code}/src/backup/dump.ts`);
-    const usesMysqldump = release !== "0.4.0";
+    const file = release === "0.5.0" ? "dump/dump.ts" : "dump.ts";
+    const { dumpDatabases, storeDump } = await import(`${code}/src/backup/${file}`);
+    const usesMysqldump = release === "0.2.0" || release === "0.3.0";
     const { sha256 } = await (usesMysqldump ? dumpDatabases : storeDump)(
       { ...job, databases: ["shop", "gröbe-Näme", "old"] },
       AbortSignal.timeout(60_000),

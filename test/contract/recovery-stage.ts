@@ -41,6 +41,7 @@ const RELEASED_FILES = {
   "0.2.0": ["agent/act/archive", "backup/create", "backup/replay"],
   "0.3.0": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
   "0.4.0": ["agent/tasks/archive/archive", "backup/create/create", "backup/point-in-time/replay"],
+  "0.5.0": ["agent/tasks/archive/archive", "backup/create/create", "backup/archive/replay"],
 };
 
 /** The same programs, unpacked from this checkout's history. */
@@ -53,7 +54,7 @@ export async function releasedPrograms(
   const modules = await Promise.all(files.map((file) => import(`${folder}/src/${file}.ts`)));
   const programs = Object.assign({}, ...modules);
   if (release === "0.2.0") return programs;
-  if (release === "0.4.0") return { ...programs, LogArchive: programs.BinlogArchiver };
+  if (release !== "0.3.0") return { ...programs, LogArchive: programs.BinlogArchiver };
   class LogArchive extends programs.BinlogArchiver {
     #running: Promise<unknown> | undefined;
     look(archiveRole: string, cluster: object) {

@@ -41,7 +41,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
   const folder = t.testdir({});
   const current = new Recovery(`${folder}/current`, 13_770);
   const released = new Map<string, Recovery>();
-  for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+  for (const release of ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] as const) {
     const programs = await releasedPrograms(`${folder}/source-${release}`, release);
     released.set(release, new Recovery(`${folder}/${release}`, 13_770, programs));
   }
@@ -136,6 +136,7 @@ t.test("point-in-time recovery reaches each target after a backup", async (t) =>
     ["to the end of an archive written by 0.2.0", of020, "latest", last],
     ["to the end of an archive written by 0.3.0", of030, "latest", last],
     ["to the end of an archive written by 0.4.0", storageOf("0.4.0"), "latest", last],
+    ["to the end of an archive written by 0.5.0", storageOf("0.5.0"), "latest", last],
   ];
   for (const [name, recovery, until, expected] of moments) {
     await t.test(safety(name), async (t) => {

@@ -1,6 +1,8 @@
-// A Cluster of release 0.4.0, with a User and an archive, is upgraded by the manual and downgraded
+// A Cluster of release 0.5.0, with a User and an archive, is upgraded by the manual and downgraded
 // under load. The agents are replaced, no mysqld restarts, and the release's backup restores.
+// UPGRADE_FROM=0.4.0 selects that release instead.
 
+import process from "node:process";
 import t, { type Test } from "tap";
 import {
   credentialsOf,
@@ -27,6 +29,8 @@ import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
 
+const RELEASE = process.env["UPGRADE_FROM"] ?? "0.5.0";
+
 async function podSpecHashOf({ name, namespace }: Database): Promise<string | undefined> {
   const set = JSON.parse(
     await kubectl(["-n", namespace, "get", "statefulset", name, "-o", "json"]),
@@ -50,11 +54,11 @@ async function restoresEveryRow(t: Test, database: Database, written: Report): P
   await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
 }
 
-t.test("an upgrade from 0.4.0, and the way back", async (t) => {
-  const released = await releasedVersion("0.4.0");
+t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
+  const released = await releasedVersion(RELEASE);
   t.match(released, {
-    image: "localhost/mysql-operator:0.4.0",
-    operatorImage: "localhost/mysql-operator-minimal:0.4.0",
+    image: `localhost/mysql-operator:${RELEASE}`,
+    operatorImage: `localhost/mysql-operator-minimal:${RELEASE}`,
   });
   t.teardown(() => install(TODAY));
   await install(released);

@@ -52,23 +52,26 @@ t.test("pruning after an upgrade removes only the renamed ClusterRole and bindin
   }
 });
 
-t.test("deploy/install upgrades an installation of release 0.4.0 in place", async (t) => {
-  const previous = join(earlierRelease(t, "0.4.0"), "deploy/install");
-  const kept = namesIn("deploy/install");
-  t.strictSame(
-    namesIn(previous).filter((name) => !kept.includes(name)),
-    [],
-    "nothing is left over",
-  );
-  const { run, may } = await startCluster(t);
-  const deployments = (path: string) => run("get", "deployments", "-A", "-o", `jsonpath={${path}}`);
-  run("apply", "-k", previous);
-  const before = deployments("..metadata.uid");
-  run("apply", "-k", "deploy/install");
-  t.equal(deployments("..metadata.uid"), before);
-  t.equal(deployments("..containers[0].image"), `mysql-operator-minimal:${packageJson.version}`);
-  t.ok(may(NAMESPACE, "patch", "mysqlclusters", "-A"));
-});
+for (const release of ["0.4.0", "0.5.0"] as const) {
+  t.test(`deploy/install upgrades an installation of release ${release} in place`, async (t) => {
+    const previous = join(earlierRelease(t, release), "deploy/install");
+    const kept = namesIn("deploy/install");
+    t.strictSame(
+      namesIn(previous).filter((name) => !kept.includes(name)),
+      [],
+      "nothing is left over",
+    );
+    const { run, may } = await startCluster(t);
+    const deployments = (path: string) =>
+      run("get", "deployments", "-A", "-o", `jsonpath={${path}}`);
+    run("apply", "-k", previous);
+    const before = deployments("..metadata.uid");
+    run("apply", "-k", "deploy/install");
+    t.equal(deployments("..metadata.uid"), before);
+    t.equal(deployments("..containers[0].image"), `mysql-operator-minimal:${packageJson.version}`);
+    t.ok(may(NAMESPACE, "patch", "mysqlclusters", "-A"));
+  });
+}
 
 t.test("an installation of release 0.3.0", async (t) => {
   const { server, run, may } = await startCluster(t);
