@@ -1,9 +1,11 @@
 // Selects the local Kubernetes cluster that the helpers in this folder talk to. The default is PREFIX.
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import process from "node:process";
 import { type Paths, readPaths } from "../../fixtures/kubernetes/paths.ts";
-import { DEFAULT_PREFIX } from "../../fixtures/kubernetes/plan.ts";
+import { DEFAULT_PREFIX, type Plan } from "../../fixtures/kubernetes/plan.ts";
 import { requireLocalCluster } from "./testbed.ts";
 
 const selected = new AsyncLocalStorage<string>();
@@ -31,4 +33,8 @@ export function currentPaths(): Paths {
   const paths = knownPaths.get(currentPrefix()) ?? readPaths(currentEnvironment());
   knownPaths.set(currentPrefix(), paths);
   return paths;
+}
+
+export function currentPlan(): Plan {
+  return JSON.parse(readFileSync(join(currentPaths().run, "plan.json"), "utf8"));
 }

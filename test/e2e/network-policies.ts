@@ -1,12 +1,10 @@
 // Enforces NetworkPolicies in the local cluster for the duration of a test.
 
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Test } from "tap";
 import { enforce, NONE, renderRules } from "../../fixtures/kubernetes/network-policy.ts";
 import { readPaths } from "../../fixtures/kubernetes/paths.ts";
-import type { Plan } from "../../fixtures/kubernetes/plan.ts";
 import { loadConnection } from "../../src/access/connection.ts";
 import { networkPolicies, pods } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
@@ -14,11 +12,12 @@ import { silentLogger as log } from "../../src/base/log.ts";
 import { MetricRegistry } from "../../src/base/metrics.ts";
 import { connect } from "../../src/kube/client.ts";
 import { Stores } from "../../src/runtime/stores.ts";
+import { currentPlan } from "./local-cluster.ts";
 
 /** Watches policies and Pods until the test ends. */
 export async function enforcePolicies(t: Test): Promise<void> {
   const { root, run } = readPaths();
-  const plan: Plan = JSON.parse(readFileSync(join(run, "plan.json"), "utf8"));
+  const plan = currentPlan();
   const kubeconfig = join(run, "kubeconfig");
   const connection = await loadConnection({ kubeconfig, env: {}, log, clock });
   const client = connect(connection, { userAgent: "network-policies", log, clock });

@@ -163,6 +163,10 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
   });
 
   await t.test("a node is powered off and on", async (t) => {
+    const write = "cd /data && echo old | tee synced unsynced && sync -f . && " +
+      "echo new >>synced && sync synced && echo new >>unsynced && cat unsynced";
+    t.equal((await inPod("server", write)).stdout, "old\nold\nnew\n");
+    await cluster(["fault", "api", "default/server"]);
     await cluster(["stop-node", "node1"]);
     const began = Date.now();
     await kubectl("wait", "--for=condition=Ready=Unknown", "node/node1", "--timeout=40s");
@@ -177,6 +181,20 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     );
     await until("a call to the Pod", 30_000, calls);
     t.pass("Ready, volume mounted, Pod restarted, reachable");
+    t.equal(
+      (await inPod("server", "cat /data/synced")).stdout,
+      "old\nnew\n",
+      "a synced write stays",
+    );
+    t.equal(
+      (await inPod("server", "cat /data/unsynced")).stdout,
+      "old\n",
+      "an unsynced one is lost",
+    );
+    const connect = "timeout 2 bash -c ': </dev/tcp/10.96.0.1/443'";
+    t.equal((await inPod("server", connect)).status, 124, "a network fault outlasts the restart");
+    await cluster(["fault", "none"]);
+    t.equal((await inPod("server", connect)).status, 0);
   });
 
   await t.test("`up` cleans up after a killed `up`, and `down` leaves nothing behind", async (t) => {
