@@ -4,7 +4,7 @@ import { e2e } from "./test-plan.ts";
 
 export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
   "node, disk or network faults": e2e(
-    "{api-down,chaos,disk,expelled-primary,history,pause,recovery-plans}",
+    "{api-down,chaos,disk,expelled-primary,history,network-faults,pause,recovery-plans}",
   ),
   "the nodes' container runtime, to kill containers": e2e("{backup,changes,creation,operators}"),
   "the local image builds": e2e("{image,minimal-image,upgrade*}"),

@@ -228,6 +228,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     steps: [{
       ...SERIAL_E2E,
       files: e2e(
+        "network-faults",
         "expelled-primary",
         "api-down",
         "chaos",
