@@ -37,7 +37,8 @@
 #
 #   failover [--runs 6]    write outage after SIGKILL of the primary's mysqld, and the delay of the
 #                          role labels and the Service; each run has a plain crash, and two crashes
-#                          with clients that block the secondaries
+#                          with clients that block the secondaries; --lost-dns 50,100 replaces those two
+#                          with crashes while these percentages of the members' DNS queries are lost
 #   handover [--runs 20]   write outage when the primary's Pod is deleted or its node is drained;
 #                          --made-by 0.2.0 (a version or a commit) deletes that release's Pods
 #                          after an agent upgrade

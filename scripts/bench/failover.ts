@@ -1,6 +1,7 @@
 // bench.sh failover: kills the primary's mysqld under load. Measures the write outage, and how long
 // after the election the role labels and the Service point to the new primary. A plain crash
-// alternates with crashes in which clients block the secondaries.
+// alternates with crashes in which clients block the secondaries or, with --lost-dns, in which
+// the members lose DNS queries.
 
 import {
   type Database,
@@ -9,14 +10,16 @@ import {
   rootPassword,
   secondariesOf,
   sql,
+  waitUntilRight,
 } from "../../test/e2e/database.ts";
-import { killServer } from "../../test/e2e/faults.ts";
+import { clearCrashHistory, killServer } from "../../test/e2e/faults.ts";
 import { connect } from "../../test/e2e/mysql.ts";
+import { loseDnsQueries } from "../../test/e2e/network-faults.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 import { type Figure, ratio } from "./figures.ts";
 import { publishedAt } from "./roles-right.ts";
 import { electedAt, RolesSeen } from "./roles-seen.ts";
-import { bench, clearCrashHistory, readFlags, readRuns } from "./stage.ts";
+import { bench, MEMBERS, readFlags, readRuns } from "./stage.ts";
 
 type Blocking = {
   readonly name: string;
@@ -27,6 +30,8 @@ type Blocking = {
   readonly write: string;
   readonly pauses: number[];
 };
+
+type DnsLoss = { readonly percent: number };
 
 const LIMIT_MS = 120_000;
 const BLOCKINGS: readonly Blocking[] = [{
@@ -42,16 +47,37 @@ const BLOCKINGS: readonly Blocking[] = [{
   write: "ALTER TABLE blocked.items FORCE",
   pauses: [],
 }];
-const flags = readFlags("before");
-/** Up to 0.4.0, a blocked failover never ends, so a comparison has only plain crashes. */
-const blockings = flags["before"] === undefined ? BLOCKINGS : [];
-const CASES = [undefined, ...blockings];
+const flags = readFlags("before", "lost-dns");
+const dnsLosses = flags["lost-dns"]?.split(",").map(parseDnsLoss) ?? [];
+/** Up to 0.4.0, a blocked failover never ends, so a comparison has no blocking clients. */
+const blockings = flags["before"] === undefined && dnsLosses.length === 0 ? BLOCKINGS : [];
+const CASES = [undefined, ...blockings, ...dnsLosses];
 /** With equal weights, the group elects the member with the lowest UUID. */
 const ELECTION_ORDER_SQL = `SELECT SUBSTRING_INDEX(MEMBER_HOST, '.', 1)
   FROM performance_schema.replication_group_members
   WHERE MEMBER_ROLE = 'SECONDARY' ORDER BY MEMBER_ID`;
 const BLOCKED_SQL = `SELECT 1 FROM performance_schema.metadata_locks
   WHERE OBJECT_SCHEMA = 'blocked' AND LOCK_STATUS = 'PENDING'`;
+
+function parseDnsLoss(text: string): DnsLoss {
+  const percent = Number(text);
+  if (Number.isInteger(percent) && percent >= 1 && percent <= 100) return { percent };
+  throw new Error("--lost-dns must list percentages from 1 to 100, such as 50,100");
+}
+
+/** The queries are lost until the crashed member is back, or at most for LIMIT_MS. */
+async function crashWithoutDns(database: Database, primary: string, loss: DnsLoss): Promise<void> {
+  const undo = await loseDnsQueries(database, loss.percent);
+  try {
+    await killServer(database, primary);
+    // A Cluster that needs DNS heals after the undo, and its write outage misses the target.
+    await waitUntilRight(database, MEMBERS, LIMIT_MS).catch((error: Error) => {
+      process.stdout.write(`with ${loss.percent} % of the DNS queries lost: ${error.message}\n`);
+    });
+  } finally {
+    await undo();
+  }
+}
 
 /** Returns once the appliers wait. The result disconnects the clients. */
 async function block(database: Database, primary: string, how: Blocking): Promise<() => void> {
@@ -90,17 +116,22 @@ await bench("failover", readRuns(6, flags) * CASES.length, () => {
   const elected: number[] = [];
   const published: number[] = [];
   const written: number[] = [];
+  const withoutDns = new Map<DnsLoss, number[]>(dnsLosses.map((loss) => [loss, []]));
   return {
     play: async ({ database }, run) => {
-      const blocking = CASES[(run - 1) % CASES.length];
+      const variant = CASES[(run - 1) % CASES.length];
       const before = await primaryOf(database);
       await clearCrashHistory(database, before);
-      if (blocking !== undefined) {
+      if (variant !== undefined && "percent" in variant) {
+        await crashWithoutDns(database, before, variant);
+        return async ({ gapS }) => void withoutDns.get(variant)?.push(gapS);
+      }
+      if (variant !== undefined) {
         const secondaries = await secondariesOf(database);
-        const disconnect = await block(database, before, blocking);
+        const disconnect = await block(database, before, variant);
         await killServer(database, before);
         await untilOneIsWritable(database, secondaries).finally(disconnect);
-        return async ({ gapS }) => void blocking.pauses.push(gapS);
+        return async ({ gapS }) => void variant.pauses.push(gapS);
       }
       const seen = new RolesSeen(database);
       const killed = await killServer(database, before);
@@ -126,6 +157,10 @@ await bench("failover", readRuns(6, flags) * CASES.length, () => {
       ...blockings.flatMap(({ name, pauses: values }): Figure[] => [
         { what: `write outage with ${name}`, of: "median", values },
         ratio("that outage / the plain crash's", { values, others: written, most: 1.3 }),
+      ]),
+      ...[...withoutDns].flatMap(([{ percent }, values]): Figure[] => [
+        { what: `write outage with ${percent} % of the DNS queries lost`, of: "median", values },
+        ratio("that outage / the plain crash's", { values, others: written, most: 1.1 }),
       ]),
     ],
   };

@@ -2,10 +2,10 @@
 // are ONLINE. Every other run recovers manually by SQL, as a baseline. The time until status and
 // Services are correct has its own row, because the baseline has no counterpart.
 
-import { killServer } from "../../test/e2e/faults.ts";
+import { clearCrashHistory, killServer } from "../../test/e2e/faults.ts";
 import { pauseCluster, podsOf, resumeCluster, startGroup, untilOnline } from "./by-hand.ts";
 import { ratio } from "./figures.ts";
-import { bench, clearCrashHistory, MEMBERS } from "./stage.ts";
+import { bench, MEMBERS } from "./stage.ts";
 
 await bench("outage", 10, () => {
   const values: number[] = [];

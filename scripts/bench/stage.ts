@@ -126,14 +126,6 @@ async function oneRun(stage: Stage, run: number, play: Play): Promise<void> {
   );
 }
 
-/**
- * Prevents crash-loop backoff: mysqld is restarted without delay only five times in ten minutes.
- */
-export async function clearCrashHistory({ namespace }: Database, pod: string): Promise<void> {
-  const script = ": > /run/mysql-operator/restarts";
-  await kubectl(["-n", namespace, "exec", pod, "-c", "mysql", "--", "/bin/sh", "-c", script]);
-}
-
 export async function remove({ namespace }: Database): Promise<void> {
   await kubectl(["-n", namespace, "delete", "mysqlclusters", "--all"]);
   // A namespace that still has Pods is looked at again only after a part of their grace period.

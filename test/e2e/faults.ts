@@ -20,6 +20,14 @@ export async function signalServer(
   return Number(await kubectl(["-n", namespace, ...command]));
 }
 
+/**
+ * Prevents crash-loop backoff: mysqld is restarted without delay only five times in ten minutes.
+ */
+export async function clearCrashHistory({ namespace }: Database, pod: string): Promise<void> {
+  const script = ": > /run/mysql-operator/restarts";
+  await kubectl(["-n", namespace, "exec", pod, "-c", "mysql", "--", "/bin/sh", "-c", script]);
+}
+
 /** SIGKILL of the agent's container, by the container runtime of its node. */
 export async function killAgent(database: Database, pod: string): Promise<void> {
   let node = "";
