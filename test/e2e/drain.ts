@@ -14,8 +14,10 @@ import { countOf, type Writer } from "./writer.ts";
 export async function drainIsRefused(t: Test, database: Database): Promise<void> {
   const { name, namespace } = database;
   const primary = await primaryOf(database);
-  for (const { metadata: { name: pod } } of await getPods(database)) {
-    const url = `http://${pod}.${name}.${namespace}.svc:${AGENT_PORT}/drain`;
+  for (const { metadata: { name: pod }, status } of await getPods(database)) {
+    // DNS may still have the address of a Pod that was replaced in the last 30 s.
+    const host = status.podIP?.includes(":") ? `[${status.podIP}]` : status.podIP;
+    const url = `http://${host}:${AGENT_PORT}/drain`;
     const get = `fetch("${url}").then(({ status }) => process.stdout.write(String(status)))`;
     const exec = ["-n", namespace, "exec", `${name}-writer-0`, "--", "node", "-e", get];
     t.equal(await kubectl(exec), "403", `${pod} refuses /drain from another Pod`);
