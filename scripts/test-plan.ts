@@ -271,6 +271,11 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
         UNDO_FAILOVERS: "5",
       }),
       { files: ["contract/undo-cases"], env: { UNDO_SERIES: "8.4" } },
+      // These rounds cover every state.
+      extended("integration/agent-switchover-deadline", {
+        DEADLINE_ROUNDS: "15",
+        DEADLINE_STATES: "200",
+      }),
       extended("integration/agent-lag", { LAG_ELECTIONS: "10" }),
       extended("contract/application-sql", { SQL_SEEDS: "300", SQL_REFERENCE: "8.4" }),
       extended("contract/{application-sql*,zoned-columns}", {

@@ -20,7 +20,7 @@ import { LIMIT, type RunningOperator, waitFor, World } from "./operator-world.ts
 
 export const MAX_CONNECTIONS = 60;
 export const NAMESPACE = "switchover";
-const ACCOUNTS = { app: "app-pw", writer: "writer-pw", root: PASSWORDS.root };
+export const ACCOUNTS = { app: "app-pw", writer: "writer-pw", root: PASSWORDS.root };
 export type User = keyof typeof ACCOUNTS;
 
 /** Each runs for longer than any test. None has changed a row, so MySQL itself would not end it. */
@@ -50,10 +50,14 @@ export class SwitchoverStage {
   #isStopped = false;
 
   /** The operator believes the reports, and emits Events for them, only with `runsPods`. */
-  static async start(t: Test, port: number, { runsPods = false } = {}): Promise<SwitchoverStage> {
+  static async start(
+    t: Test,
+    port: number,
+    { runsPods = false, maxConnections = MAX_CONNECTIONS } = {},
+  ): Promise<SwitchoverStage> {
     const world = await World.start(t);
     const operator = world.operator(t);
-    const spec = { mysqld: { max_connections: MAX_CONNECTIONS, local_infile: "ON" } };
+    const spec = { mysqld: { max_connections: maxConnections, local_infile: "ON" } };
     const prepare = ({ pod }: Instance) =>
       world.pretendOnline(NAMESPACE, pod, { state: "Starting", quorum: false, hasData: false });
     const place = { namespace: NAMESPACE, members: 3, port, spec, ...runsPods && { prepare } };

@@ -15,7 +15,11 @@ import { isConnectionLimitError, sqlErrno } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import { addressOf, isOnline, isPrimary, ownMemberRow, primariesOf } from "../decide/facts.ts";
 import type { IdleConnectionCloser } from "./switchover/idle-closer.ts";
-import { switchPrimary, type SwitchPrimaryOptions } from "./switchover/switch-primary.ts";
+import {
+  type Switchover,
+  switchPrimary,
+  type SwitchPrimaryOptions,
+} from "./switchover/switch-primary.ts";
 import type { SwitchoverBlockerKiller } from "./switchover/blockers.ts";
 import {
   chooseSwitchoverTarget,
@@ -66,6 +70,7 @@ export class SwitchoverAndShutdownHandler {
   readonly refusals: RefusedPreStopRequestTracker;
   readonly #options: SwitchoverAndShutdownOptions;
   #draining = 0;
+  #switching = 0;
   #fencedAt = -Infinity;
 
   constructor(options: SwitchoverAndShutdownOptions) {
@@ -76,6 +81,11 @@ export class SwitchoverAndShutdownHandler {
   /** Whether a drain is in progress. */
   get draining(): boolean {
     return this.#draining > 0;
+  }
+
+  /** Whether this agent runs a switchover, and so enforces its deadline. */
+  get isSwitching(): boolean {
+    return this.#switching > 0;
   }
 
   /** Whether clients must stay fenced because mysqld is about to stop. */
@@ -226,7 +236,7 @@ export class SwitchoverAndShutdownHandler {
         // So give up. The election after mysqld's shutdown does not wait for the rollback.
         if (state === "blocked") throw new Error(ROLLBACK_PENDING_MESSAGE);
         if (!isStillHeld()) throw new Error("the Lease was lost");
-        return await switchPrimary(this.#options, { primary: own, target, blockers }, signal);
+        return await this.#switch({ primary: own, target, blockers }, signal);
       }
     } finally {
       blockers?.close();
@@ -274,9 +284,18 @@ export class SwitchoverAndShutdownHandler {
         const hold = await blockers.findBlockingReason(target);
         if (hold !== undefined) throw new SwitchoverPostponed(hold);
       }
-      await switchPrimary(this.#options, { primary, target, blockers }, signal);
+      await this.#switch({ primary, target, blockers }, signal);
     } finally {
       blockers.close();
+    }
+  }
+
+  async #switch(switchover: Switchover, signal: AbortSignal): Promise<string> {
+    this.#switching++;
+    try {
+      return await switchPrimary(this.#options, switchover, signal);
+    } finally {
+      this.#switching--;
     }
   }
 

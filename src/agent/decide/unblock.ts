@@ -1,8 +1,7 @@
 // Pure: decides when the agent closes clients whose locks block the local server.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import type { Client } from "../../mysql/clients/activity.ts";
-import { describeClients } from "../../mysql/clients/applier-blockers.ts";
+import { describeClients, type NamedClient } from "../../mysql/clients/applier-blockers.ts";
 import type { MemberFacts } from "../../mysql/queries.ts";
 import { isOnline, isPrimary, rejectsClients } from "./facts.ts";
 
@@ -22,6 +21,8 @@ export type UnblockingInput = {
 
 /** What a blocked server would delay, and for how long it may be blocked. */
 export type Unblocking = { readonly cause: keyof typeof CAUSES; readonly afterMs: number };
+
+export type ClosingCause = Unblocking["cause"] | "switchover";
 
 const CAUSES = {
   election: "kept this new primary from accepting writes",
@@ -58,13 +59,13 @@ export function decideUnblocking(input: UnblockingInput): Unblocking | undefined
   return limitSeconds === undefined ? undefined : { cause: "limit", afterMs: limitMs };
 }
 
-export function deriveClosedFinding(
-  cause: Unblocking["cause"],
-  clients: readonly Client[],
-): Finding {
+export function deriveClosedFinding(cause: ClosingCause, clients: readonly NamedClient[]): Finding {
+  const why = cause === "switchover"
+    ? "so that a switchover could finish"
+    : `whose locks ${CAUSES[cause]}`;
   return {
     reason: "BlockingClientsClosed",
-    message: `the agent closed ${describeClients(clients)}, whose locks ${CAUSES[cause]}. ` +
+    message: `the agent closed ${describeClients(clients)}, ${why}. ` +
       "Make these clients end their transactions and release their locks sooner",
   };
 }

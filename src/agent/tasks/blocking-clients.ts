@@ -14,9 +14,10 @@ import { killConnection } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { ActionRunner } from "../act/actor.ts";
+import { ClosedClients } from "../act/closed-clients.ts";
 import type { ContextFields } from "../context.ts";
 import { isOnline, isPrimary, primariesOf } from "../decide/facts.ts";
-import { decideUnblocking, deriveClosedFinding, type Unblocking } from "../decide/unblock.ts";
+import { decideUnblocking, type Unblocking } from "../decide/unblock.ts";
 import type { LocalServerObserver, MemberStateObservation } from "../observe/local.ts";
 import {
   isLostConnection,
@@ -42,11 +43,8 @@ const RETURNING_CLIENT_MS = 2_000;
 const ROUTING_DELAY_MS = 5_000;
 /** A primary that is read-only for longer after its election is polled at the normal interval. */
 const FAST_ELECTION_MS = 60_000;
-/** Connections that are closed within this time share a warning, because each causes an Event. */
-const BATCH_MS = 10_000;
 /** The retry of a failed action starts within this time after it is due. */
 const RETRY_MS = 10_000;
-const WARNING_DURATION_MS = 5 * 60_000;
 
 type Election = {
   readonly at: number;
@@ -85,17 +83,15 @@ export class BlockingClientCloser implements Task {
   /** Closed connections keep their locks until they have rolled back. */
   #closing = new Set<number>();
   #closedAt = -Infinity;
-  #batch: { at: number; cause: Unblocking["cause"]; clients: Client[] } | undefined;
+  readonly #closed: ClosedClients;
 
   constructor(options: Options) {
     this.#options = options;
+    this.#closed = new ClosedClients(options.clock);
   }
 
   get findings(): readonly Finding[] {
-    const batch = this.#batch;
-    return batch !== undefined && this.#msSince(batch.at) < WARNING_DURATION_MS
-      ? [deriveClosedFinding(batch.cause, batch.clients)]
-      : [];
+    return this.#closed.findings;
   }
 
   observe({ cluster, local, mayWrite, spec }: TaskView): void {
@@ -212,10 +208,7 @@ export class BlockingClientCloser implements Task {
     log.warn("closed a connection that blocked this member", { id, user, lock, cause });
     this.#closedAt = clock.monotonic();
     this.#election?.users.add(user);
-    if (this.#batch === undefined || this.#msSince(this.#batch.at) >= BATCH_MS) {
-      this.#batch = { at: this.#closedAt, cause, clients: [] };
-    }
-    this.#batch.clients.push(client);
+    this.#closed.add(client, cause);
   }
 
   #note({ at, member }: MemberStateObservation): void {

@@ -54,7 +54,7 @@ export const FINDING_REASONS = {
   ApplierStopped: "a member could not apply a transaction, and its agent retries or clones it",
   WritesLimited: "the agents limit the write rate until a member has caught up",
   BlockingClientsClosed:
-    "an agent has closed connections whose locks blocked an election, a recovery or replication",
+    "an agent has closed connections that blocked a switchover, an election, a recovery or replication",
   DrainRefused: "a client called /drain on a Pod that was not stopping",
 } as const;
 

@@ -9,6 +9,7 @@ import { SwitchoverBlockerKiller } from "../../agent/act/switchover/blockers.ts"
 import { IdleConnectionCloser } from "../../agent/act/switchover/idle-closer.ts";
 import { ClientRedirect } from "../../agent/act/switchover/redirect.ts";
 import { MemberSessions } from "../../agent/act/switchover/sessions.ts";
+import { SwitchoverWarnings } from "../../agent/act/switchover/warnings.ts";
 import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
 import { decide } from "../../agent/decide/decide.ts";
 import { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
@@ -207,13 +208,15 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     name: settings.leaseName,
     identity: `${identity.podName}_${identity.podUid}`,
   });
+  const switchoverWarnings = new SwitchoverWarnings(clock);
   const drainer: SwitchoverAndShutdownHandler = new SwitchoverAndShutdownHandler({
     ...context,
     lease,
     shell,
     roles,
     observe: (signal) => local.observe(signal),
-    blockersOf: (primary) => new SwitchoverBlockerKiller({ ...context, rootAccount }, primary),
+    blockersOf: (primary) =>
+      new SwitchoverBlockerKiller({ ...context, rootAccount, switchoverWarnings }, primary),
     redirectOf: (primary, target) => new ClientRedirect({ ...context, roles }, primary, target),
     withChannelStopped: (primary, run) =>
       tasks.site.mayHaveChannel
@@ -250,7 +253,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
   });
 
   const tasks: AgentTasks = createTasks(
-    { ...context, actor, cluster, drainer, local, metrics, observer, roles },
+    { ...context, actor, cluster, drainer, local, metrics, observer, roles, switchoverWarnings },
     config,
     io,
   );

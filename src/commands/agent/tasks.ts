@@ -3,6 +3,7 @@
 import { readFile } from "node:fs/promises";
 import type { ActionRunner } from "../../agent/act/actor.ts";
 import type { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
+import type { SwitchoverWarnings } from "../../agent/act/switchover/warnings.ts";
 import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
 import { agentDirectoryOf, caBundlePath } from "../../agent/init/init.ts";
 import { dataDirectoryPath } from "../../agent/init/scripts.ts";
@@ -33,6 +34,7 @@ type Components = ContextWithoutLeaseOrShell & {
   readonly observer: ObservationCollector;
   readonly actor: ActionRunner;
   readonly drainer: SwitchoverAndShutdownHandler;
+  readonly switchoverWarnings: SwitchoverWarnings;
   readonly roles: RoleLabelWriter;
   readonly cluster: ClusterResourceClient;
   readonly metrics: AgentMetrics;

@@ -1,4 +1,4 @@
-// Reads the client activity that can block a switchover. Statement texts are never read.
+// Reads the client activity that can block a switchover. Statement texts are never fetched.
 //
 // During a switchover, the primary refuses every statement that uses a table outside
 // performance_schema, including a derived table. `readClientConnections` therefore queries only
@@ -23,13 +23,22 @@ export type Client = {
   readonly rowsModified?: number;
 };
 
+/** A connection with an open transaction. `seconds` is the age of its statement or of its idleness. */
+export type OpenTransaction = Pick<Client, "id" | "seconds" | "user">;
+
 /** A running event counts as a client, although its thread shows the user event_scheduler. */
+const IS_CONNECTION_SQL = `NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
+  'thread/thread_pool/tp_one_connection')`;
+
+/** Killing this connection would make the member leave the group, so it is never listed. */
+const IS_SWITCHOVER_CALL_SQL =
+  "(IFNULL(PROCESSLIST_INFO, '') LIKE 'SELECT group_replication_set_as_primary(%')";
+
 const THREADS_SQL = `
   SELECT THREAD_ID thread, PROCESSLIST_ID id, PROCESSLIST_USER user, PROCESSLIST_COMMAND command,
          PROCESSLIST_TIME seconds
     FROM performance_schema.threads
-   WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
-                  'thread/thread_pool/tp_one_connection')
+   WHERE ${IS_CONNECTION_SQL} AND NOT ${IS_SWITCHOVER_CALL_SQL}
      AND (PROCESSLIST_USER <> ? OR PROCESSLIST_COMMAND = 'clone')
      AND (NAME = 'thread/sql/event_worker' OR ${isClientSql()})
      AND PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
@@ -44,6 +53,17 @@ const LOCKS_SQL = `
 const STATEMENTS_SQL = `
   SELECT THREAD_ID thread, EVENT_NAME name FROM performance_schema.events_statements_current
    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
+
+/** A table's metadata lock reveals a transaction too, even if transactions are not instrumented. */
+const TRANSACTIONS_SQL = `
+  SELECT PROCESSLIST_ID id, PROCESSLIST_USER user, PROCESSLIST_TIME seconds
+    FROM performance_schema.threads t
+   WHERE ${IS_CONNECTION_SQL} AND NOT ${IS_SWITCHOVER_CALL_SQL}
+     AND (EXISTS (SELECT 1 FROM performance_schema.events_transactions_current e
+                   WHERE e.THREAD_ID = t.THREAD_ID AND e.STATE = 'ACTIVE')
+       OR EXISTS (SELECT 1 FROM performance_schema.metadata_locks l
+                   WHERE l.OWNER_THREAD_ID = t.THREAD_ID AND l.OBJECT_TYPE = 'TABLE'))
+   ORDER BY PROCESSLIST_ID`;
 
 /**
  * Matches statements that change data or schema. Writers are normally recognised by their metadata
@@ -92,6 +112,19 @@ export async function readClientConnections(
   });
 }
 
+/**
+ * Lists the open transactions that performance_schema shows, also those of the agents. A user can
+ * turn off the instruments that record them.
+ * @throws SqlError
+ */
+export async function readOpenTransactions(session: Session): Promise<OpenTransaction[]> {
+  return (await session.query(TRANSACTIONS_SQL)).map(({ id, seconds, user }) => ({
+    id: Number(id),
+    user: String(user),
+    seconds: Number(seconds),
+  }));
+}
+
 /** Converts an instrument name such as "statement/sql/alter_table" to "ALTER TABLE". */
 function statementKindOf(eventName: string): string {
   const kind = eventName.slice("statement/sql/".length).toUpperCase().replaceAll("_", " ");
@@ -127,6 +160,16 @@ export async function isRefusingNewTransactions(session: Session): Promise<boole
     if (sqlErrno(error) === ER_SWITCHOVER_IN_PROGRESS) return true;
     throw error;
   }
+}
+
+/** Whether a connection of `user` is running a switchover on this server. @throws SqlError */
+export async function isSwitchoverRunBy(session: Session, user: string): Promise<boolean> {
+  const rows = await session.query(
+    `SELECT 1 FROM performance_schema.threads
+      WHERE PROCESSLIST_USER = ? AND ${IS_SWITCHOVER_CALL_SQL}`,
+    [user],
+  );
+  return rows.length > 0;
 }
 
 /**

@@ -139,10 +139,14 @@ async function readLockWaits(session: Session, threads: readonly Row[]): Promise
   return waits;
 }
 
+/** `member` is needed only for a connection that may be on another server. */
+export type NamedClient = Pick<Client, "id" | "lock" | "user"> & { readonly member?: string };
+
 /** Names connections in a message. The text does not change while they hold their locks. */
-export function describeClients(clients: readonly Pick<Client, "id" | "lock" | "user">[]): string {
-  const listed = clients.slice(0, MAX_DESCRIBED_CLIENTS).map(({ id, lock, user }) =>
-    `connection ${id} (user ${JSON.stringify(user)}${lock === undefined ? "" : `, ${lock}`})`
-  );
+export function describeClients(clients: readonly NamedClient[]): string {
+  const listed = clients.slice(0, MAX_DESCRIBED_CLIENTS).map(({ id, lock, member, user }) => {
+    const details = `user ${JSON.stringify(user)}${lock === undefined ? "" : `, ${lock}`}`;
+    return `connection ${id} (${details})${member === undefined ? "" : ` on ${member}`}`;
+  });
   return listed.join(", ") + (clients.length > listed.length ? " and others" : "");
 }

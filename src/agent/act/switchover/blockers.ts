@@ -15,20 +15,29 @@ import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import {
   addModifiedRowCounts,
   isRefusingNewTransactions,
+  isSwitchoverRunBy,
   readClientConnections,
+  readOpenTransactions,
   waitForSecondaryCatchUp,
 } from "../../../mysql/clients/activity.ts";
-import type { ViewMember } from "../../../mysql/queries.ts";
+import { readApplicationFilter } from "../../../mysql/clients/idle.ts";
 import { type Login, sqlErrno } from "../../../mysql/session.ts";
+import { type Endpoint, formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import { describeBlockers, findBlockers, type SwitchoverBlocker } from "../../decide/blockers.ts";
+import {
+  decideOverdueClients,
+  describeStalledSwitchover,
+} from "../../decide/switchover-deadline.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { MemberSessions } from "./sessions.ts";
+import type { SwitchoverWarnings } from "./warnings.ts";
 
 export type SwitchoverBlockerKillerOptions =
   & ContextFields<"identity" | "open" | "login" | "clock" | "log">
   & {
     readonly rootAccount: { readonly login: () => Promise<Login> };
+    readonly switchoverWarnings: SwitchoverWarnings;
   };
 
 const POLL_INTERVAL_MS = 100;
@@ -44,19 +53,23 @@ const MAX_LAG_SECONDS = 2;
  */
 export class SwitchoverBlockerKiller {
   readonly #options: SwitchoverBlockerKillerOptions;
-  readonly #primary: ViewMember;
+  readonly #primary: Endpoint;
   readonly #sessions: MemberSessions;
-  readonly #killed = new Set<string>(); // server UUID and connection ID
+  readonly #closed = new AbortController();
+  /** The IDs of the killed connections, by the address of their server. */
+  readonly #killed = new Map<string, Set<number>>();
+  #administrators: readonly string[] | undefined;
+  #refusal: { readonly since: number; readonly earlierIds: ReadonlySet<number> } | undefined;
   #initialBlockers: ReadonlySet<number> | undefined;
 
-  constructor(options: SwitchoverBlockerKillerOptions, primary: ViewMember) {
+  constructor(options: SwitchoverBlockerKillerOptions, primary: Endpoint) {
     this.#options = options;
     this.#primary = primary;
     this.#sessions = new MemberSessions(options);
   }
 
   /** Why a switchover to `target` should wait; undefined if it need not. @throws SqlError */
-  async findBlockingReason(target: ViewMember): Promise<string | undefined> {
+  async findBlockingReason(target: Endpoint): Promise<string | undefined> {
     const blockers = await this.#withIdleHolders(await this.#find());
     if (blockers.length > 0) return describeBlockers(blockers, this.#nameOf(this.#primary));
     if ((await readBufferPoolActivity(await this.#sessions.get(target))).isWarmingUp) {
@@ -76,7 +89,7 @@ export class SwitchoverBlockerKiller {
    * did. Kills the connections on `target` whose locks would block it as the primary.
    * @throws SqlError
    */
-  async catchUpOrUnblock(target: ViewMember): Promise<boolean> {
+  async catchUpOrUnblock(target: Endpoint): Promise<boolean> {
     const { isCaughtUp, lockHolders } = await this.#checkTarget(target);
     await this.#kill(lockHolders, target);
     return isCaughtUp;
@@ -98,31 +111,82 @@ export class SwitchoverBlockerKiller {
     return blockers.filter(({ id }) => first.has(id));
   }
 
-  /** Keeps killing connections that block the running switchover, until close(). Never throws. */
-  async keepKilling(signal: AbortSignal): Promise<void> {
+  /**
+   * Keeps killing connections that block the running switchover, until close(). It takes no signal,
+   * because MySQL continues a switchover after MySQL Shell has been interrupted. Never throws.
+   */
+  async keepKilling(): Promise<void> {
     const { clock, log } = this.#options;
-    let refusingSince: number | undefined;
+    const { signal } = this.#closed;
+    await this.#readAdministrators();
     let failure = "";
-    while (!this.#sessions.isClosed && !signal.aborted) {
+    while (!signal.aborted) {
       try {
-        const session = await this.#sessions.get(this.#primary);
-        const now = clock.monotonic();
-        refusingSince = await isRefusingNewTransactions(session) ? refusingSince ?? now : undefined;
-        const clients = await readClientConnections(session, AGENT_USER);
-        await this.#kill(findBlockers(clients, now - (refusingSince ?? now)));
+        if (!await this.enforceDeadline()) {
+          const session = await this.#sessions.get(this.#primary);
+          await this.#kill(findBlockers(await readClientConnections(session, AGENT_USER)));
+        }
       } catch (error) {
         const err = describeError(error);
-        if (err !== failure && !this.#sessions.isClosed) {
-          log.warn("cannot kill blocking clients", { err });
-        }
+        if (err !== failure && !signal.aborted) log.warn("cannot kill blocking clients", { err });
         failure = err;
       }
       await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
     }
   }
 
+  /**
+   * Returns whether the primary refuses new transactions. If so, kills the clients that are
+   * overdue, and reports what a slow switchover waits for.
+   * @throws SqlError
+   */
+  async enforceDeadline(): Promise<boolean> {
+    const { clock, switchoverWarnings } = this.#options;
+    const session = await this.#sessions.get(this.#primary);
+    if (!await isRefusingNewTransactions(session)) {
+      this.#forgetRefusal();
+      return false;
+    }
+    const now = clock.monotonic();
+    const clients = await readClientConnections(session, AGENT_USER);
+    const transactions = await readOpenTransactions(session);
+    if (this.#sessions.isClosed) return true;
+    this.#refusal ??= { since: now, earlierIds: new Set(clients.map(({ id }) => id)) };
+    const { earlierIds, since } = this.#refusal;
+    const administrators = this.#administrators;
+    const refusal = { elapsedMs: now - since, clients, transactions, earlierIds, administrators };
+    switchoverWarnings.stall = describeStalledSwitchover(refusal, {
+      closedIds: this.#killedOn(this.#primary),
+      member: this.#nameOf(this.#primary),
+    });
+    await this.#kill(decideOverdueClients(refusal));
+    return true;
+  }
+
+  /** Whether an agent's MySQL Shell has begun a switchover that is still running. @throws SqlError */
+  async hasAgentBegunSwitchover(): Promise<boolean> {
+    return await isSwitchoverRunBy(await this.#sessions.get(this.#primary), AGENT_USER);
+  }
+
   close(): void {
+    this.#closed.abort();
     this.#sessions.close();
+    this.#forgetRefusal();
+  }
+
+  #forgetRefusal(): void {
+    if (this.#refusal !== undefined) this.#options.switchoverWarnings.stall = undefined;
+    this.#refusal = undefined;
+  }
+
+  // The primary refuses this query once the switchover has begun.
+  async #readAdministrators(): Promise<void> {
+    try {
+      const session = await this.#sessions.get(this.#primary);
+      this.#administrators = (await readApplicationFilter(session, AGENT_USER)).sparedUsers;
+    } catch (error) {
+      this.#options.log.warn("cannot list the administrators", { err: describeError(error) });
+    }
   }
 
   async #find(): Promise<SwitchoverBlocker[]> {
@@ -145,7 +209,7 @@ export class SwitchoverBlockerKiller {
   }
 
   async #checkTarget(
-    target: ViewMember,
+    target: Endpoint,
   ): Promise<{ isCaughtUp: boolean; lockHolders: SwitchoverBlocker[] }> {
     const primary = await this.#sessions.get(this.#primary);
     const secondary = await this.#sessions.get(target);
@@ -163,26 +227,41 @@ export class SwitchoverBlockerKiller {
     };
   }
 
+  // Tries every connection before it throws, so that one refused KILL spares no other client.
   async #kill(blockers: readonly SwitchoverBlocker[], member = this.#primary): Promise<void> {
-    const { log, rootAccount } = this.#options;
-    for (const blocker of blockers) {
-      const key = `${member.uuid} ${blocker.id}`;
-      if (this.#killed.has(key)) continue;
+    const { log, switchoverWarnings } = this.#options;
+    const killed = this.#killedOn(member);
+    const errors: unknown[] = [];
+    for (const blocker of blockers.filter(({ id }) => !killed.has(id))) {
+      const session = await this.#sessions.get(member);
       try {
-        await killConnection(await this.#sessions.get(member), blocker.id);
+        await killConnection(session, blocker.id).catch(async (error: unknown) => {
+          // Stored data up to 0.2.0: the agent's account may lack the privilege to kill root's
+          // connections, so retry as root.
+          if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
+          const asRoot = await this.#sessions.get(member, this.#options.rootAccount.login);
+          await killConnection(asRoot, blocker.id);
+        });
       } catch (error) {
-        // Stored data up to 0.2.0: the agent's account may lack the privilege to kill root's
-        // connections, so retry as root.
-        if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
-        await killConnection(await this.#sessions.get(member, rootAccount.login), blocker.id);
+        errors.push(error);
+        continue;
       }
-      this.#killed.add(key);
-      const fields = { ...blocker, member: this.#nameOf(member) };
-      log.warn("ended a connection that blocked the switchover", fields);
+      killed.add(blocker.id);
+      const name = this.#nameOf(member);
+      switchoverWarnings.closed.add({ ...blocker, member: name }, "switchover");
+      log.warn("ended a connection that blocked the switchover", { ...blocker, member: name });
     }
+    if (errors.length > 0) throw errors[0];
   }
 
-  #nameOf(member: ViewMember): string {
+  #killedOn(member: Endpoint): Set<number> {
+    const address = formatEndpoint(member);
+    const ids = this.#killed.get(address) ?? new Set();
+    this.#killed.set(address, ids);
+    return ids;
+  }
+
+  #nameOf(member: Endpoint): string {
     return podNameOfMember(this.#options.identity, member) ?? member.host;
   }
 }

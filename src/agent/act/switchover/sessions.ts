@@ -1,10 +1,8 @@
 // The SQL sessions of one switchover: at most one per member and account.
 
-import type { ViewMember } from "../../../mysql/queries.ts";
 import type { Session } from "../../../mysql/session.ts";
-import { formatEndpoint } from "../../../mysql/shell/request.ts";
+import { type Endpoint, formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
-import { addressOf } from "../../decide/facts.ts";
 import { ownEndpoint } from "../../settings.ts";
 
 export type MemberSessionsOptions = ContextFields<"identity" | "open" | "login" | "clock">;
@@ -25,13 +23,13 @@ export class MemberSessions {
   }
 
   /** Returns the open session, or opens one. The default account is the agent's. @throws SqlError */
-  async get(member: ViewMember, account = this.#options.login): Promise<Session> {
+  async get(member: Endpoint, account = this.#options.login): Promise<Session> {
     const { clock, identity, open } = this.#options;
     const login = await account();
-    const key = `${login.user}@${addressOf(member)}`;
+    const key = `${login.user}@${formatEndpoint(member)}`;
     const known = this.#sessions.get(key);
     if (known?.broken === false) return known;
-    const isLocal = addressOf(member) === formatEndpoint(ownEndpoint(identity));
+    const isLocal = formatEndpoint(member) === formatEndpoint(ownEndpoint(identity));
     const session = await open({
       server: isLocal ? identity.local : { host: member.host, port: member.port },
       login,

@@ -4,8 +4,8 @@
 import type { ViewMember } from "../../../mysql/queries.ts";
 import { formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
-import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../../decide/blockers.ts";
 import { addressOf, type LocalServerState } from "../../decide/facts.ts";
+import { MYSQL_TRANSACTION_TIMEOUT_SECONDS } from "../../decide/switchover-deadline.ts";
 import type { RoleLabelWriter } from "../../publish/roles.ts";
 import { ownEndpoint, podNameOfMember } from "../../settings.ts";
 import { ActionError } from "../call.ts";
@@ -25,7 +25,7 @@ export type SwitchPrimaryOptions = ContextFields<"identity" | "shell" | "clock">
   readonly endClients: () => Promise<unknown>;
 };
 
-type Switchover = {
+export type Switchover = {
   readonly primary: ViewMember;
   readonly target: ViewMember;
   readonly blockers: SwitchoverBlockerKiller;
@@ -57,12 +57,12 @@ async function moveClientsAndSwitch(
   const redirect = redirectOf(primary, target);
   await redirect.begin(signal);
   roles.hold(); // the suspension expires, and the redirect may have used up most of it
-  void blockers.keepKilling(signal);
+  void blockers.keepKilling();
   const switching = shell.run(
     {
       type: "set-primary-instance",
       target: { host: target.host, port: target.port },
-      runningTransactionsTimeoutSeconds: SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS,
+      runningTransactionsTimeoutSeconds: MYSQL_TRANSACTION_TIMEOUT_SECONDS,
     },
     ownEndpoint(identity),
     signal,

@@ -106,11 +106,19 @@ function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
     .map((kept) => ({ ...kept, reason: "SchemasDiffer", effect: "unready" }));
 }
 
+/**
+ * In the state Unknown the agent may have stopped, so its report may be out of date. But a running
+ * agent also reports that state itself, as when its server refuses queries during a switchover.
+ */
+function hasCurrentReport({ pod, report, state }: Instance): boolean {
+  if (state !== "Unknown") return true;
+  return report?.state === "Unknown" && pod !== undefined &&
+    containerStatusOf(pod, "agent")?.state?.running !== undefined;
+}
+
 /** The problems that the agents report. An identical problem on several members is listed once. */
 function findingsOf({ disabledFeatures, instances }: ProblemInput): Problem[] {
-  // Skip instances in the state Unknown. Their agents may have stopped, so their reports may be out
-  // of date.
-  const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
+  const found = instances.filter(hasCurrentReport).flatMap(({ name, report }) =>
     (report?.findings ?? []).filter(hasKnownFindingReason).map((finding) => ({ name, ...finding }))
   );
   const alike = Map.groupBy(found, ({ reason, message }) => `${reason} ${message}`);

@@ -18,23 +18,20 @@ import { declareTask } from "../poll-task.ts";
 import * as a from "../builders.ts";
 
 const UPDATE = { statement: "UPDATE", writes: true };
-const CLIENTS: readonly [string, Partial<Client>, string | undefined, string | undefined][] = [
-  // name, client, blocks at first, blocks once the switchover is overdue
-  ["an idle connection", { seconds: 900 }, undefined, undefined],
-  ["a short write", { ...UPDATE, seconds: 1 }, undefined, "UPDATE"],
-  ["a long write", { ...UPDATE, seconds: 2 }, "UPDATE", "UPDATE"],
-  ["a short read", { statement: "SELECT" }, undefined, undefined],
-  ["a long read", { statement: "SELECT", seconds: 900 }, undefined, "SELECT"],
-  ["a table lock of any age", { lock: "LOCK TABLES" }, "LOCK TABLES", "LOCK TABLES"],
-  ["a small open transaction", { rowsModified: 99_999 }, undefined, undefined],
-  ["a large one", { rowsModified: 100_000 }, "large transaction", "large transaction"],
+const CLIENTS: readonly [string, Partial<Client>, string | undefined][] = [
+  ["an idle connection", { seconds: 900 }, undefined],
+  ["a short write", { ...UPDATE, seconds: 1 }, undefined],
+  ["a long write", { ...UPDATE, seconds: 2 }, "UPDATE"],
+  ["a short read", { statement: "SELECT" }, undefined],
+  ["a long read", { statement: "SELECT", seconds: 900 }, undefined],
+  ["a table lock of any age", { lock: "LOCK TABLES" }, "LOCK TABLES"],
+  ["a small open transaction", { rowsModified: 99_999 }, undefined],
+  ["a large one", { rowsModified: 100_000 }, "large transaction"],
 ];
 
-for (const [name, client, atFirst, overdue] of CLIENTS) {
+for (const [name, client, kind] of CLIENTS) {
   t.test(`blockers: ${name}`, async (t) => {
-    const clients = [{ id: 7, user: "app", seconds: 0, ...client }];
-    t.equal(findBlockers(clients, 1_999)[0]?.kind, atFirst);
-    t.equal(findBlockers(clients, 2_000)[0]?.kind, overdue);
+    t.equal(findBlockers([{ id: 7, user: "app", seconds: 0, ...client }])[0]?.kind, kind);
   });
 }
 
