@@ -46,7 +46,7 @@ t.test("a site switchover among clients in drawn states", async (t) => {
     "CREATE TABLE app.t (id INT PRIMARY KEY)",
     `CREATE TABLE app.altered (PRIMARY KEY (id)) WITH RECURSIVE r AS
        (SELECT 1 id UNION ALL SELECT id + 1 FROM r WHERE id < 999) SELECT id FROM r`,
-    ...Array.from({ length: STATES_PER_SITE }, (_, n) => tableStatements(n)).flat(),
+    ...Array.from({ length: 2 * STATES_PER_SITE }, (_, n) => tableStatements(n)).flat(),
     ...CREATE_APP,
   ]);
   await west.server.session(CREATE_APP);
@@ -55,10 +55,11 @@ t.test("a site switchover among clients in drawn states", async (t) => {
 
   const active = drawStates(1).slice(0, STATES_PER_SITE);
   const standby = drawStates(2).filter(onlyReads).slice(0, STATES_PER_SITE);
+  let n = 0;
   for (const [{ port, server }, states] of [[east, active], [west, standby]] as const) {
-    for (const [n, state] of states.entries()) {
+    for (const state of states) {
       const password = state.user === "root" ? PASSWORDS.root : APP.password;
-      t.teardown((await enterState(state, n, { host: server.host, port, password })).close);
+      t.teardown((await enterState(state, n++, { host: server.host, port, password })).close);
     }
   }
 

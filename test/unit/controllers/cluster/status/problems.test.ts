@@ -92,6 +92,14 @@ t.test("a lost member outranks a finding, a new member is not lost, and a dead a
   t.equal(statusOf(online.with(1, dead)).warnings, undefined, "a dead agent's findings are stale");
 });
 
+t.test("an agent's findings count while its server refuses queries, unless it has stopped", async (t) => {
+  const findings = [{ reason: "SwitchoverBlocked", message: "waits" }];
+  const report = { state: "Unknown", findings } as const;
+  t.match(statusOf(online.with(1, aPod(1, { report }))).warnings, [{ message: "main-1: waits" }]);
+  const dead = aPod(1, { report, agent: { state: { waiting: {} } } });
+  t.equal(statusOf(online.with(1, dead)).warnings, undefined);
+});
+
 t.test("SchemasDiffer stays until a primary has found all members equal", async (t) => {
   const { warnings } = statusOf(reporting("SchemasDiffer"));
   const known = (spec = {}) => aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped({ warnings }));
