@@ -174,11 +174,12 @@ await t.test("a slow switchover names its cause, and outlives MySQL Shell", asyn
 const drawn = drawStates(SEED);
 for (let round = 0; round < ROUNDS && drawn.length > 0; round++) {
   const states = drawn.splice(0, STATES_PER_ROUND);
-  await t.test(`seed ${SEED}, round ${round}`, async (t) => {
+  const result = await t.test(`seed ${SEED}, round ${round}`, async (t) => {
     // A requested switchover does not begin while a client has LOCK TABLES.
     await assertShortPause(t, states.filter(({ lock }) => lock !== "LOCK TABLES"), switchOver);
     await assertShortPause(t, states, drain);
   });
+  if (result?.ok === false) break; // its transactions would make the next round fail too
 }
 
 await t.test("after all switchovers", async (t) => {

@@ -89,7 +89,9 @@ export function drawStates(seed: number): ConnectionState[] {
   return new Chance(seed).shuffled(all.filter(isPossible));
 }
 
-function isPossible({ beginning, lock, result, savepoint }: ConnectionState): boolean {
+function isPossible({ beginning, lock, result, savepoint, user }: ConnectionState): boolean {
+  // Only an administrator may set xa_detach_on_prepare.
+  if (beginning === "XA prepared" && user !== "root") return false;
   const isXa = beginning.startsWith("XA");
   if (result === "result unread" && ["XA idle", "XA prepared"].includes(beginning)) return false;
   if (beginning === "READ ONLY" && ["written row", "LOCK TABLES"].includes(lock)) return false;
