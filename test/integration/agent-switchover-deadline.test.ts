@@ -2,7 +2,7 @@
 // which share one switchover and one drain.
 //
 // DEADLINE_ROUNDS sets the number of rounds, and DEADLINE_SEED the order of the states.
-// DEADLINE_STATES sets the states per round, to find the one that fails.
+// DEADLINE_STATES sets the states per round, and DEADLINE_FIRST_ROUND where to begin.
 
 import process from "node:process";
 import t, { type Test } from "tap";
@@ -28,6 +28,7 @@ import {
 import { waitFor } from "./operator-world.ts";
 
 const ROUNDS = Number(process.env.DEADLINE_ROUNDS ?? 1);
+const FIRST_ROUND = Number(process.env.DEADLINE_FIRST_ROUND ?? 0);
 const SEED = Number(process.env.DEADLINE_SEED ?? 1);
 const STATES_PER_ROUND = Number(process.env.DEADLINE_STATES ?? 40);
 const MAX_PAUSE_MS = 5_000;
@@ -171,8 +172,8 @@ await t.test("a slow switchover names its cause, and outlives MySQL Shell", asyn
   );
 });
 
-const drawn = drawStates(SEED);
-for (let round = 0; round < ROUNDS && drawn.length > 0; round++) {
+const drawn = drawStates(SEED).slice(FIRST_ROUND * STATES_PER_ROUND);
+for (let round = FIRST_ROUND; round < FIRST_ROUND + ROUNDS && drawn.length > 0; round++) {
   const states = drawn.splice(0, STATES_PER_ROUND);
   const result = await t.test(`seed ${SEED}, round ${round}`, async (t) => {
     // A requested switchover does not begin while a client has LOCK TABLES.
