@@ -119,6 +119,9 @@ take_mysql() {
   for bundle in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt; do
     if [ -e "$from$bundle" ]; then mkdir -p "$out$(dirname "$bundle")"; cp -L "$from$bundle" "$out$bundle"; fi
   done
+  # Without this file, an older C library asks DNS before it reads the members' addresses in /etc/hosts.
+  mkdir -p "$out/etc"
+  echo 'hosts: files dns' >"$out/etc/nsswitch.conf"
   mkdir -p "$out/var/cache/node"
   chown 27:27 "$out/var/cache/node"
 }

@@ -2059,6 +2059,11 @@ spec:
                             maxItems: 32
                             items:
                               type: string
+                refusedReports:
+                  type: object
+                  description: The reports of agents that cannot update their Pods.
+                  additionalProperties:
+                    type: string
                 reclone:
                   type: object
                   description: The last approved plan RecloneStandby. A plan runs only once.

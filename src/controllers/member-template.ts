@@ -1,6 +1,7 @@
 // Copies containers and volumes from the members' Pod template for Pods that are not members, such
 // as the preflight Pod. Pure.
 
+import { HOSTS_VOLUME_NAME } from "../api/agent/pod-paths.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../api/kinds.ts";
 import { podName } from "../api/names.ts";
 
@@ -24,7 +25,9 @@ export function mysqlImageScriptContainer(
   } = containerInTemplate(template, "mysql");
   const path =
     'PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec"';
-  return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources };
+  // Without an agent, the Pod uses the kubelet's /etc/hosts.
+  const volumeMounts = (same.volumeMounts ?? []).filter(({ name }) => name !== HOSTS_VOLUME_NAME);
+  return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources, volumeMounts };
 }
 
 /**

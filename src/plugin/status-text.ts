@@ -144,7 +144,7 @@ export function renderRecoveryPlan(cluster: string, plan: RecoveryPlan): string 
     ? `A plan waits for approval: ${description}\n` +
       `  kubectl mysql plan approve ${cluster} ${plan.hash}    (sets ${APPROVE_PLAN_ANNOTATION})`
     : `A plan waits for proof that ${unproven} has stopped: ${description}\n` +
-      "  Bring that member back, or give the proof; see deploy/docs/troubleshooting.md";
+      "  If it is running, repair the network. If it is lost, give the proof; see deploy/docs/troubleshooting.md";
 }
 
 /** The plan's action, its effect on each member, and its cost. */

@@ -110,7 +110,10 @@ async function majorityLost(t: Test, database: Database, prove: Proof): Promise<
     off = false;
   };
   t.teardown(on);
-  const stuck = await planFor(database, { reason: "CompleteOutage", message: /Bring main-/ });
+  const stuck = await planFor(database, {
+    reason: "CompleteOutage",
+    message: /once this member reaches main-/,
+  });
   t.match(stuck.plans, [{ action: "RestartGroup", seed: survivor }], "it shows what is known");
   const before = await sql(database, survivor, ALL_IDS);
   await approveSomethingElse(database, stuck.hash);

@@ -12,7 +12,7 @@ import type { ActionFailureHistory, Facts } from "./facts.ts";
 
 const FAILURES_BEFORE_REMEDY = 3;
 
-const JOIN_REMEDY =
+const JOIN_REMEDY = "If the Cluster has the warning MemberUnreachable, repair the network first. " +
   "If this member cannot be repaired, delete its volume claim and its Pod while the " +
   "other members are ONLINE. The new Pod then copies its data from the group";
 

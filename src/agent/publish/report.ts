@@ -45,6 +45,8 @@ export type InstanceReportTaskFields = {
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: RebootAndUpgradeObstacles;
   readonly setsReadable?: boolean;
+  readonly answersReadiness?: boolean;
+  readonly unreachable?: InstanceReport["unreachable"];
   readonly schemasEqual?: boolean;
   readonly applications?: InstanceReport["applications"];
   readonly replica?: InstanceReport["replica"];
@@ -71,6 +73,7 @@ export type InstanceReportInput = InstanceReportTaskFields & {
   readonly findings?: readonly Finding[];
   /** The agent that holds the Cluster's Lease. Set only while this agent waits for the Lease. */
   readonly leaseHolder?: string | undefined;
+  readonly isUnrouted?: boolean;
   readonly mysqldRestarts: number;
   /** Whether the server has ever been seen with data. Stays true while the server is down. */
   readonly everHadData: boolean;
@@ -107,6 +110,7 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.switchover && { switchover: input.switchover }),
     ...(input.gtidNumbering && { gtidNumbering: input.gtidNumbering }),
     ...(input.setsReadable && { setsReadable: true }),
+    ...networkFields(input),
     ...findingsField(input),
     ...(input.archive ? { archive: input.archive } : {}),
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
@@ -129,6 +133,14 @@ function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> 
     ...(warmingUp && { warmingUp }),
     ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
   };
+}
+
+function networkFields(input: InstanceReportInput): Partial<InstanceReport> {
+  const fields: Partial<InstanceReport> = {};
+  if (input.answersReadiness) fields.answersReadiness = true;
+  if (input.unreachable?.length) fields.unreachable = input.unreachable;
+  if (input.isUnrouted) fields.isUnrouted = true;
+  return fields;
 }
 
 /** Returns the value of the report's `state` field. */

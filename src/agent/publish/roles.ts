@@ -66,10 +66,14 @@ export class RoleLabelWriter {
   readonly #options: RoleLabelWriterOptions;
   readonly #refusals = new ConsecutiveFailureCounter(
     "updating the primary Service and the role labels",
-    "Clients may reach the wrong member. Check the agents' Role and the admission policies",
+    "Clients may reach the wrong member. Check the agents' Role, and the admission webhooks and " +
+      "policies; see deploy/docs/network.md",
   );
   #appliedPlan: RoleLabelPlan | undefined;
   #isServiceWrong = false;
+  #isServiceRefused = false;
+  /** True if a write of the running update has failed. Each write follows a successful read. */
+  #hasWriteFailed = false;
   #appliedAt = -Infinity;
   #changedAt = -Infinity;
   #recheckedAt = -Infinity;
@@ -89,6 +93,11 @@ export class RoleLabelWriter {
     return this.#refusals.findings;
   }
 
+  /** True if this member is the primary, and its Service could not be pointed to it. */
+  get isUnrouted(): boolean {
+    return this.#isServiceRefused;
+  }
+
   /**
    * Call with each watched version of the primary Service. A switchover moves it on purpose: either
    * this agent's, or the one that the Pod `upgradeCandidate` runs for an agent upgrade.
@@ -106,6 +115,7 @@ export class RoleLabelWriter {
    */
   want(plan: RoleLabelPlan, signal: AbortSignal): void {
     this.#wanted = plan;
+    if (plan.primary === undefined) this.#isServiceRefused = false;
     if (plan.mayBeElected) {
       this.#prefetchedService ??= this.#readService(signal).catch(() => undefined);
     } else if (plan.primary === undefined) this.#prefetchedService = undefined;
@@ -123,6 +133,7 @@ export class RoleLabelWriter {
     if (!(isDue || isRecheckDue) || held || this.#working || now < this.#notBefore) return;
     this.#working = true;
     this.#isServiceWrong = false;
+    this.#hasWriteFailed = false;
     this.#recheckedAt = now;
     const work = isDue ? this.#apply(plan, signal) : this.#recheck(plan, signal);
     work.then(() => {
@@ -134,7 +145,7 @@ export class RoleLabelWriter {
       this.#appliedPlan = undefined; // some of the writes may have succeeded
       if (isAbortError(error) || isConflict(error)) return; // the next call retries with a new plan
       this.#notBefore = now + WRITE_RETRY_DELAY_MS;
-      if (isApiRefusal(error)) this.#refusals.failed(error);
+      if (this.#hasWriteFailed || isApiRefusal(error)) this.#refusals.failed(error);
       if (!this.#failing) {
         this.#options.log.warn("cannot update the role labels or the primary Service", {
           err: describeError(error),
@@ -204,7 +215,10 @@ export class RoleLabelWriter {
     // already selects the wanted Pod), read the Service again to be sure.
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
-    if (service === undefined || selectsOnly(service, to.pod)) return;
+    if (service === undefined || selectsOnly(service, to.pod)) {
+      this.#isServiceRefused = false;
+      return;
+    }
     const removals = foreignSelectorKeys(service).map((key) => [key, null] as const);
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ID_ANNOTATION] ?? "";
     // Abort if the Service's annotation has a newer Group Replication view ID than this server has.
@@ -231,7 +245,14 @@ export class RoleLabelWriter {
       },
     };
     const { name, namespace } = service.metadata;
-    await client.of(services).patch({ namespace, name }, { body }, signal);
+    try {
+      await client.of(services).patch({ namespace, name }, { body }, signal);
+      this.#isServiceRefused = false;
+    } catch (error) {
+      this.#hasWriteFailed = true;
+      this.#isServiceRefused = !isConflict(error) && to.pod === this.#options.identity.podName;
+      throw error;
+    }
     log.info("primary service moved", { service: name, to: to.pod, view: to.viewId });
   }
 
@@ -252,7 +273,10 @@ export class RoleLabelWriter {
       // Skip the write if the wanted label changed while the Pod was being read.
       if (this.#wanted?.labels.get(pod) !== wanted) return;
       const body = { metadata: { uid: live.metadata.uid, labels: { [ROLE_LABEL]: role } } };
-      await client.of(pods).patch(ref, { body }, signal);
+      await client.of(pods).patch(ref, { body }, signal).catch((error: unknown) => {
+        this.#hasWriteFailed = true;
+        throw error;
+      });
       log.info("role label written", { pod, role });
     } catch (error) {
       // Ignore "403 Forbidden" for other Pods. It is expected during scaling, because the agents'

@@ -55,6 +55,7 @@ export const FINDING_REASONS = {
   WritesLimited: "the agents limit the write rate until a member has caught up",
   BlockingClientsClosed:
     "an agent has closed connections that blocked a switchover, an election, a recovery or replication",
+  DnsUnavailable: "the Cluster's names do not resolve, so clients and Jobs may not find it",
   DrainRefused: "a client called /drain on a Pod that was not stopping",
 } as const;
 
@@ -106,6 +107,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   ApplierStopped: "warning",
   WritesLimited: "warning",
   BlockingClientsClosed: "warning",
+  DnsUnavailable: "warning",
   DrainRefused: "warning",
 };
 

@@ -12,7 +12,7 @@
 // For decisions about the group, they query its server over SQL, because a report may be outdated.
 //
 // `observedAt` is the time of the last change, not of the last poll. The Pod's readiness shows
-// whether a report is current.
+// whether a report is current (report-age.ts).
 //
 // New fields must be optional, and readers ignore unknown fields, so that operators and agents of
 // adjacent versions interoperate. A report never contains secrets or SQL text.
@@ -26,6 +26,7 @@ import { findingSchema } from "./findings.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
 import { replicaReportSchema } from "./replica.ts";
 import { sizingReportSchema } from "./sizing.ts";
+import { peerFaultSchema } from "./unreachable.ts";
 import { recoveryWindowSchema } from "../backup/recovery-point.ts";
 
 export type { WaitReason } from "../conditions.ts";
@@ -115,6 +116,11 @@ const instanceReportSchema = z.object({
   gtidNumbering: z.enum(["unchecked", "passed", "failed"]).optional(),
   // True if the agent maintains READABLE_LABEL. Running Pods up to 0.4.0: absent.
   setsReadable: z.boolean().optional(),
+  answersReadiness: z.boolean().optional(), // see report-age.ts. Running Pods up to 0.5.0: absent.
+  unreachable: z.array(peerFaultSchema).optional(), // running peers that the agent cannot connect to
+  isUnrouted: z.boolean().optional(), // true if this primary cannot point its Service to itself
+  // Set only in the Cluster's status.refusedReports: why this Pod could not be updated.
+  refusal: z.object({ podUid: z.string(), error: z.string() }).optional(),
   applications: applicationsReportSchema.optional(), // Databases and Users (primary only)
   replica: replicaReportSchema.optional(), // replication from spec.replica.source (primary only)
   replicaBy: z.string().optional(), // hashReplicaOptions() of the spec that `replica` describes

@@ -10,6 +10,8 @@ export const POD_PATHS = {
   agent: "/run/mysql-agent",
   /** A small memory-backed volume for the slow query log, shared by mysqld and the agent. */
   slowLog: "/run/mysql-slow-log",
+  /** A memory-backed volume with HOSTS_FILE, which mysqld and the agent see as /etc/hosts. */
+  hosts: "/run/mysql-hosts",
   config: "/etc/mysql-operator/config",
   userConfig: "/etc/mysql-operator/user",
   rootPassword: "/etc/mysql-operator/root",
@@ -32,6 +34,9 @@ export const POD_PATHS = {
   /** In the Pod that copies a running server: the credentials for that server. */
   source: "/etc/mysql-operator/source",
 } as const;
+
+export const HOSTS_VOLUME_NAME = "operator-hosts";
+export const HOSTS_FILE = "hosts";
 
 /** mysqld's data directory on a member's volume. */
 export const dataDirectoryOn = (volume: string): string => `${volume}/data`;

@@ -1,7 +1,7 @@
 // The schema of Cluster.status.
 //
 // The operator recomputes most fields on every reconcile, so deleting them loses nothing. Two
-// fields are written by agents instead. The agent that executes an approved recovery plan writes
+// lasting fields are written by agents instead. The agent that executes an approved recovery plan writes
 // `recovery`. The first member's agent writes `bootstrap`, which records that the group was
 // created. It sets the subfields `instance`, `serverUuid` and `intentAt` before it creates the
 // group, and `groupName` and `at` afterwards. While `bootstrap.at` is set, no agent creates a
@@ -176,6 +176,8 @@ export const clusterStatusSchema = z.object({
   ).optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
+  refusedReports: z.record(z.string(), z.string())
+    .describe("The reports of agents that cannot update their Pods.").optional(),
   reclone: recloneStatusSchema.optional(),
   recoveryWindow: recoveryWindowSchema.optional(),
   initialCopy: initialCopyFieldSchema.optional(),

@@ -16,6 +16,7 @@ import { CloneCounter } from "../../agent/observe/clone-count.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
 import type { OpenSession } from "../../agent/context.ts";
 import { readOptionalFile, replaceFile } from "../../agent/init/files.ts";
+import { HostsFile } from "../../agent/init/hosts-file.ts";
 import {
   agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
@@ -36,7 +37,7 @@ import { readMyCnfInputs } from "./inputs.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { clusterStorageRoot } from "../../api/backup/log-archive.ts";
 import { readMountedConfigHash } from "../../agent/init/mounted-config.ts";
-import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "../../api/agent/pod-paths.ts";
+import { HOSTS_FILE, POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "../../api/agent/pod-paths.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import {
   openBackupStore,
@@ -62,6 +63,8 @@ type InstanceContext = {
 export type AgentIo = {
   readonly exec: Exec;
   readonly open: OpenSession;
+  /** Undefined if the Pod resolves the members' names through DNS. */
+  readonly hosts?: HostsFile | undefined;
   /**
    * Returns the login of the agents' MySQL account. It includes the account's previous passwords,
    * which are tried if the current one is refused.
@@ -141,6 +144,7 @@ export function createAgentIo(
   return {
     exec: withLogFileSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
+    hosts: HostsFile.openIfMounted(`${POD_PATHS.hosts}/${HOSTS_FILE}`),
     login: async () => {
       const [login, history] = await Promise.all([
         agentAccount.login(),

@@ -25,6 +25,7 @@ import {
 import { DiskObserver } from "../../agent/observe/disk.ts";
 import { ExpulsionObserver } from "../../agent/observe/expulsion.ts";
 import { LocalServerObserver } from "../../agent/observe/local.ts";
+import { resolveByHostsFile } from "../../agent/observe/names.ts";
 import { PeerObserver } from "../../agent/observe/peers.ts";
 import { ObservationCollector } from "../../agent/observe/observer.ts";
 import { perform } from "../../agent/act/perform.ts";
@@ -141,7 +142,7 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
  */
 export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
   const { client, clock, config, identity, log, settings } = parts;
-  const open = restrictSessionsToMembers(io.open, identity);
+  const open = restrictSessionsToMembers(resolveByHostsFile(io.open, io.hosts), identity);
   const context: ContextWithoutLeaseOrShell = {
     ...settings,
     identity,
@@ -253,7 +254,18 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
   });
 
   const tasks: AgentTasks = createTasks(
-    { ...context, actor, cluster, drainer, local, metrics, observer, roles, switchoverWarnings },
+    {
+      ...context,
+      actor,
+      cluster,
+      drainer,
+      local,
+      metrics,
+      observer,
+      publisher,
+      roles,
+      switchoverWarnings,
+    },
     config,
     io,
   );

@@ -11,9 +11,11 @@ import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/ser
 import type { ClusterResourceClient } from "../../agent/observe/cluster.ts";
 import type { LocalServerObserver } from "../../agent/observe/local.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
+import { queryDns } from "../../agent/observe/names.ts";
 import type { ObservationCollector } from "../../agent/observe/observer.ts";
 import { DataVolumeFiles } from "../../agent/observe/volume.ts";
 import type { AgentMetrics } from "../../agent/publish/metrics.ts";
+import type { InstanceReportPublisher } from "../../agent/publish/publish.ts";
 import type { RoleLabelWriter } from "../../agent/publish/roles.ts";
 import { readPeerSiteGtids, skippedByPeerSite } from "../../agent/standby/peer-position.ts";
 import { PasswordRotatingConnector } from "../../agent/tasks/accounts/secret-login.ts";
@@ -35,6 +37,7 @@ type Components = ContextWithoutLeaseOrShell & {
   readonly actor: ActionRunner;
   readonly drainer: SwitchoverAndShutdownHandler;
   readonly switchoverWarnings: SwitchoverWarnings;
+  readonly publisher: InstanceReportPublisher;
   readonly roles: RoleLabelWriter;
   readonly cluster: ClusterResourceClient;
   readonly metrics: AgentMetrics;
@@ -66,6 +69,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
       renewServerCertificate({ ...config, ...components, extraNames }, clock.now()),
     readMyCnf: () => readFile(`${runDirectory}/my.cnf`, "utf8"),
     openAs,
+    queryDns,
     /** Connects to `spec.replica.source`. `open` connects only to members. */
     openSource: io.open,
     rootConnector: new PasswordRotatingConnector({

@@ -8,6 +8,7 @@ import { classifyCluster } from "./classify.ts";
 import type { FeatureSteps, FullPlan } from "./feature-steps.ts";
 import { planHealing } from "./healing.ts";
 import type { ClusterSnapshot } from "./model/snapshot.ts";
+import { awaitsReport } from "./model/stale-reports.ts";
 import { planClusterOperations } from "./operation-order.ts";
 import { type NewPasswords, planSupportingObjectWrites } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
@@ -36,7 +37,9 @@ export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptio
   const records = ["free", "waiting"].includes(plan.verdict.state)
     ? planForeignKeyRecords(snapshot, plan.effective?.context.nativeForeignKeys === true)
     : [];
-  return { ...plan, actions: [...planVolumeDeletion(snapshot), ...plan.actions, ...records] };
+  const actions = [...planVolumeDeletion(snapshot), ...plan.actions, ...records];
+  if (awaitsReport(snapshot)) return { ...plan, actions, recheckAfterMs: POLL_INTERVAL_MS };
+  return { ...plan, actions };
 }
 
 function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {

@@ -110,6 +110,7 @@ t.test(
     t.match(stderr, "MySQL Shell 9.7.4: manages servers up to the series of 9.7.4");
     for (const path of Object.keys(IMAGE)) t.equal(has(path), path !== "/usr/sbin/mysqld", path);
     t.ok(has("/etc/passwd"));
+    t.ok(has("/etc/nsswitch.conf"));
     t.end();
   },
 );

@@ -212,8 +212,9 @@ function rebootWithApproval(
   const running = listUnprovenMembers(plan);
   if (running.length > 0) {
     const message =
-      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. A recovery plan ` +
-      "needs proof that such a member has stopped. If its node is powered off, give the node the " +
+      `${reason}. ${describePlan(plan)}. Recovery continues once this member reaches ` +
+      `${running.join(", ")}. If such a member is running, repair the network. If it is lost, a ` +
+      "recovery plan needs proof that it has stopped. If its node is powered off, give the node the " +
       "taint node.kubernetes.io/out-of-service, or if the Node is deleted, name it in the " +
       "Cluster's annotation mysql.oracle.com/powered-off. If its data is permanently lost, " +
       "delete its volume claim and Pod";

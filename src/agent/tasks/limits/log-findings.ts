@@ -43,7 +43,7 @@ export function binlogsStillNeededWarning(reader: string): Finding {
     ? "Fix the problem that the Cluster's Archiving condition reports"
     : reader === PEER_SITE_DISPLAY_NAME
     ? "Check the connection to that site, and its condition Replicating"
-    : `Bring ${reader} back online`;
+    : `See in the Cluster's status why ${reader} has not rejoined`;
   return logsRetainedWarning(
     `the binary logs exceed their size limit, but are kept because ${reader} still needs them. ` +
       "If the volume becomes almost full, the agent will purge them anyway. " +

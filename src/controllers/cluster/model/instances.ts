@@ -4,7 +4,8 @@
 // rely on `onlineMembers`, so a dead primary must not be counted. An instance is Online only if:
 // 1. Its own report says so.
 // 2. Its Pod is Ready, or only a sidecar is unready and the agent is alive.
-// 3. No Online peer reports it as unreachable or expelled. Peers with an older view are ignored.
+// 3. Its agent still updates the report (stale-reports.ts).
+// 4. No Online peer reports it as unreachable or expelled. Peers with an older view are ignored.
 
 import { AGENT_IMAGE_ANNOTATION, REPLACED_AGENT_ID_ANNOTATION } from "../../../api/labels.ts";
 import { formatBinaryQuantity } from "../../../api/quantity.ts";
@@ -23,7 +24,9 @@ import {
   podReadyCondition,
 } from "../../pod-problem.ts";
 import { isCopying } from "./catch-up.ts";
+import { afterWaitReason, describeReport } from "./describe-report.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
+import { isReportFromBeforeGap, isReportOverdue } from "./stale-reports.ts";
 import {
   classifyMemberWithoutNode,
   findEvidenceThatMysqldExited,
@@ -89,7 +92,9 @@ export function deriveInstances(
     const pod = byOrdinal.get(ordinal);
     const warning = findPodStartWarning({ name, pod }, clusterName, warnings);
     const node = lastNodeOf(name, { cluster, pods });
-    return deriveFromPod({ name, ordinal, node }, { now, pod, warning, report: reports.get(name) });
+    const before = cluster.status?.instances?.find((one) => one.name === name);
+    const observed = { before, now, pod, warning, report: reports.get(name) };
+    return deriveFromPod({ name, ordinal, node }, observed);
   });
   const checked = withoutFalseOutage(unverified.map((one) => checkAgainstPeers(one, unverified)));
   // Evidence must not outlast its outage.
@@ -162,6 +167,8 @@ function formatSizes(values: Readonly<Record<string, number>>): Record<string, s
 }
 
 type InstanceObservation = {
+  /** The instance's entry in the stored status. */
+  readonly before: InstanceStatus | undefined;
   readonly now: number;
   readonly pod: Pod | undefined;
   readonly report: InstanceReport | undefined;
@@ -170,7 +177,7 @@ type InstanceObservation = {
 
 function deriveFromPod(
   identity: Pick<Instance, "name" | "ordinal" | "node">,
-  { now, pod, report, warning }: InstanceObservation,
+  { before, now, pod, report, warning }: InstanceObservation,
 ): Instance {
   if (pod === undefined) {
     const message = ["its Pod does not exist", warning].filter((part) => part !== undefined);
@@ -181,7 +188,7 @@ function deriveFromPod(
   const problem = known.length === 0 ? undefined : known.join("; ");
   const { state, message } = report === undefined
     ? { state: "Starting" as const, message: problem ?? "its agent has not reported yet" }
-    : stateFromReport(pod, report, { now, problem });
+    : stateFromReport(pod, report, { before, now, problem });
   return {
     ...identity,
     state,
@@ -208,10 +215,16 @@ function describeStoppedAgent(pod: Pod): string {
 function stateFromReport(
   pod: Pod,
   report: InstanceReport,
-  { now, problem }: { readonly now: number; readonly problem: string | undefined },
+  { before, now, problem }: Pick<InstanceObservation, "before" | "now"> & {
+    readonly problem: string | undefined;
+  },
 ): ReportedState {
   if (!containerStatusOf(pod, "agent")?.state?.running) {
     return { state: "Unknown", message: problem ?? describeStoppedAgent(pod) };
+  }
+  if (isReportFromBeforeGap(pod, report, before) || isReportOverdue(pod, report, now)) {
+    const message = "its agent has not reported since the Pod's readiness changed";
+    return { state: "Unknown", message: [message, problem ?? []].flat().join("; ") };
   }
   const isTerminating = pod.metadata.deletionTimestamp !== undefined;
   // The agent sees only a mysqld that runs and does not answer.
@@ -256,33 +269,6 @@ function stateOfUnreadyOnlineInstance(
     return { state: "Recovering", message };
   }
   return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };
-}
-
-const READ_ONLY_MESSAGE = "the primary rejects writes because super_read_only is ON. A new " +
-  "primary stays read-only until it has applied its backlog. Unless the Cluster is paused, its " +
-  "agent closes the clients whose locks delay that";
-const UNLOCK_ADVICE = "Only if you set super_read_only yourself, run SET GLOBAL read_only = OFF";
-
-function describeReport(report: InstanceReport): string | undefined {
-  const { waiting, action, progress, readOnly } = report;
-  if (readOnly && waiting === undefined && action === undefined) {
-    // On a standby, that statement would let applications write.
-    const isStandby = report.replica?.role === "Standby";
-    return isStandby ? READ_ONLY_MESSAGE : `${READ_ONLY_MESSAGE}. ${UNLOCK_ADVICE}`;
-  }
-  const what = waiting !== undefined
-    ? `${waiting.reason}: ${waiting.message}`
-    : action && (action.attempt > 1 ? `${action.type}, attempt ${action.attempt}` : action.type);
-  if (what === undefined || progress === undefined) return what ?? progress;
-  return progress.startsWith(`${what}: `) ? progress : `${what}; ${progress}`;
-}
-
-/**
- * Puts the agent's wait reason, if there is one, before a symptom. The reason often explains the
- * symptom, and the one Event for a new wait copies this message.
- */
-function afterWaitReason(report: InstanceReport, symptom: string): string {
-  return report.waiting === undefined ? symptom : `${describeReport(report)}; ${symptom}`;
 }
 
 function withMessage(state: InstanceState, message: string | undefined): ReportedState {

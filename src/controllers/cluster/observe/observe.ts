@@ -115,7 +115,7 @@ export async function readClusterSnapshot(
     parsed,
     specIssues,
     pods,
-    reports: agentReportsByPod(pods),
+    reports: agentReportsByPod(pods, cluster),
   };
   const isDeleting = cluster.metadata.deletionTimestamp !== undefined;
   const { namespace, name } = cluster.metadata;

@@ -5,15 +5,27 @@ import {
   parseInstanceReport,
   ROOT_PASSWORD_SETTING_NAME,
 } from "../../../api/agent/instance-report.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Pod } from "../../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../../api/labels.ts";
 
-/** The latest report of each Pod's agent, by Pod name. */
-export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
-  return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
-    const report = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
-    return report === undefined ? [] : [[name, report] as const];
-  }));
+/**
+ * The latest report of each Pod's agent. It is in the Cluster's status if the agent could not update
+ * its Pod. An agent that was killed leaves its entry there, so the newer of the two reports counts.
+ */
+export function agentReportsByPod(
+  pods: readonly Pod[],
+  { status }: Cluster,
+): Map<string, InstanceReport> {
+  const reports = new Map<string, InstanceReport>();
+  for (const { metadata: { annotations, name, uid } } of pods) {
+    const onPod = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
+    const refused = parseInstanceReport(status?.refusedReports?.[name]);
+    const isNewer = refused !== undefined && refused.observedAt > (onPod?.observedAt ?? "");
+    const report = isNewer && refused.refusal?.podUid === uid ? refused : onPod;
+    if (report !== undefined) reports.set(name, report);
+  }
+  return reports;
 }
 
 /**

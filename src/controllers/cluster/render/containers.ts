@@ -9,6 +9,7 @@
 import type { Container, EnvVar, Probe } from "../../../api/kinds.ts";
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import { type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
+import { renderHostsParts } from "./hosts.ts";
 import {
   agentMounts,
   mountsForAllContainers,
@@ -115,7 +116,14 @@ function amountsAsStrings(
   return Object.fromEntries(Object.entries(amounts).map(([name, value]) => [name, String(value)]));
 }
 
+function initializeCommand(copyHosts: string | undefined): string[] {
+  const script = `${POD_PATHS.run}/initialize.sh`;
+  if (copyHosts === undefined) return ["/bin/sh", script];
+  return ["/bin/sh", "-c", `${copyHosts} && exec /bin/sh "$0" "$@"`, script];
+}
+
 export function renderInitContainers(context: RenderContext): Container[] {
+  const hosts = renderHostsParts(context);
   const settings = [
     ...mountsForAllContainers(context),
     ...mountsForOperatorImageContainers(context),
@@ -130,8 +138,12 @@ export function renderInitContainers(context: RenderContext): Container[] {
   }, {
     name: "initialize",
     ...serverImageContainerFields(context),
-    command: ["/bin/sh", `${POD_PATHS.run}/initialize.sh`],
-    volumeMounts: [...mountsForAllContainers(context), ...userServerMounts(context)],
+    command: initializeCommand(hosts.copyCommand),
+    volumeMounts: [
+      ...mountsForAllContainers(context),
+      ...hosts.writerMounts,
+      ...userServerMounts(context),
+    ],
   }, {
     name: "agent",
     ...agentImageContainerFields(context),
@@ -142,7 +154,12 @@ export function renderInitContainers(context: RenderContext): Container[] {
     startupProbe: probe("/live", { periodSeconds: 1, failureThreshold: 120 }),
     livenessProbe: probe("/live", { periodSeconds: 10, failureThreshold: 6 }),
     readinessProbe: READINESS_PROBE,
-    volumeMounts: [...settings, ...agentMounts(context)],
+    volumeMounts: [
+      ...settings,
+      ...agentMounts(context),
+      ...hosts.writerMounts,
+      ...hosts.readerMounts,
+    ],
   }];
 }
 
@@ -164,6 +181,7 @@ export function renderServerContainer(context: RenderContext): Container {
     volumeMounts: [
       ...mountsForAllContainers(context),
       SLOW_LOG_MOUNT,
+      ...renderHostsParts(context).readerMounts,
       ...tlsMounts(context),
       ...userServerMounts(context),
     ],

@@ -4,7 +4,7 @@
 // containers that run the operator's image mount them; mysqld gets only password hashes. Only the
 // agent container mounts the API token.
 //
-// Three volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
+// Besides that of hosts.ts, three volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
 // passwords and MySQL Shell's directory. `run` is shared between the containers, and holds the
 // server's option files, scripts and socket. `mysql-slow-log` bounds the slow query log.
 
@@ -22,6 +22,7 @@ import { backupStorageVolumes } from "../../storage-volumes.ts";
 import { CA_VOLUME_NAME } from "../model/certificate-authority.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";
+import { renderHostsParts } from "./hosts.ts";
 
 type Mount = NonNullable<Container["volumeMounts"]>[number];
 type ClaimTemplate = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>[number];
@@ -40,6 +41,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
     { name: "run", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
     { name: "agent-files", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
     { name: SLOW_LOG_MOUNT.name, emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
+    ...renderHostsParts(context).volumes,
     { name: "tmp", emptyDir: {} },
     { name: "config", configMap: { name: configMapName(name) } },
     passwordVolume("root-password", rootPasswordSecretName(name, spec)),

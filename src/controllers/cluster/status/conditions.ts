@@ -21,6 +21,7 @@ import {
   awaitsRecoveryApproval,
   type ClusterConditionInput,
   describeUnhealthyMembers,
+  findNetworkCause,
   hasFullOrStalledDisk,
   hasLostMembers,
   isExpectedOutage,
@@ -68,7 +69,7 @@ export function deriveConditions(
       one.ordinal < summary.members && (one.state !== "Online" || hasFullOrStalledDisk(one))
     ),
     primaries: summary.primaries.filter((one) =>
-      !hasFullOrStalledDisk(one) && !one.report?.readOnly
+      !hasFullOrStalledDisk(one) && !one.report?.readOnly && !one.report?.isUnrouted
     ),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
@@ -174,7 +175,9 @@ function ready(facts: ClusterConditionInput): ConditionState {
 function reasonForMissingMembers(facts: ClusterConditionInput): ConditionReason {
   const { plan: { verdict, outdated = [] }, absent, created } = facts;
   const severe = mostSevereAgentWaitReason(facts);
-  if (severe !== undefined) return severe;
+  if (severe !== undefined && severe !== "ActionFailed") return severe;
+  const cause = findNetworkCause(facts)?.reason ?? severe;
+  if (cause !== undefined) return cause;
   if (verdict.state === "paused") return verdict.reason;
   if (outdated.length > 0) return "PodOutdated";
   if (absent.some(({ problem }) => problem !== undefined)) return "PodPending";
@@ -252,6 +255,8 @@ function degraded(facts: ClusterConditionInput): ConditionState {
   if (isStartingAfterStop(facts)) {
     const persistent = mostSevereAgentWaitReason(facts, PERSISTENT_FAULT_REASONS);
     if (persistent !== undefined) return yes(persistent, describeUnhealthyMembers(facts));
+    const cause = findNetworkCause(facts);
+    if (cause !== undefined) return yes(cause.reason, cause.message);
     return no("Rejoining", "The members are starting again after a stop; see the condition Ready");
   }
   if (created && absent.length > 0 && hasLostMembers(facts)) {

@@ -201,6 +201,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "RestartObstacle",
   "AgentVersionDiffers",
   "NoReport",
+  "MemberUnreachable",
   "MembersNotSpread",
   "BackupsDisabled",
   "FeatureDisabled",

@@ -15,7 +15,7 @@ import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import type { EffectiveSpec } from "../operations/effective-spec.ts";
-import type { Problem } from "./problems.ts";
+import type { Problem } from "../model/problem.ts";
 import type { ConditionState } from "./progress.ts";
 import type { ReplicaSummary } from "./replica.ts";
 
@@ -166,6 +166,13 @@ export function hasFullOrStalledDisk({ report }: Instance): boolean {
   return isDiskReason(report?.waiting?.reason);
 }
 
+/** The problem of network.ts that explains why members are missing, if there is one. */
+export function findNetworkCause({ problems }: ClusterConditionInput): Problem | undefined {
+  return problems.find(({ effect, reason }) =>
+    effect === "unready" && (reason === "MemberUnreachable" || reason === "NoReport")
+  );
+}
+
 export function mostSevereAgentWaitReason(
   { instances, problems }: ClusterConditionInput,
   among = SEVERE_WAIT_REASONS,
@@ -181,14 +188,16 @@ export function mostSevereAgentWaitReason(
 
 /**
  * Builds a status message about the unhealthy members. A member is included if it is not ONLINE, if
- * its agent is blocked, or if it is a read-only primary. The message also lists Pods that fail to
+ * its agent is blocked, or if it is a primary that clients cannot write to. The message also lists Pods that fail to
  * start with an outdated configuration.
  */
 export function describeUnhealthyMembers(
   { instances, plan: { outdated = [] } }: ClusterConditionInput,
 ): string {
   const clauses = instances
-    .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
+    .filter(({ state, report }) =>
+      state !== "Online" || report?.waiting || report?.readOnly || report?.isUnrouted
+    )
     .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);
   return [clauses.join("; "), ...outdated.map(({ message }) => message)].join(". ");
 }

@@ -16,16 +16,11 @@ import { describeDisabledFeature } from "../../../api/disabled-features.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
+import type { Problem } from "../model/problem.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { describeAgentVersions } from "./agent-versions.ts";
+import { describeMembersThatNeedDns, findNetworkProblems } from "./network.ts";
 import { describeSharedFailureDomains } from "./spread.ts";
-
-export type Problem = {
-  readonly reason: ConditionReason;
-  readonly message: string;
-  readonly members?: string[] | undefined;
-  readonly effect: ProblemImpactOnConditions;
-};
 
 type ProblemInput = {
   readonly stored: ClusterStatus | undefined;
@@ -74,7 +69,10 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),
     ...(hasDifference ? [] : keepSchemaWarning(observed)),
-    ...findings,
+    ...findings.filter(({ effect }) => effect === "unready"),
+    // A broken network is the cause of many failing actions, and so comes before them.
+    ...findNetworkProblems(instances, now),
+    ...findings.filter(({ effect }) => effect !== "unready"),
     ...dataDifferences(observed),
     ...replicaFailures(observed),
     ...unverifiedSource(plan),
@@ -88,6 +86,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...describeSharedFailureDomains(observed).map((message) =>
       warning("MembersNotSpread", message)
     ),
+    ...describeMembersThatNeedDns(instances).map((message) => warning("RestartNeeded", message)),
   ];
   return problems.toSorted((a, b) =>
     EFFECTS_BY_SEVERITY.indexOf(a.effect) - EFFECTS_BY_SEVERITY.indexOf(b.effect)

@@ -33,6 +33,7 @@ export type OperatorOwnedStatus =
     ClusterStatus,
     | "bootstrap"
     | "recovery"
+    | "refusedReports"
     | "restoredTo"
     | "initialCopy"
     | "verification"
@@ -177,6 +178,7 @@ export function differsFromStoredStatus(cluster: Cluster, next: OperatorOwnedSta
   const {
     bootstrap: _bootstrap,
     recovery: _recovery,
+    refusedReports: _reports,
     restoredTo: _restore,
     initialCopy: _copy,
     verification: _verification,

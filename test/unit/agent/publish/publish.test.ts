@@ -60,3 +60,43 @@ t.test("after a write whose response was lost, the previous report is written ag
   await publish(0);
   t.same(written, [0, 1, 0]);
 });
+
+t.test("a report that the API server refuses goes into the Cluster's status", async (t) => {
+  const clock = new FakeClock();
+  const api = { refuses: true, pod: { metadata: { uid: "uid-0" } } as object | undefined };
+  const stored: unknown[] = [];
+  type Body = { status?: { refusedReports: Record<string, string | null> } };
+  const patch = (_ref: unknown, { body: { status } }: { body: Body }) => {
+    if (status === undefined) {
+      return api.refuses ? Promise.reject(new Error("webhook")) : Promise.resolve();
+    }
+    const entry = JSON.parse(status.refusedReports["main-0"] ?? "null");
+    return Promise.resolve(stored.push(entry && [entry.mysqldRestarts, entry.refusal]));
+  };
+  const publisher = new InstanceReportPublisher({
+    clock,
+    log: silentLogger,
+    identity: a.identity(0),
+    client: { of: () => ({ get: () => Promise.resolve(api.pod), patch }) },
+  } as unknown as InstanceReportPublisherOptions);
+  const publish = async (...restarts: number[]): Promise<unknown[]> => {
+    for (const count of restarts) {
+      publisher.publish(report(count), NEVER);
+      await settle();
+      await clock.advance(2_000);
+    }
+    return stored.splice(0);
+  };
+  const refusal = { podUid: "uid-0", error: "webhook" };
+  t.strictSame(await publish(0), [], "not after one failure");
+  t.strictSame(await publish(0, 0, 1, 1), [[0, refusal], [1, refusal]], "once for each change");
+  publisher.republish();
+  t.strictSame(await publish(1, 1), [[1, refusal]], "and on request");
+  api.refuses = false;
+  t.strictSame(await publish(1, 2), [null], "it is removed when the Pod takes the report");
+  api.refuses = true;
+  for (const pod of [undefined, { metadata: { uid: "replacement" } }]) {
+    api.pod = pod;
+    t.strictSame(await publish(3, 3, 3), [], "an agent whose Pod is gone writes nothing");
+  }
+});

@@ -348,3 +348,32 @@ t.test("a refused correction of the primary Service is reported", async (t) => {
   await tick();
   t.strictSame(roles.findings, []);
 });
+
+t.test("a primary whose Service cannot be patched is unrouted, whatever the error", async (t) => {
+  let error: Error | undefined = new ApiError("patch", 500, { status: { message: "webhook" } });
+  const clock = new FakeClock();
+  const roles = new RoleLabelWriter({
+    client: {
+      of: () => ({
+        get: () => Promise.resolve({ metadata: { name: "main-primary" }, spec: {} }),
+        patch: () => error ? Promise.reject(error) : Promise.resolve(),
+      }),
+    },
+    identity: a.identity(0),
+    primaryService: "main-primary",
+    confirmPrimary: () => Promise.resolve(true),
+    clock,
+    log: silentLogger,
+  } as unknown as RoleLabelWriterOptions);
+  const attempt = async () => {
+    roles.want({ labels: new Map(), primary: { pod: "main-0", viewId: "1:7" } }, NEVER);
+    await settle();
+    await clock.advance(1_000);
+    return [roles.isUnrouted, roles.findings.length];
+  };
+  t.strictSame(await attempt(), [true, 0]);
+  error = new Error("no answer within 5000 ms");
+  t.strictSame([await attempt(), await attempt()], [[true, 0], [true, 1]]);
+  error = undefined;
+  t.strictSame(await attempt(), [false, 0]);
+});

@@ -94,7 +94,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
     claims: [],
     warnings: new Map(),
     pods: [],
-    reports: agentReportsByPod(options.pods ?? []),
+    reports: agentReportsByPod(options.pods ?? [], cluster),
     ...options,
     live,
   };

@@ -1,8 +1,9 @@
 // spec.sidecars, spec.volumes and spec.server: each container gets exactly what is written.
 
 import t from "tap";
+import { mysqlImageScriptContainer } from "../../../../../src/controllers/member-template.ts";
 import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
-import type { StatefulSet } from "../../../../../src/api/kinds.ts";
+import type { Container, StatefulSet } from "../../../../../src/api/kinds.ts";
 import { backupStorageVolumes } from "../../../../../src/controllers/storage-volumes.ts";
 import { fullSpec } from "../../../api/cluster/full-spec.ts";
 import { aCluster, bootstrapped, liveObjects } from "../builders.ts";
@@ -46,6 +47,21 @@ t.test("a spec may not reuse the operator's container names, volume names or mou
       [...paths, "/var/lib/mysql-files", "/tmp/a"],
       (mountPath) => ({ server: { volumeMounts: [{ name: "v", mountPath }] } }),
     ),
-    ["/opt/plugins", "/var/lib/mysql-files", "/tmp/a"],
+    ["/etc/hosts", "/opt/plugins", "/var/lib/mysql-files", "/tmp/a"],
   );
+});
+
+t.test("mysqld only reads the agent's hosts file, and a user's own file wins", async (t) => {
+  const hostsMounts = ({ volumeMounts = [] }: Container) =>
+    volumeMounts.filter(({ mountPath }) => mountPath.includes("hosts"))
+      .map(({ mountPath, name, readOnly }) => `${name} ${mountPath} ${readOnly ?? false}`);
+  const templateOf = (spec: object) =>
+    (liveObjects(aCluster(spec)).at(-1) as StatefulSet).spec.template;
+  const template = templateOf({});
+  t.strictSame(hostsMounts(template.spec.containers[0]!), ["operator-hosts /etc/hosts true"]);
+  t.strictSame(hostsMounts(mysqlImageScriptContainer(template, "true", {})), [], "a Job");
+  const volumeMounts = [{ name: "mine", mountPath: "/etc/hosts" }];
+  const { spec } = templateOf({ server: { volumeMounts }, volumes: [{ name: "mine" }] });
+  t.strictSame(hostsMounts(spec.containers[0]!), ["mine /etc/hosts false"]);
+  t.notMatch(JSON.stringify(spec), /operator-hosts|mysql-hosts/);
 });

@@ -1,0 +1,123 @@
+// The problems that a broken network or a refusing API server causes: members that cannot connect to
+// each other, and agents that cannot report.
+
+import { CONNECTION_STEPS, isConnectionStep, isServerUp } from "../../../api/agent/unreachable.ts";
+import type { Instance } from "../model/instances.ts";
+import type { Problem } from "../model/problem.ts";
+import { isReportOverdue } from "../model/stale-reports.ts";
+import { isEtcHostsMount } from "../render/hosts.ts";
+
+/** The agent of `from` reports a fault on the way to `to`. */
+type Fault = { from: Instance; to: Instance; step: string; detail: string };
+
+const RUNBOOK = "see deploy/docs/network.md";
+
+export function findNetworkProblems(
+  instances: readonly Instance[],
+  now: number,
+): Problem[] {
+  const faults = listFaults(instances);
+  return [
+    ...describeRefusedReports(instances),
+    ...describeSilentAgents(instances, faults, now),
+    ...describeBrokenConnections(instances, faults.filter(({ step }) => step !== "api")),
+  ];
+}
+
+/** A fault counts only between two members whose servers are known to run. */
+function listFaults(instances: readonly Instance[]): Fault[] {
+  const running = instances.filter(isRunning);
+  return running.flatMap((from) =>
+    (from.report?.unreachable ?? []).flatMap(({ detail, pod, step }) => {
+      const to = running.find(({ name }) => name === pod);
+      return to === undefined ? [] : [{ from, to, step, detail }];
+    })
+  );
+}
+
+function isRunning({ pod, state }: Instance): boolean {
+  return isServerUp(state) && pod?.metadata.deletionTimestamp === undefined;
+}
+
+function describeRefusedReports(instances: readonly Instance[]): Problem[] {
+  const refused = instances.filter(({ report, state }) => report?.refusal && state !== "Unknown");
+  const error = refused[0]?.report?.refusal?.error;
+  if (error === undefined) return [];
+  const names = refused.map(({ name }) => name).join(", ");
+  const message = `The API server refuses updates of the Pods ${names}, so their labels, which ` +
+    `the Services select, are outdated: ${error}. Repair the admission webhook or policy, or ` +
+    `exempt the Cluster's Pods and Services from it; ${RUNBOOK}`;
+  return [{ reason: "NoReport", message, effect: "unready" }];
+}
+
+function describeSilentAgents(
+  instances: readonly Instance[],
+  faults: readonly Fault[],
+  now: number,
+): Problem[] {
+  const silent = instances.filter((one) => {
+    const isNamedByPeer = faults.some(({ step, to }) => step === "api" && to === one);
+    return isNamedByPeer || one.pod !== undefined && isReportOverdue(one.pod, one.report, now);
+  });
+  if (silent.length === 0) return [];
+  const names = silent.map(({ name }) => name).join(", ");
+  const message = `The agent of ${names} cannot reach the API server, so it can neither report, ` +
+    "move the primary Service nor reboot the group. Its log has the error. Check that " +
+    `NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;
+  return [{ reason: "NoReport", message, effect: "unready" }];
+}
+
+function describeBrokenConnections(
+  instances: readonly Instance[],
+  faults: readonly Fault[],
+): Problem[] {
+  if (faults.length === 0) return [];
+  const sentences = [...Map.groupBy(faults, ({ step }) => step)].flatMap(([step, alike]) => {
+    const pairs = [...Map.groupBy(alike, ({ from }) => from.name)].map(([from, own]) =>
+      `${from} cannot reach ${own.map(({ to }) => to.name).join(", ")}`
+    );
+    const advice = isConnectionStep(step) ? [CONNECTION_STEPS[step]] : [];
+    return [`${pairs.join("; ")} at the step "${step}" (${alike[0]?.detail})`, ...advice];
+  });
+  const odd = findOddMember(instances, faults);
+  if (odd !== undefined) {
+    sentences.push(
+      `Only connections of ${odd.name} fail, so begin with its Pod and node ${odd.node}`,
+    );
+  }
+  // While all are ONLINE, the open connections still work.
+  const isMemberOut = faults.some(({ from, to }) =>
+    from.state !== "Online" || to.state !== "Online"
+  );
+  return [{
+    reason: "MemberUnreachable",
+    message: `${sentences.join(". ")}; ${RUNBOOK}`,
+    effect: isMemberOut ? "unready" : "degraded",
+  }];
+}
+
+/** The only member that every fault involves, provided that two others reach each other. */
+function findOddMember(
+  instances: readonly Instance[],
+  faults: readonly Fault[],
+): Instance | undefined {
+  const running = instances.filter(isRunning);
+  const common = running.filter((one) =>
+    faults.every(({ from, to }) => from === one || to === one)
+  );
+  return common.length === 1 && running.length > 2 ? common[0] : undefined;
+}
+
+/** Running Pods up to 0.5.0: they lack the hosts file, and an operator upgrade restarts no Pod. */
+export function describeMembersThatNeedDns(instances: readonly Instance[]): string[] {
+  const names = instances.filter(({ pod }) => {
+    const server = pod?.spec.containers.find(({ name }) => name === "mysql");
+    const mounts = server?.volumeMounts;
+    return mounts !== undefined && !mounts.some(isEtcHostsMount);
+  }).map(({ name }) => name);
+  if (instances.length < 2 || names.length === 0) return [];
+  return [
+    `The Pods ${names.join(", ")} find the other members through DNS, so slow DNS can turn a ` +
+    "crash into an outage. Request a rolling restart with kubectl mysql restart",
+  ];
+}
