@@ -52,6 +52,8 @@
 #   join [--seconds 240] [--before VERSION|COMMIT]
 #                          the write rate while a second member clones the primary, compared with
 #                          that operator
+#   rejoin [--runs 1] [--before VERSION|COMMIT]
+#                          time until a deleted Pod is ONLINE under a saturated primary
 #   dump [--runs 3]        import and export beside mysql and mysqldump, and their memory
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent [--before VERSION|COMMIT]
@@ -168,12 +170,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | dump | failover | handover | join | outage | pools | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | undo | verify | watch) ;;
+  agent | cluster | dump | failover | handover | join | outage | pools | rejoin | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | undo | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | dump | failover | handover | join | outage | replica | rolling | sql-overhead | users)
+  agent | cluster | dump | failover | handover | join | outage | rejoin | replica | rolling | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)
