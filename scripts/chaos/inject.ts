@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { freezeApiServer } from "../../test/e2e/api-server.ts";
-import { type Database, getPods } from "../../test/e2e/database.ts";
+import { type Database, getPods, primaryOf } from "../../test/e2e/database.ts";
 import { fillDisk, freezeDisk } from "../../test/e2e/disk.ts";
 import {
   deletePod,
@@ -12,12 +12,14 @@ import {
   signalServer,
 } from "../../test/e2e/faults.ts";
 import { cluster, kubectl } from "../../test/e2e/kubectl.ts";
+import { dropLargePackets, loseDnsQueries, losePackets } from "../../test/e2e/network-faults.ts";
 import { operatorIs } from "../../test/e2e/operator.ts";
 import type { Fault } from "./schedule.ts";
 
 /** The write checker reaches Services through this node, so it is never stopped or cut off. */
 const CLIENT_NODE = "node1";
 const NODES = ["node1", "node2", "node3"];
+const LOST_PACKETS_PERCENT = 5;
 
 /**
  * Injects the fault, holds it for its duration and removes it. A missing target is not an error.
@@ -63,9 +65,27 @@ async function begin(database: Database, fault: Fault): Promise<() => Promise<un
       await Promise.all(names.map((name) => killServer(database, name)));
       return nothingToUndo;
     }
+    case "lost DNS queries and a crash of the primary":
+      return await crashWithoutDns(database, fault);
     default:
       return await beginInfrastructureFault(database, fault, pod);
   }
+}
+
+/** A DNS fault hits every Pod, so its target selects the share instead. */
+function lostQueriesPercent({ target }: Fault): number {
+  return target % 2 === 0 ? 50 : 100;
+}
+
+async function crashWithoutDns(database: Database, fault: Fault): Promise<() => Promise<unknown>> {
+  const undo = await loseDnsQueries(database, lostQueriesPercent(fault));
+  try {
+    await killServer(database, await primaryOf(database));
+  } catch (error) {
+    await undo();
+    throw error;
+  }
+  return undo;
 }
 
 /**
@@ -92,6 +112,12 @@ async function beginInfrastructureFault(
     case "cut off from the API server":
       await cluster(["cut", node, "api"]);
       return () => cluster(["heal"]);
+    case "lost DNS queries":
+      return await loseDnsQueries(database, lostQueriesPercent(fault));
+    case "packet loss":
+      return await losePackets(database, LOST_PACKETS_PERCENT);
+    case "wrong MTU":
+      return await dropLargePackets(database, pod);
     case "API server frozen":
       return await freezeApiServer();
     case "full disk":

@@ -6,9 +6,10 @@ import { kubectl } from "../../test/e2e/kubectl.ts";
 import { compareMembers, describeFailure } from "./inspect.ts";
 import { faultTable, isGood, verdictText } from "./report.ts";
 import { makeCluster, runChaos } from "./run.ts";
+import { KINDS } from "./schedule.ts";
 
 const seed = Number(process.argv[2] ?? Date.now() % 100_000);
-const limit = process.argv[3] ?? "15";
+const limit = process.argv[3] ?? String(Object.keys(KINDS).length);
 const began = Date.now();
 
 function say(text: string): void {

@@ -20,6 +20,10 @@ export const KINDS = {
   "frozen disk": [3, 30],
   "operator deleted": [5, 30],
   "all mysqld at once": [0, 0],
+  "lost DNS queries": [10, 30],
+  "lost DNS queries and a crash of the primary": [20, 45],
+  "packet loss": [10, 40],
+  "wrong MTU": [5, 30],
 } as const;
 
 export type Kind = keyof typeof KINDS;

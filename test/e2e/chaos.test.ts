@@ -35,6 +35,9 @@ const KINDS: readonly Kind[] = [
   "delete Pod with its volume",
   "freeze mysqld (SIGSTOP)",
   "cut off from another node, one way",
+  "lost DNS queries and a crash of the primary",
+  "packet loss",
+  "wrong MTU",
 ];
 /** The target for recovery from a complete outage. It usually takes half a minute. */
 const BACK_MS = 90_000;
