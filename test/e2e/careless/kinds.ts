@@ -22,10 +22,10 @@ export const SETUP: readonly string[] = [
   `GRANT ${ACCESS_LEVELS.Owner.join(", ")} ON \`careless%\`.* TO ${LOGIN.user}`,
   `GRANT XA_RECOVER_ADMIN ON *.* TO ${LOGIN.user}`,
   "CREATE DATABASE careless",
-  ...["events", "orders", "items", "carts", "stock", "turns"].map((table) =>
+  ...["events", "orders", "items", "carts", "coupons", "stock", "turns"].map((table) =>
     `CREATE TABLE careless.${table} (id BIGINT PRIMARY KEY, n INT NOT NULL DEFAULT 0)`
   ),
-  ...["items", "carts", "stock", "turns"].map((table) =>
+  ...["items", "carts", "coupons", "stock", "turns"].map((table) =>
     `INSERT INTO careless.${table} (id) VALUES (1)`
   ),
 ];
@@ -95,6 +95,7 @@ export const KINDS = {
     },
   },
   "bursts": { role: "primary", run: runBurst },
+  "failed statements in transactions": { role: "primary", run: runFailedStatement },
 } satisfies Record<string, Kind>;
 
 export type KindName = keyof typeof KINDS;
@@ -113,6 +114,26 @@ async function runBurst({ chance, done, link, pause, record }: Step): Promise<vo
     await pause(0.5, 1);
     await insert();
   }
+}
+
+/** A duplicate key, a missing table and a denied access, with their error numbers. */
+const FAILING_STATEMENTS = [
+  ["INSERT INTO careless.coupons (id) VALUES (1)", 1062],
+  ["SELECT * FROM careless.missing", 1146],
+  ["SELECT * FROM mysql.user", 1142],
+] as const;
+
+/** The client ignores the error, and idles in its open transaction. */
+async function runFailedStatement({ chance, done, hold, link, pause }: Step): Promise<void> {
+  const [sql, errno] = FAILING_STATEMENTS[chance.below(FAILING_STATEMENTS.length)]!;
+  await link.run("BEGIN");
+  const error = await link.query(sql).then(() => new Error(`no error: ${sql}`), (error) => error);
+  if (error.errno !== errno) throw error;
+  if (chance.is(0.5)) await link.run("UPDATE careless.coupons SET n = n + 1");
+  await hold(2, 6);
+  await link.run(chance.is(0.5) ? "COMMIT" : "ROLLBACK");
+  done();
+  await pause(1, 3);
 }
 
 /** A transaction is prepared nearly all the time, so every fault, clone and backup meets one. */
