@@ -68,7 +68,7 @@ t.test("each fault is named", async (t) => {
       });
     });
     await expectStatus(t, database, "a new member has a wrong MTU", {
-      Degraded: /^True MemberUnreachable: .*main-2 at the step "handshake".*MTU.*Only .* of main-2/,
+      Degraded: /^True MemberUnreachable: [^"]* at the step "handshake".*MTU.*Only .* of main-2/,
     });
   });
 

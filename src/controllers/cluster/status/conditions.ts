@@ -239,6 +239,8 @@ function progressing(facts: ClusterConditionInput): ConditionState {
   if (severe !== undefined && !isExpectedOutage(facts)) {
     return no(severe, describeUnhealthyMembers(facts));
   }
+  const cause = findNetworkCause(facts);
+  if (cause !== undefined) return no(cause.reason, cause.message);
   if (outdated.length > 0) {
     const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
     return (isInProgress ? yes : no)("PodOutdated", describeUnhealthyMembers(facts));

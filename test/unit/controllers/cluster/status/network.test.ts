@@ -48,6 +48,7 @@ t.test("an unreachable member is named with the step, its usual cause and an Eve
       ),
     );
     t.match(eventsBetween(statusOf(online), statusOf(pods)).join(), /Warning MemberUnreachable/);
+    t.equal(verdict(statusOf(pods), "Progressing"), "False MemberUnreachable");
   }
   t.match(
     summarise([...blaming("connection", 3), online[2]!]),
