@@ -63,7 +63,7 @@ t.test("each fault is named", async (t) => {
     await during(t, database, undefined, blockMysqlPort(database, "main-2"), async () => {
       await patchSpec(database, { members: 3 });
       await expectStatus(t, database, "a new member's port is blocked", {
-        Ready: /^False MemberUnreachable: .*main-2 at the step "connection".*NetworkPolicies/,
+        Ready: /^False MemberUnreachable: .*step "connection"[^.]*reach main-2.*NetworkPolicies/,
         Degraded: /^True MemberUnreachable: .*Only connections of main-2 fail/,
       });
     });
@@ -82,7 +82,7 @@ t.test("each fault is named", async (t) => {
   await during(t, database, 3, blockMysqlPort(database, secondary), async () => {
     await killServer(database, secondary);
     await expectStatus(t, database, "a restarted member's port is blocked", {
-      Degraded: new RegExp(`^True .*${secondary} at the step "connection".*NetworkPolicies`),
+      Degraded: new RegExp(`^True .*step "connection"[^.]*reach ${secondary}.*NetworkPolicies`),
     });
     await waitFor("the join's last error", HEALING_MS, async () => {
       const { message = "" } = condition(await getCluster(database), "Degraded") ?? {};

@@ -77,7 +77,10 @@ function describeBrokenConnections(
       `${from} cannot reach ${own.map(({ to }) => to.name).join(", ")}`
     );
     const advice = isConnectionStep(step) ? [CONNECTION_STEPS[step]] : [];
-    return [`${pairs.join("; ")} at the step "${step}" (${alike[0]?.detail})`, ...advice];
+    return [
+      `Connections fail at the step "${step}" (${alike[0]?.detail}): ${pairs.join("; ")}`,
+      ...advice,
+    ];
   });
   const odd = findOddMember(instances, faults);
   if (odd !== undefined) {

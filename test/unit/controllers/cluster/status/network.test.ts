@@ -42,9 +42,9 @@ t.test("an unreachable member is named with the step, its usual cause and an Eve
     t.match(
       summarise(pods),
       new RegExp(
-        "^False MemberUnreachable . True PrimaryOnline . True MemberUnreachable . main-0 cannot " +
-          `reach main-2; main-1 cannot reach main-2 at the step "${step}" \\(why\\).*${cause}.*` +
-          "Only connections of main-2 fail",
+        "^False MemberUnreachable . True PrimaryOnline . True MemberUnreachable . Connections " +
+          `fail at the step "${step}" \\(why\\): main-0 cannot reach main-2; main-1 cannot reach ` +
+          `main-2.*${cause}.*` + "Only connections of main-2 fail",
       ),
     );
     t.match(eventsBetween(statusOf(online), statusOf(pods)).join(), /Warning MemberUnreachable/);
