@@ -205,6 +205,21 @@ export async function stopApplier(session: Session): Promise<void> {
   await session.query(sql, [], STOP_TIMEOUT_MS);
 }
 
+/**
+ * Deletes the relay log of a stopped member if the server has executed all of it. A joining server
+ * reads that log before it asks for a donor, and skips a transaction no faster than it applies one.
+ * @throws SqlError
+ */
+export async function purgeAppliedRelayLog(session: Session): Promise<void> {
+  const [row] = await session.query(
+    `SELECT GTID_SUBSET(RECEIVED_TRANSACTION_SET, @@global.gtid_executed) isApplied
+       FROM performance_schema.replication_connection_status
+      WHERE CHANNEL_NAME = 'group_replication_applier' AND RECEIVED_TRANSACTION_SET <> ''`,
+  );
+  if (Number(row?.isApplied) !== 1) return;
+  await session.query("RESET REPLICA FOR CHANNEL 'group_replication_applier'", [], STOP_TIMEOUT_MS);
+}
+
 const RESET_APPLIER_SQL = "RESET REPLICA ALL FOR CHANNEL 'group_replication_applier'";
 
 /**

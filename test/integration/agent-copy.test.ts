@@ -133,6 +133,11 @@ t.test("a member copies its data outside the group", async (t) => {
     reader.end();
     await untilHealthy(world, namespace, HEAL_MS);
     t.equal(actionsSince(joiner, since)[0], "catch-up");
+    const purges = await joiner.sql(
+      `SELECT COUNT_STAR - SUM_ERRORS count FROM performance_schema.events_statements_summary_by_digest
+        WHERE QUERY_SAMPLE_TEXT = "RESET REPLICA FOR CHANNEL 'group_replication_applier'"`,
+    );
+    t.match(purges, [{ count: /^[1-9]/ }], "it purged its old relay log before it joined");
     t.ok(await hasEveryRow(first), safety("every member has every row"));
   });
 

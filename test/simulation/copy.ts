@@ -60,6 +60,14 @@ export const COPY_STATEMENTS: readonly [RegExp, Statement][] = [
     },
   ],
   [/^(START|STOP|RESET|SHOW) REPLICA.*'mysql_operator_catch_up'/, changeChannel],
+  [/^SELECT GTID_SUBSET\(RECEIVED_TRANSACTION_SET/, ({ server: { volume } }, answer) => {
+    answer([{ isApplied: volume.backlog.length === 0 ? 1 : 0 }]);
+  }],
+  [/^RESET REPLICA FOR CHANNEL 'group_replication_applier'/, ({ server }, answer) => {
+    if (isInGroup(server)) return answer(GROUP_RUNS);
+    server.volume.forgetRelay();
+    answer([]);
+  }],
 ];
 
 // It drops the tables first, and leaves the GTID set for a moment, as the real one does.

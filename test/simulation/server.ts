@@ -88,7 +88,7 @@ export class Volume {
   /** RESET BINARY LOGS AND GTIDS, and all data gone; the server's own identity stays. */
   erase(): void {
     this.executed = new TransactionLog();
-    this.#forgetRelay();
+    this.forgetRelay();
     this.metadata = undefined;
     this.purged = "";
     this.rows = 0;
@@ -106,7 +106,7 @@ export class Volume {
   /** What a clone copies. */
   copyFrom(donor: Volume): void {
     this.executed = donor.executed.copy();
-    this.#forgetRelay();
+    this.forgetRelay();
     this.metadata = donor.metadata;
     this.purged = this.executed.text;
     this.rows = donor.rows;
@@ -117,7 +117,7 @@ export class Volume {
     this.isIncomplete = false;
   }
 
-  #forgetRelay(): void {
+  forgetRelay(): void {
     this.relay = new TransactionLog();
     this.#applied = 0;
   }

@@ -27,6 +27,12 @@ const MIN_QUOTA = 10;
 /** Shares of the member's apply rate: it gains below the first, and a step aims at the second. */
 const GAINING_SHARE = 0.9;
 const TARGET_SHARE = 0.6;
+/**
+ * A limit aims at this share instead if that closes the gap within SPRINT_SECONDS. The clients lose
+ * no more commits in total, and the group has its redundancy back sooner.
+ */
+const SPRINT_SHARE = 0.3;
+const SPRINT_SECONDS = 180;
 /** A member that closes its gap within this time gains, however slowly. */
 const SOON_SECONDS = 60;
 /** A member with less work than this is not behind. */
@@ -75,8 +81,10 @@ function decideStep(
   { applied, written }: Rates,
   gap: number,
 ): WriteLimit | undefined {
-  const target = TARGET_SHARE * applied;
-  if (written <= GAINING_SHARE * applied || gap <= (applied - written) * SOON_SECONDS) {
+  const isSprint = limit !== undefined && gap <= (1 - SPRINT_SHARE) * applied * SPRINT_SECONDS;
+  const target = (isSprint ? SPRINT_SHARE : TARGET_SHARE) * applied;
+  const isNearTarget = written <= target * GAINING_SHARE / TARGET_SHARE;
+  if (isNearTarget || gap <= (applied - written) * SOON_SECONDS) {
     if (limit === undefined) return undefined;
     const raised = Math.min(limit.quota * Math.min(target / Math.max(written, 1), 2), target);
     return { ...limit, quota: Math.max(limit.quota, round(raised)) };

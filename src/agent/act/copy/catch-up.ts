@@ -20,6 +20,7 @@ import {
 import { readChannel, restartReceiver, stopReceiver } from "../../../mysql/replication/channel.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
+import { purgeAppliedRelayLog } from "../../../mysql/statements.ts";
 import {
   assessCatchUp,
   decideReceiving,
@@ -69,6 +70,7 @@ export async function catchUpWith(
     );
     await permit.release();
     await watchCatchUp({ local, source }, address, context);
+    await purgeAppliedRelayLog(local);
   } finally {
     source?.close();
     // If this fails, the next decision removes the channel.

@@ -90,3 +90,9 @@ t.test("the limit outlasts a failover, but not a stall of a minute", async (t) =
   const quotas = follow({ demand: 1_000, applies: (second) => second < 99 ? 1_000 : 0, gap: 1e6 });
   t.strictSame([quotas[150], quotas[160]], [600, Infinity]);
 });
+
+t.test("a gap of a few minutes is closed under a stricter limit", async (t) => {
+  const quotas = follow({ demand: 1_200, applies: () => 1_000, gap: 60_000 });
+  t.strictSame([...new Set(quotas)], [Infinity, 600, 300]);
+  t.ok(quotas.length < 125, `${quotas.length} s`);
+});
