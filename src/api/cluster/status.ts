@@ -1,8 +1,8 @@
 // The schema of Cluster.status.
 //
 // The operator recomputes most fields on every reconcile, so deleting them loses nothing. Two
-// lasting fields are written by agents instead. The agent that executes an approved recovery plan writes
-// `recovery`. The first member's agent writes `bootstrap`, which records that the group was
+// lasting fields are written by agents instead. The agent that executes an approved recovery plan
+// writes `recovery`. The first member's agent writes `bootstrap`, which records that the group was
 // created. It sets the subfields `instance`, `serverUuid` and `intentAt` before it creates the
 // group, and `groupName` and `at` afterwards. While `bootstrap.at` is set, no agent creates a
 // second group.
