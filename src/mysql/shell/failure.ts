@@ -118,10 +118,11 @@ const PROVISIONING_ERROR_CODES = [51153, 51166];
 /**
  * A failed start or recovery has the same error for every cause, including the network and settings.
  * Only the quoted server errors tell a damaged relay log or an unreadable binary log from those.
- * Error 3094 says that the applier, which opens the relay log, did not start.
+ * Error 3094 says that the applier, which opens the relay log, did not start. If the applier fails a
+ * moment later, the same damage causes the general error 3092.
  */
 const DAMAGED_LOG_PATTERN =
-  /\[Error\].*(?:relay log|applier metadata)|Error 3094 |fatal error 1236/i;
+  /\[Error\].*(?:relay log|applier metadata|bad magic number)|Error 3094 |fatal error 1236/i;
 
 function diagnose(output: ShellOutput, code = 0): Diagnosis {
   const withOtherEngine = listTablesAfter(ENGINE_HEADING, output);

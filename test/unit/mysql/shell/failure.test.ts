@@ -100,6 +100,13 @@ t.test("parseShellFailure() classifies every recorded call of the agent", (t) =>
   const error = "RuntimeError: Group Replication failed to start: MySQL Error 3094 (HY000): …";
   const stdout = JSON.stringify({ error });
   t.ok(parseShellFailure({ ...transcript("T04"), stdout })?.needsClone, "a damaged relay log");
+  const late = [
+    { info: "[Error] [MY-013117] Replica SQL for channel 'a': Binlog has bad magic number" },
+    { error: error.replace("3094", "3092") },
+  ].map((line) => JSON.stringify(line));
+  const diagnoses = [late.join("\n"), late.slice(1).join("\n")]
+    .map((stdout) => parseShellFailure({ ...transcript("T04"), stdout })?.needsClone);
+  t.strictSame(diagnoses, [true, undefined], "error 3092 counts only with the applier's error");
   t.match(
     parseShellFailure(transcript("N19"))?.message,
     /has asynchronous replication configured\. \(Found unexpected replication channel 'old' at /,
