@@ -4,9 +4,10 @@
 // containers that run the operator's image mount them; mysqld gets only password hashes. Only the
 // agent container mounts the API token.
 //
-// Besides that of hosts.ts, three volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
-// passwords and MySQL Shell's directory. `run` is shared between the containers, and holds the
-// server's option files, scripts and socket. `mysql-slow-log` bounds the slow query log.
+// Besides that of hosts.ts, three volumes are in memory. `agent-files` holds the agent's option
+// file, the agent's earlier passwords and MySQL Shell's directory. `run` is shared between the
+// containers, and holds the server's option files, scripts and socket. `mysql-slow-log` bounds the
+// slow query log.
 
 import {
   agentSecretName,

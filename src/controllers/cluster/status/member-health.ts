@@ -188,8 +188,8 @@ export function mostSevereAgentWaitReason(
 
 /**
  * Builds a status message about the unhealthy members. A member is included if it is not ONLINE, if
- * its agent is blocked, or if it is a primary that clients cannot write to. The message also lists Pods that fail to
- * start with an outdated configuration.
+ * its agent is blocked, or if it is a primary that clients cannot write to. The message also lists
+ * Pods that fail to start with an outdated configuration.
  */
 export function describeUnhealthyMembers(
   { instances, plan: { outdated = [] } }: ClusterConditionInput,
