@@ -35,6 +35,6 @@ export function blockMysqlPort({ namespace }: Scope, pod: string): Promise<Undo>
 }
 
 /** Drops what this Pod sends to the API server, also on open connections. */
-export function blockApiServer({ namespace }: Scope, pod: string): Promise<Undo> {
-  return start({ kind: "api", namespace, pods: [pod] });
+export function blockApiServer({ namespace }: Scope, ...pods: string[]): Promise<Undo> {
+  return start({ kind: "api", namespace, pods });
 }

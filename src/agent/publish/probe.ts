@@ -4,7 +4,8 @@
 //
 //   /live     the agent's main loop is running, even if MySQL or the API server is down
 //   /startup  mysqld has answered since the Pod started
-//   /ready    the member is ONLINE, has quorum and accepts clients
+//   /ready    the member is ONLINE, has quorum and accepts clients, and is not a former primary whose
+//             agent cannot report that. The kubelet then tells the operator (api/agent/report-age.ts)
 //
 // The response body is `{}`. With ?full=1, the body maps each check to "OK" or to a description of
 // the problem, as in oracle/mysql-operator.
@@ -12,6 +13,7 @@
 import { instanceState } from "./report.ts";
 import {
   isOnline,
+  isPrimary,
   type LocalServerState,
   MAX_OBSERVATION_AGE_MS,
   rejectsClients,
@@ -31,6 +33,8 @@ export type HealthProbeInput = {
   readonly local: LocalServerState | undefined;
   /** True if mysqld has answered the agent at least once. */
   readonly answered: boolean;
+  /** True if the last published report says "primary", and the agent has failed to replace it. */
+  readonly isFrozenAsPrimary: boolean;
 };
 
 export type ProbeResponse = { readonly status: number; readonly body: string };
@@ -70,15 +74,17 @@ function checkServerAnswered({ answered }: HealthProbeInput): string {
   return answered ? OK : "mysqld has not answered yet";
 }
 
-function checkMemberReady({ local, now }: HealthProbeInput): string {
+function checkMemberReady({ isFrozenAsPrimary, local, now }: HealthProbeInput): string {
   if (local === undefined) return "mysqld has not been observed yet";
   if (now - local.at > MAX_OBSERVATION_AGE_MS) {
     return "the agent's last observation of mysqld is too old to be trusted";
   }
   if (local.server === "up" && isOnline(local.member)) {
-    return rejectsClients(local.member)
-      ? "the member is fenced and does not accept clients yet"
-      : OK;
+    if (rejectsClients(local.member)) return "the member is fenced and does not accept clients yet";
+    if (isFrozenAsPrimary && !isPrimary(local.member)) {
+      return "the member is no longer the primary, and its agent cannot tell the API server";
+    }
+    return OK;
   }
   return `the member is ${instanceState(local)}, not ONLINE in a partition with quorum`;
 }

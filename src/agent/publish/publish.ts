@@ -45,6 +45,10 @@ export class InstanceReportPublisher {
     return this.#fallback ?? this.#published;
   }
 
+  get isFrozenAsPrimary(): boolean {
+    return this.#failing && this.published?.role === "primary";
+  }
+
   /** Makes the next `publish` write the report even if it is unchanged. */
   republish(): void {
     if (this.#writing && !this.#failing) return;

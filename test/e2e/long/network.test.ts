@@ -10,6 +10,7 @@ import {
   manifest,
   primaryOf,
   secondariesOf,
+  sql,
   waitUntilRight,
 } from "../database.ts";
 import { ROLLED, untilApplied } from "../day-two.ts";
@@ -95,6 +96,15 @@ t.test("each fault is named", async (t) => {
   await during(t, database, 3, blockApiServer(database, secondary), async () => {
     await expectStatus(t, database, "an idle member's agent cannot reach the API server", {
       Ready: new RegExp(`^False NoReport: .*agent of ${secondary} cannot reach the API server`),
+    });
+  });
+
+  await during(t, database, 3, blockApiServer(database, "main-0", "main-1", "main-2"), async () => {
+    const [uuid] = await sql(database, secondary, "SELECT @@server_uuid");
+    await sql(database, secondary, `SELECT group_replication_set_as_primary('${uuid}')`);
+    await expectStatus(t, database, "a switchover by hand that no agent can report", {
+      Ready: /^False NoReport: .*cannot reach the API server/,
+      Available: /^False/,
     });
   });
 

@@ -16,6 +16,7 @@ const state = (changes: Partial<HealthProbeInput> = {}): HealthProbeInput => ({
   tickAt: a.NOW,
   local: a.up(a.member(1)),
   answered: true,
+  isFrozenAsPrimary: false,
   ...changes,
 });
 const DOWN: LocalServerState = { server: "down", at: a.NOW, detail: "" };
@@ -29,6 +30,14 @@ const TABLE: readonly [
 ][] = [
   ["ONLINE secondary", state(), 200, 200, 200],
   ["ONLINE primary", state({ local: a.up(a.member(0)) }), 200, 200, 200],
+  ["a former primary cannot report", state({ isFrozenAsPrimary: true }), 200, 200, 503],
+  [
+    "the primary cannot report",
+    state({ local: a.up(a.member(0)), isFrozenAsPrimary: true }),
+    200,
+    200,
+    200,
+  ],
   ["nothing observed yet", state({ local: undefined, answered: false }), 200, 503, 503],
   ["mysqld down", state({ local: DOWN }), 200, 200, 503],
   ["mysqld never up", state({ local: DOWN, answered: false }), 200, 503, 503],
