@@ -111,7 +111,7 @@ export const PREFLIGHT_HASH_ANNOTATION = "mysql.oracle.com/tried";
 export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
 /**
  * On a Cluster, set by the operator: requests a switchover to the named Pod. The operator sets it
- * before it upgrades the agent of the current primary.
+ * before it upgrades the agent of the current primary, and if clients cannot connect to that primary.
  */
 export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
 /**

@@ -90,6 +90,15 @@ export function areAllContainersReady(pod: Pod): boolean {
   return statuses.length > 0 && statuses.every(({ ready }) => ready);
 }
 
+/**
+ * True if the Pod's node has stopped reporting. Apart from a readiness gate, only the node controller
+ * makes a Pod unready whose containers are ready.
+ */
+export function isNodeSilent(pod: Pod): boolean {
+  const { reason, status } = podReadyCondition(pod) ?? {};
+  return status !== "True" && reason !== "ReadinessGatesNotReady" && areAllContainersReady(pod);
+}
+
 export function containersOf(pod: Pod): ContainerStatus[] {
   return [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
 }

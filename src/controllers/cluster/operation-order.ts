@@ -9,6 +9,7 @@ import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
 import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
 import { listMembersToProve } from "./model/stop-proof.ts";
+import { findPrimaryOutsideService } from "./model/stranded.ts";
 import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { type EffectiveSpec, isSettled } from "./operations/effective-spec.ts";
@@ -36,6 +37,7 @@ import {
 import {
   planSwitchoverCheckRequest,
   planSwitchoverRequestRemoval,
+  planTakeOverFromStrandedPrimary,
 } from "./operations/switchover.ts";
 import {
   pauseRolloutIfSidecarUnready,
@@ -80,6 +82,13 @@ const OPERATIONS: readonly Operation[] = [
     name: "turn off publishNotReadyAddresses on the primary Service",
     plan: ({ snapshot, effective }) => ({
       actions: planDisablingPublishNotReadyAddresses(snapshot, effective.context.spec.multiPrimary),
+    }),
+  },
+  {
+    name: "switch over from a primary that clients cannot connect to",
+    plan: ({ snapshot, instances }) => ({
+      actions: planTakeOverFromStrandedPrimary(snapshot, instances),
+      needsPolling: findPrimaryOutsideService(instances) !== undefined,
     }),
   },
   {

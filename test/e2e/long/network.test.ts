@@ -14,8 +14,8 @@ import {
   waitUntilRight,
 } from "../database.ts";
 import { ROLLED, untilApplied } from "../day-two.ts";
-import { killServer } from "../faults.ts";
-import { apply, kubectl, kubectlJson, patchSpec } from "../kubectl.ts";
+import { killServer, nodeOf } from "../faults.ts";
+import { apply, cluster, kubectl, kubectlJson, patchSpec } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import {
   blockApiServer,
@@ -108,6 +108,14 @@ t.test("each fault is named", async (t) => {
     });
   });
 
+  const stranded = await primaryOf(database);
+  await during(t, database, 3, cutNodeFromApiServer(database, stranded), async () => {
+    await expectStatus(t, database, "the primary's node cannot reach the API server", {
+      Ready: new RegExp(`^False NoReport: .*${stranded} is ONLINE in the group, but its node`),
+      Available: new RegExp(`^True PrimaryOnline: (?!${stranded})`),
+    });
+  });
+
   await during(t, database, 3, breakWebhook(database, ["pods"]), async () => {
     const old = await primaryOf(database);
     await killServer(database, old);
@@ -173,6 +181,11 @@ function waitUntilQuiet(database: Database): Promise<void> {
     return left.length + Object.keys(refusedReports).length === 0 ||
       JSON.stringify([left, refusedReports]);
   });
+}
+
+async function cutNodeFromApiServer(database: Database, pod: string): Promise<Undo> {
+  await cluster(["cut", await nodeOf(database, pod), "api"]);
+  return async () => void await cluster(["heal"]);
 }
 
 /** Registers a webhook that fails closed, and whose Service does not exist. */

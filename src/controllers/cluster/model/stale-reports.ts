@@ -6,7 +6,7 @@ import { findUnansweredChange } from "../../../api/agent/report-age.ts";
 import type { InstanceStatus } from "../../../api/cluster/status.ts";
 import type { Pod } from "../../../api/kinds.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { areAllContainersReady, containerStatusOf, podReadyCondition } from "../../pod-problem.ts";
+import { containerStatusOf, isNodeSilent, podReadyCondition } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 /** An agent reads its Pod every 15 s. The rest allows for the clocks of different nodes. */
@@ -16,8 +16,7 @@ const ANSWER_TIMEOUT_MS = 35_000;
 function findOwedSince(pod: Pod, report: InstanceReport | undefined): number | undefined {
   const { running } = containerStatusOf(pod, "agent")?.state ?? {};
   if (running === undefined || pod.metadata.deletionTimestamp !== undefined) return undefined;
-  // Only the node controller makes a Pod unready whose containers are ready. The node is lost.
-  if (podReadyCondition(pod)?.status !== "True" && areAllContainersReady(pod)) return undefined;
+  if (isNodeSilent(pod)) return undefined;
   if (report === undefined) return parseTime(running.startedAt);
   // Running Pods up to 0.5.0: those agents do not answer.
   return report.answersReadiness ? findUnansweredChange(pod, report) : undefined;

@@ -15,24 +15,21 @@ import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Rollout } from "./rolling-restart.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
+import { findStrandedPrimary } from "../model/stranded.ts";
 
 type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 
 /**
  * Removes a switchover request annotation once the requested member is the primary. A request that
- * the operator made for an agent upgrade (upgrade-agents.ts) is also removed if the requested
- * member is not ONLINE, or is unfit or lags while another secondary is a better choice.
+ * the operator made is also removed if the requested member is not ONLINE, or is unfit or lags while
+ * another secondary is a better choice.
  */
 export function planSwitchoverRequestRemoval(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
 ): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
-  const fit = instances.filter(({ name, report, state }) =>
-    state === "Online" && report?.role !== "primary" && !findUnfitness(name, report, cluster.status)
-  );
-  const current = fit.filter(({ report }) => !reportsLag(report));
-  const best = current.length > 0 ? current : fit;
+  const best = listBestCandidates({ cluster }, instances);
   const ended: string[] = [SET_PRIMARY_ANNOTATION, UPGRADE_SWITCHOVER_ANNOTATION].filter(
     (annotation) => {
       if (annotations[annotation] === undefined) return false;
@@ -49,6 +46,38 @@ export function planSwitchoverRequestRemoval(
     annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
   if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);
   return [annotationRemovalPatch(cluster, ended, reason)];
+}
+
+/** The fit secondaries. Those that lag count only if all of them do. */
+function listBestCandidates(
+  { cluster }: SwitchoverInput,
+  instances: readonly Instance[],
+): Instance[] {
+  const fit = instances.filter(({ name, report, state }) =>
+    state === "Online" && report?.role !== "primary" && !findUnfitness(name, report, cluster.status)
+  );
+  const current = fit.filter(({ report }) => !reportsLag(report));
+  return current.length > 0 ? current : fit;
+}
+
+/**
+ * Asks a secondary to take over from a primary that clients cannot connect to. The primary's own
+ * agent could not see a request.
+ */
+export function planTakeOverFromStrandedPrimary(
+  { cluster, now }: Pick<ClusterSnapshot, "cluster" | "now">,
+  instances: readonly Instance[],
+): KubeWrite[] {
+  if (cluster.metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] !== undefined) return [];
+  const primary = findStrandedPrimary(instances, now);
+  const best = listBestCandidates({ cluster }, instances);
+  const requested = requestedPrimary(cluster, best);
+  const candidate = requested ?? best[0];
+  if (primary === undefined || candidate === undefined) return [];
+  const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: candidate.name } } };
+  const reason = `the Pod of the primary ${primary.name} is not Ready, so clients cannot ` +
+    `connect: switching over to ${candidate.name}`;
+  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }
 
 /**

@@ -5,6 +5,7 @@ import { CONNECTION_STEPS, isConnectionStep, isServerUp } from "../../../api/age
 import type { Instance } from "../model/instances.ts";
 import type { Problem } from "../model/problem.ts";
 import { isReportOverdue } from "../model/stale-reports.ts";
+import { listMembersOnSilentNodes } from "../model/stranded.ts";
 import { isEtcHostsMount } from "../render/hosts.ts";
 
 /** The agent of `from` reports a fault on the way to `to`. */
@@ -20,6 +21,7 @@ export function findNetworkProblems(
   return [
     ...describeRefusedReports(instances),
     ...describeSilentAgents(instances, faults, now),
+    ...listMembersOnSilentNodes(instances).map(describeSilentNode),
     ...describeBrokenConnections(instances, faults.filter(({ step }) => step !== "api")),
   ];
 }
@@ -65,6 +67,13 @@ function describeSilentAgents(
     "move the primary Service nor reboot the group. Its log has the error. Check that " +
     `NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;
   return [{ reason: "NoReport", message, effect: "unready" }];
+}
+
+function describeSilentNode({ name, node }: Instance): Problem {
+  const message = `${name} is ONLINE in the group, but its node ${node} no longer reports to the ` +
+    "API server, so the member has left the Services. Check that node's kubelet and its " +
+    `connection to the API server; ${RUNBOOK}`;
+  return { reason: "NoReport", message, effect: "unready" };
 }
 
 function describeBrokenConnections(

@@ -115,3 +115,12 @@ t.test("a warning names the Pods that lack the hosts file", async (t) => {
   const pods = online.map((pod, ordinal) => mounting(pod, ordinal === 1 ? "/etc/hosts" : "/tmp"));
   t.match(summarise(pods), /^True .*False RestartNeeded . The Pods main-0, main-2 find .* DNS/);
 });
+
+t.test("a member that works on a silent node is named", async (t) => {
+  const silent = aPod(2, { report: { role: "secondary" }, containers: { ready: true } });
+  t.match(
+    summarise([online[0]!, online[1]!, silent]),
+    /^False NoReport .*main-2 is ONLINE in the group, but its node .* kubelet/,
+  );
+  t.notMatch(summarise([anOnlinePod(0, 2), anOnlinePod(1, 2), silent]), /NoReport/, "it is lost");
+});
