@@ -97,11 +97,18 @@ t.test("each fault is named", async (t) => {
     await expectStatus(t, database, "an idle member's agent cannot reach the API server", {
       Ready: new RegExp(`^False NoReport: .*agent of ${secondary} cannot reach the API server`),
     });
+    await promoteByHand(database, secondary);
+    await waitFor("another member takes over", DIAGNOSIS_MS, async () => {
+      const [isReadOnly] = await sql(database, secondary, "SELECT @@super_read_only");
+      return isReadOnly === "1" || "it is still the primary";
+    });
+    await expectStatus(t, database, "that member was made the primary", {
+      Available: new RegExp(`^True PrimaryOnline: (?!${secondary})`),
+    });
   });
 
   await during(t, database, 3, blockApiServer(database, "main-0", "main-1", "main-2"), async () => {
-    const [uuid] = await sql(database, secondary, "SELECT @@server_uuid");
-    await sql(database, secondary, `SELECT group_replication_set_as_primary('${uuid}')`);
+    await promoteByHand(database, secondary);
     await expectStatus(t, database, "a switchover by hand that no agent can report", {
       Ready: /^False NoReport: .*cannot reach the API server/,
       Available: /^False/,
@@ -181,6 +188,11 @@ function waitUntilQuiet(database: Database): Promise<void> {
     return left.length + Object.keys(refusedReports).length === 0 ||
       JSON.stringify([left, refusedReports]);
   });
+}
+
+async function promoteByHand(database: Database, pod: string): Promise<void> {
+  const [uuid] = await sql(database, pod, "SELECT @@server_uuid");
+  await sql(database, pod, `SELECT group_replication_set_as_primary('${uuid}')`);
 }
 
 async function cutNodeFromApiServer(database: Database, pod: string): Promise<Undo> {

@@ -1,4 +1,4 @@
-// Finds the members that work in the group although Kubernetes has taken them out of the Services.
+// Finds the members that work in the group although the Services do not lead to them.
 // Group Replication sees no fault in such a primary, and so elects no other.
 
 import { parseTime } from "../../../base/clock.ts";
@@ -8,11 +8,19 @@ import type { Instance } from "./instances.ts";
 /** Longer than the kubelet usually needs to restart an agent. */
 const AGENT_RESTART_MS = 60_000;
 
-/** The role in which an Online peer sees this member, if it sees it ONLINE. */
+/** The role in which a peer with a current report sees this member, if it sees it ONLINE. */
 function findRoleSeenByPeer({ name }: Instance, all: readonly Instance[]): string | undefined {
-  const rows = all.filter(({ state }) => state === "Online")
+  const rows = all.filter((one) => one.state === "Online" && !lacksApiServer(one, all))
     .flatMap(({ report }) => report?.members ?? []);
   return rows.find(({ host, state }) => host.split(".")[0] === name && state === "ONLINE")?.role;
+}
+
+/** True if an Online peer reports that this member's agent cannot reach the API server. */
+export function lacksApiServer({ name }: Instance, all: readonly Instance[]): boolean {
+  return all.some(({ report, state }) =>
+    state === "Online" &&
+    report?.unreachable?.some(({ pod, step }) => pod === name && step === "api")
+  );
 }
 
 export function listMembersOnSilentNodes(all: readonly Instance[]): Instance[] {
@@ -30,11 +38,11 @@ export function findPrimaryOutsideService(all: readonly Instance[]): Instance | 
   return all.find((one) => findRoleSeenByPeer(one, all) === "PRIMARY");
 }
 
-/** That primary, if its node is silent or its agent stays down. Other causes pass by themselves. */
+/** That primary, if its node is silent, or its agent is cut off or stays down. Other causes pass. */
 export function findStrandedPrimary(all: readonly Instance[], now: number): Instance | undefined {
   const primary = findPrimaryOutsideService(all);
   if (primary?.pod === undefined) return undefined;
-  if (isNodeSilent(primary.pod)) return primary;
+  if (isNodeSilent(primary.pod) || lacksApiServer(primary, all)) return primary;
   const unreadyMs = now - (parseTime(podReadyCondition(primary.pod)?.lastTransitionTime) ?? now);
   const agent = containerStatusOf(primary.pod, "agent");
   const isAgentDown = agent?.ready === false && agent.state?.running === undefined;

@@ -15,7 +15,7 @@ import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Rollout } from "./rolling-restart.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
-import { findStrandedPrimary } from "../model/stranded.ts";
+import { findStrandedPrimary, lacksApiServer } from "../model/stranded.ts";
 
 type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 
@@ -53,7 +53,8 @@ function listBestCandidates(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
 ): Instance[] {
-  const fit = instances.filter(({ name, report, state }) =>
+  const connected = instances.filter((one) => !lacksApiServer(one, instances));
+  const fit = connected.filter(({ name, report, state }) =>
     state === "Online" && report?.role !== "primary" && !findUnfitness(name, report, cluster.status)
   );
   const current = fit.filter(({ report }) => !reportsLag(report));
@@ -75,8 +76,8 @@ export function planTakeOverFromStrandedPrimary(
   const candidate = requested ?? best[0];
   if (primary === undefined || candidate === undefined) return [];
   const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: candidate.name } } };
-  const reason = `the Pod of the primary ${primary.name} is not Ready, so clients cannot ` +
-    `connect: switching over to ${candidate.name}`;
+  const reason = `the primary Service does not lead to the primary ${primary.name}: ` +
+    `switching over to ${candidate.name}`;
   return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }
 

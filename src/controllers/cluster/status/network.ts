@@ -63,9 +63,12 @@ function describeSilentAgents(
   });
   if (silent.length === 0) return [];
   const names = silent.map(({ name }) => name).join(", ");
+  // Another agent that can report would name them.
+  const mayBeAll = silent.length < instances.length && faults.length === 0;
+  const others = mayBeAll ? "The other members' states may be outdated for the same cause. " : "";
   const message = `The agent of ${names} cannot reach the API server, so it can neither report, ` +
-    "move the primary Service nor reboot the group. Its log has the error. Check that " +
-    `NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;
+    `move the primary Service nor reboot the group. ${others}Read the error in its log, and check ` +
+    `that NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;
   return [{ reason: "NoReport", message, effect: "unready" }];
 }
 

@@ -21,6 +21,9 @@ const withoutAgent = (seconds: number) =>
 const withLostPrimary = [1, 2].map((n) =>
   anOnlinePod(n, 3, { members: [aMember(0, "UNREACHABLE"), aMember(1), aMember(2)] })
 );
+const reportingCutOff = (pod: string) =>
+  [1, 2].map((n) => anOnlinePod(n, 3, { unreachable: [{ pod, step: "api", detail: "" }] }));
+const beforeElection = [{ ...aMember(0), role: "SECONDARY" }, { ...aMember(1), role: "PRIMARY" }];
 
 const TABLE: Record<string, [Pod[], string | undefined, Record<string, string>?]> = {
   "the primary's node is silent": [[onSilentNode, ...secondaries], "main-1"],
@@ -30,6 +33,18 @@ const TABLE: Record<string, [Pod[], string | undefined, Record<string, string>?]
   "a request is pending": [[onSilentNode, ...secondaries], undefined, {
     [UPGRADE_SWITCHOVER_ANNOTATION]: "main-2",
   }],
+  "an elected member cannot report": [
+    [
+      anOnlinePod(0, 3, { role: "secondary", members: beforeElection }),
+      ...reportingCutOff("main-0"),
+    ],
+    "main-1",
+  ],
+  "the published primary cannot report": [
+    [anOnlinePod(0), ...reportingCutOff("main-0")],
+    undefined,
+  ],
+  "a secondary cannot report": [[onSilentNode, ...reportingCutOff("main-1")], "main-2"],
   "the primary's agent stays down": [[withoutAgent(60), ...secondaries], "main-1"],
   "the primary's agent restarts": [[withoutAgent(59), ...secondaries], undefined],
   "the primary is unready with a running agent": [[aPod(0, { report }), ...secondaries], undefined],
