@@ -45,7 +45,7 @@ export class ApiServer {
     this.#objects.delete(path);
   }
 
-  handle({ body, method, path }: KubeRequest): Answer {
+  handle({ body, method, path, query }: KubeRequest): Answer {
     const toStatus = path.endsWith(STATUS);
     const base = toStatus ? path.slice(0, -STATUS.length) : path;
     const found = this.#objects.get(base);
@@ -58,6 +58,7 @@ export class ApiServer {
     if (stale || uid !== undefined && uid !== found.metadata.uid) return refusal(409, "Conflict");
     const next = method === "PUT" ? sent : mergePatch(found, sent) as Stored;
     if (!toStatus && found.status !== undefined) next.status = found.status;
+    if (query?.["dryRun"] !== undefined) return { status: 200, body: next };
     // What changes nothing is no new version.
     if (!sameJson(next, found)) this.put(base, next);
     return { status: 200, body: this.#objects.get(base) ?? {} };

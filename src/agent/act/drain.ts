@@ -24,6 +24,7 @@ import type { SwitchoverBlockerKiller } from "./switchover/blockers.ts";
 import {
   chooseSwitchoverTarget,
   describeMissingTarget,
+  findServiceObstacle,
   switchoverCandidates,
 } from "./switchover/target.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
@@ -281,7 +282,8 @@ export class SwitchoverAndShutdownHandler {
         if (choice.target === undefined) {
           throw new SwitchoverPostponed(describeMissingTarget(choice));
         }
-        const hold = await blockers.findBlockingReason(target);
+        const hold = await blockers.findBlockingReason(target) ??
+          await findServiceObstacle(this.#options, target, signal);
         if (hold !== undefined) throw new SwitchoverPostponed(hold);
       }
       await this.#switch({ primary, target, blockers }, signal);

@@ -23,7 +23,7 @@ export class AbandonedRedirectCleaner implements Task {
     intervalMs: 500,
     retryMs: 1_000,
     activity: "pointing the primary Service to the primary after an interrupted switchover",
-    remedy: "Check that the agents can reach the API server",
+    remedy: "Check the admission webhooks for Services, and that the agents reach the API server",
     testedBy: "simulation",
   };
   readonly #options: AbandonedRedirectCleanerOptions;

@@ -26,6 +26,7 @@ import type { SwitchoverAndShutdownHandler } from "../act/drain.ts";
 import {
   chooseSwitchoverTarget,
   describeMissingTarget,
+  findServiceObstacle,
   switchoverCandidates,
 } from "../act/switchover/target.ts";
 import type { RunResult, Task, TaskDeclaration, TaskView } from "./task.ts";
@@ -158,12 +159,10 @@ export class SwitchoverBlockerCheck implements Task {
     blockers: SwitchoverBlockerKiller,
     targets: readonly ViewMember[],
   ): Promise<string | undefined> {
-    const choice = await chooseSwitchoverTarget(
-      this.#options,
-      targets,
-      new AbortController().signal,
-    );
+    const { signal } = new AbortController();
+    const choice = await chooseSwitchoverTarget(this.#options, targets, signal);
     if (choice.target === undefined) return describeMissingTarget(choice);
-    return await blockers.findBlockingReason(choice.target);
+    return await blockers.findBlockingReason(choice.target) ??
+      await findServiceObstacle(this.#options, choice.target, signal);
   }
 }

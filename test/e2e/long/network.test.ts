@@ -3,6 +3,7 @@
 
 import t, { type Test } from "tap";
 import type { ClusterStatus } from "../../../src/api/cluster/cluster.ts";
+import { SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
 import {
   condition,
   type Database,
@@ -133,6 +134,16 @@ t.test("each fault is named", async (t) => {
   });
 
   await during(t, database, 3, breakWebhook(database, ["pods", "services"]), async () => {
+    const [target] = await secondariesOf(database);
+    const annotate = ["-n", database.namespace, "annotate", "mysqlcluster", database.name];
+    await kubectl([...annotate, `${SET_PRIMARY_ANNOTATION}=${target}`]);
+    await waitFor("the switchover waits", DIAGNOSIS_MS, async () => {
+      const warnings = JSON.stringify((await getCluster(database)).status);
+      return /refuses to move the Service main-primary.*failed calling webhook/.test(warnings) ||
+        warnings;
+    });
+    t.not(await primaryOf(database), target, "no switchover without the Service");
+    await kubectl([...annotate, `${SET_PRIMARY_ANNOTATION}-`]);
     await killServer(database, await primaryOf(database));
     await expectStatus(t, database, "a webhook for Pods and Services is down", {
       Ready: /^False .*failed calling webhook.*exempt/,

@@ -5,12 +5,16 @@ import { parseInstanceReport } from "../../../api/agent/instance-report.ts";
 import { reportsLag } from "../../../api/agent/lag.ts";
 import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { clusters } from "../../../api/group.ts";
-import { type Pod, pods } from "../../../api/kinds.ts";
+import { type Pod, pods, services } from "../../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
+import { primaryServiceName } from "../../../api/names.ts";
+import { describeError } from "../../../base/errors.ts";
+import { ApiError, isNotFound } from "../../../kube/api-error.ts";
 import type { ViewMember } from "../../../mysql/queries.ts";
 import { isDiskReason } from "../../../api/conditions.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, ownMemberRow } from "../../decide/facts.ts";
+import { POD_NAME_LABEL } from "../../publish/roles.ts";
 import { podNameOfMember } from "../../settings.ts";
 
 /** ONLINE members other than this one, the most up to date first. */
@@ -79,6 +83,30 @@ export function describeMissingTarget({ unfit }: SwitchoverChoice): string {
   if (unfit.length === 0) return "the switchover waits, because the new primary's Pod is stopping";
   return `the switchover waits, because ${unfit.map(({ message }) => message).join("; and ")}. ` +
     `The annotation ${FORCE_SWITCHOVER_ANNOTATION} overrides this for a requested switchover`;
+}
+
+/**
+ * Explains why the primary Service could not follow a switchover to `target`, as a dry run shows.
+ * @throws if the API server is unavailable
+ */
+export async function findServiceObstacle(
+  { client, identity }: Reader,
+  target: ViewMember,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const name = primaryServiceName(identity.clusterName);
+  const body = { spec: { selector: { [POD_NAME_LABEL]: podNameOfMember(identity, target) } } };
+  try {
+    const ref = { namespace: identity.namespace, name };
+    await client.of(services).patch(ref, { body, dryRun: true }, signal);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (isNotFound(error)) return undefined;
+    return `the switchover waits, because the API server refuses to move the Service ${name}: ` +
+      `${describeError(error)}. Repair the admission webhook or policy, or exempt the Cluster ` +
+      "from it; see deploy/docs/network.md";
+  }
 }
 
 function isLowOnSpace(pod: Pod | undefined): boolean {

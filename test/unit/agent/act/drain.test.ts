@@ -78,6 +78,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     },
     client: {
       of: () => ({
+        patch: () => Promise.resolve({}),
         get: ({ name }: { name: string }) =>
           Promise.resolve({
             metadata: name === "main-0"

@@ -11,6 +11,7 @@ import { shouldRaiseMaxConnections } from "../../../../src/agent/decide/reserve.
 import { TaskRunner } from "../../../../src/agent/tasks/task-runner.ts";
 import type { Finding } from "../../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
+import { ApiError } from "../../../../src/kube/api-error.ts";
 import type { Client } from "../../../../src/mysql/clients/activity.ts";
 import { raisedConnectionLimits } from "../../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
@@ -70,6 +71,10 @@ t.test("the reserve stays within MySQL's range and the user's limit per account"
   });
 });
 
+const webhookFailure = new ApiError("patch", 500, {
+  status: { message: "failed calling webhook" },
+});
+
 /** The check of a member whose primary runs a long UPDATE until `server.isBusy` is false. */
 function world(ordinal = 0) {
   const clock = new FakeClock();
@@ -79,6 +84,7 @@ function world(ordinal = 0) {
     lags: false,
     hosts: new Set<string>(),
     isHeld: false,
+    isWebhookDown: false,
     differing: [] as string[],
   };
   const answer = (sql: string): object[] => {
@@ -106,6 +112,10 @@ function world(ordinal = 0) {
     drainer: { draining: false },
     client: {
       of: () => ({
+        patch: async (_: unknown, { dryRun }: { dryRun: boolean }) => {
+          if (!dryRun) throw new Error("the check has changed the Service");
+          if (server.isWebhookDown) throw webhookFailure;
+        },
         get: async () => {
           const differing = server.differing.map((name) => ({ name, since: "" }));
           return { metadata: {}, status: { verification: { state: "Different", differing } } };
@@ -147,6 +157,19 @@ t.test("a request is held by a statement, then by the new primary's backlog", as
   w.server.lags = false;
   t.equal(await w.look(request), "");
   t.notOk(w.server.isHeld);
+});
+
+t.test("a request and a restart wait while the primary Service cannot be moved", async (t) => {
+  const w = world();
+  Object.assign(w.server, { isBusy: false, isWebhookDown: true });
+  const refusal = /^SwitchoverBlocked: .* Service main-primary: .*failed calling webhook.*exempt/;
+  t.match(await w.look({ wantedPrimary: "main-1" }), refusal);
+  const restart = { switchover: { restartNext: "main-0" } };
+  t.match(await w.look(restart), refusal);
+  t.equal(w.check.switchover, "unchecked");
+  w.server.isWebhookDown = false;
+  t.equal(await w.look(restart), "");
+  t.equal(w.check.switchover, "clear");
 });
 
 t.test("a switchover candidate checks for blockers on the primary", async (t) => {
