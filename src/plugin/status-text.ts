@@ -1,9 +1,11 @@
 // Renders the output of `kubectl mysql status`. No I/O.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { isReadyIgnoringSidecars } from "../api/cluster/sidecars.ts";
 import type { ReplicaStatus } from "../api/cluster/status.ts";
 import { type Verification, verificationOf } from "../api/cluster/verification.ts";
 import type { ConditionType } from "../api/conditions.ts";
+import type { Pod } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import {
   describePlanCost,
@@ -24,6 +26,8 @@ export type ClusterLagAndEvents = {
   readonly lag: ReadonlyMap<string, number>;
   /** The most recent Events, oldest first. */
   readonly events: readonly EventSummary[];
+  /** A warning that the Pods contradict the status. */
+  readonly outdated?: string | undefined;
   /** Error messages for the parts of the output (lag, Events) that could not be read. */
   readonly missing: readonly string[];
 };
@@ -69,6 +73,7 @@ export function renderClusterStatus(
     (HEALTHY_STATUS[type as ConditionType] ?? status) !== status
   );
   const parts = [
+    extras.outdated ?? "",
     `${metadata.namespace}/${metadata.name}: ${headline}`,
     instances.length === 0
       ? ""
@@ -92,6 +97,24 @@ export function renderClusterStatus(
   ];
   const lines = parts.filter((part) => part !== "").join("\n\n").split("\n");
   return lines.map((line) => `${wrap(line, width, lastColumnOf(line, width))}\n`).join("");
+}
+
+/** An operator that has stopped, or whose writes are refused, leaves its last status behind. */
+export function describeOutdatedStatus(
+  { status }: Cluster,
+  pods: readonly Pod[],
+  now: number,
+): string | undefined {
+  const ready = pods.filter((pod) => isReadyIgnoringSidecars(pod, now)).map(({ metadata }) =>
+    metadata.name
+  );
+  const unready = (status?.instances ?? [])
+    .filter(({ name, state }) => state === "Online" && !ready.includes(name)).map(({ name }) =>
+      name
+    );
+  if (unready.length === 0) return undefined;
+  return `This status is outdated: the Pods ${unready.join(", ")} are not Ready. If that lasts, ` +
+    "check the Events, and that the operator is running";
 }
 
 /** Where a wrapped line continues: under its last column, if that leaves enough space. */

@@ -2,14 +2,15 @@
 
 import process from "node:process";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
-import type { Event } from "../api/kinds.ts";
+import type { Event, Pod } from "../api/kinds.ts";
+import { CLUSTER_LABEL } from "../api/labels.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
 import { defineCommand, OUTPUT_FLAG, type PluginCommandResult } from "./cli/command.ts";
 import { formatResult, print } from "./cli/terminal.ts";
 import { LINE_WIDTH } from "./cli/wrap.ts";
 import { getCluster } from "./cluster-commands.ts";
 import { createOptionalReader, isTransient, type Kubectl } from "./kubectl.ts";
-import { renderClusterStatus } from "./status-text.ts";
+import { describeOutdatedStatus, renderClusterStatus } from "./status-text.ts";
 
 const MAX_EVENTS = 10;
 const POLL_INTERVAL_MS = 2_000;
@@ -76,9 +77,13 @@ function readStatus(kubectl: Kubectl, name: string): PluginCommandResult {
     reason,
     message,
   })).toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MAX_EVENTS);
+  const outdated = optional("Pod readiness", () => {
+    const { items } = kubectl.get<{ items: Pod[] }>("pods", `-l${CLUSTER_LABEL}=${name}`);
+    return describeOutdatedStatus(cluster, items, systemClock.now());
+  });
   const width = process.stdout.columns || LINE_WIDTH;
   return {
-    text: renderClusterStatus(cluster, { lag, events, missing: notShown }, width),
+    text: renderClusterStatus(cluster, { lag, events, outdated, missing: notShown }, width),
     data: { ...cluster, lagSeconds: Object.fromEntries(lag), events, notShown },
   };
 }

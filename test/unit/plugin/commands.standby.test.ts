@@ -8,7 +8,7 @@ const replica = { role: "Standby", source: "old:3306", state: "Following", messa
 
 async function run(command: string, cluster: object): Promise<string | undefined> {
   const get = (kind: string): object =>
-    kind === "events" ? { items: [] } : { metadata: { name: "main" }, ...cluster };
+    ["events", "pods"].includes(kind) ? { items: [] } : { metadata: { name: "main" }, ...cluster };
   const result = await PLUGIN_COMMANDS[command]?.run({ get } as unknown as Kubectl, [
     "main",
     "dump.sql",

@@ -1,5 +1,10 @@
 import t from "tap";
-import { renderClusterStatus, renderRecoveryPlan } from "../../../src/plugin/status-text.ts";
+import {
+  describeOutdatedStatus,
+  renderClusterStatus,
+  renderRecoveryPlan,
+} from "../../../src/plugin/status-text.ts";
+import { aCluster, aPod } from "../controllers/cluster/builders.ts";
 
 const metadata = { namespace: "db", name: "main" };
 const none = { lag: new Map(), events: [], missing: [] };
@@ -125,4 +130,18 @@ t.test("status shows a long message once, wrapped, and keeps its command whole",
   t.match(text.replace(/\n +/g, " "), message);
   for (const part of ["discarded", command, `${cause}5`]) t.equal(text.split(part).length, 2, part);
   t.notMatch(text, /.{101}/);
+});
+
+t.test("a status that lists an unready or missing Pod as Online is outdated", async (t) => {
+  const instances = ["Online", "Online", "Online", "Down"].map((state, ordinal) => (
+    { name: `main-${ordinal}`, ordinal, state }
+  ));
+  const cluster = { ...aCluster(), status: { instances } } as never;
+  const ready = [0, 1, 2].map((ordinal) => aPod(ordinal, { ready: true }));
+  t.equal(describeOutdatedStatus(cluster, ready, 0), undefined);
+  const outdated = describeOutdatedStatus(cluster, [ready[0]!, aPod(1)], 0);
+  t.match(
+    renderClusterStatus(cluster, { lag: new Map(), events: [], missing: [], outdated }),
+    /^This status is outdated: the Pods main-1, main-2 are not Ready/,
+  );
 });
