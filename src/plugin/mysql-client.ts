@@ -76,7 +76,8 @@ export function prepareMysqlClient(
   const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
   const login = renderOptionFile({ user: "root", password: readRootPassword(kubectl, cluster) });
   const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
-  const host = member ? `${member}.${name}` : `${name}-${replica ? "replicas" : "primary"}`;
+  // The Pod's /etc/hosts has its own name and that of the primary Service, so they need no DNS.
+  const host = member ?? `${name}-${replica ? "replicas" : "primary"}`;
   const terminal = isTerminal ? ["--tty"] : [];
   // The Pod has no locale, so the client would take UTF-8 input for latin1 and encode it twice.
   const connection = [`--host=${host}`, "--default-character-set=utf8mb4"];

@@ -68,7 +68,7 @@ function prepareSessions(
   cluster: Cluster,
 ): (pod: string, host?: string) => Promise<Session> {
   const login = { user: "root", password: new Secret(readRootPassword(kubectl, cluster)) };
-  return (pod, host = `${pod}.${cluster.metadata.name}`) =>
+  return (pod, host = pod) =>
     openSession({
       server: { host, port: PORT },
       login,

@@ -25,6 +25,7 @@ import {
   loseDnsQueries,
   type Undo,
 } from "../network-faults.ts";
+import { runPlugin } from "../run-plugin.ts";
 import { expectWithin, waitFor } from "../wait.ts";
 
 const DIAGNOSIS_MS = 90_000;
@@ -60,6 +61,10 @@ t.test("each fault is named", async (t) => {
   const noDns = { Degraded: /DNS does not resolve main-primary.*DNS Pods.*cluster domain/ };
   await expectStatus(t, database, "no DNS during the creation", noDns);
   await waitUntilRight(database, 2, HEALING_MS);
+  for (const target of [[], ["--member", "main-1"]]) {
+    const args = ["connect", database.name, ...target, "-e", "SELECT 6 * 7"];
+    t.match(await runPlugin(database.namespace, args), { stdout: /^42$/m }, "connect needs no DNS");
+  }
 
   await during(t, database, 3, dropLargePackets(database, "main-2"), async () => {
     await during(t, database, undefined, blockMysqlPort(database, "main-2"), async () => {

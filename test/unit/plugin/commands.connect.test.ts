@@ -40,7 +40,7 @@ t.test("connect --member reaches a member while none is ONLINE", (t) => {
   const connect = (member: string, replica = false) =>
     PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], { member, replica });
   t.match(connect("main-1"), { code: 0 });
-  t.match(command, /^exec --stdin main-1 .* --host=main-1\.main /);
+  t.match(command, /^exec --stdin main-1 .* --host=main-1 /);
   t.throws(() => connect("other-1"), /no member "other-1"; its members are: main-1/);
   t.throws(() => connect("main-1", true), /either --replica or --member/);
   t.end();

@@ -204,7 +204,7 @@ export class SwitchoverBlockerKiller {
     if (holders.length === 0) return blockers;
     const idle = (await readClientConnections(session, AGENT_USER))
       .filter(({ id, statement }) => holders.includes(id) && statement === undefined)
-      .map(({ id, lock, user }) => ({ id, user, kind: lock ?? "idle transaction" }));
+      .map(({ id, lock, user }) => ({ id, user, kind: lock ?? "idle, and holds a lock" }));
     return idle.length > 0 ? idle : blockers;
   }
 

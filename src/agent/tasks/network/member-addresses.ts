@@ -113,7 +113,9 @@ export class MemberAddressWriter implements Task {
       const { spec } = await client.of(services).get(ref, this.#closing.signal) ?? {};
       this.#isApiAway = false;
       this.#family = spec?.ipFamilies?.[0] ?? this.#family;
-      if (primaryService && spec?.clusterIP) this.#entries.set(primaryService.host, spec.clusterIP);
+      if (!primaryService || !spec?.clusterIP) return;
+      this.#entries.set(primaryService.host, spec.clusterIP);
+      this.#entries.set(ref.name, spec.clusterIP); // for kubectl mysql connect
     } catch {
       this.#isApiAway = true;
     }

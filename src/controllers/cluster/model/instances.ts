@@ -21,6 +21,7 @@ import {
   areAllContainersReady,
   containerStatusOf,
   describePodProblem,
+  isNodeSilent,
   podReadyCondition,
 } from "../../pod-problem.ts";
 import { isCopying } from "./catch-up.ts";
@@ -231,6 +232,10 @@ function stateFromReport(
   if (isTerminating && report.state === "Starting") {
     return { state: "Down", message: "its Pod is stopping, and waits for mysqld to shut down" };
   }
+  // A server that leaves the group briefly looks expelled to its agent.
+  if (isTerminating && report.state === "Unreachable") {
+    return { state: "Unreachable", message: "its Pod is stopping" };
+  }
   if (report.state !== "Online") {
     // Add the error from the Pod's status to the agent's message, because the kubelet may know why
     // mysqld is down.
@@ -268,7 +273,9 @@ function stateOfUnreadyOnlineInstance(
     const message = afterWaitReason(report, `the member is in the group; ${problem}`);
     return { state: "Recovering", message };
   }
-  return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };
+  const cause = isNodeSilent(pod) ? ", because its node has stopped reporting" : "";
+  const message = `the member was Online, but its Pod is no longer Ready${cause}`;
+  return { state: "Unknown", message };
 }
 
 function withMessage(state: InstanceState, message: string | undefined): ReportedState {

@@ -222,5 +222,8 @@ t.test("an unfit member is no target for a request, an agent upgrade or a restar
 t.test("the idle holder of a lock is named instead of the statement that waits", async (t) => {
   const w = world();
   w.server.hasIdleHolder = true;
-  t.match(await w.look({ switchover: { restartNext: "main-0" } }), /idle transaction.*KILL 8 /);
+  t.match(
+    await w.look({ switchover: { restartNext: "main-0" } }),
+    /idle, and holds a lock.*KILL 8 /,
+  );
 });

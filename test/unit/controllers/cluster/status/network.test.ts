@@ -124,3 +124,12 @@ t.test("a member that works on a silent node is named", async (t) => {
   );
   t.notMatch(summarise([anOnlinePod(0, 2), anOnlinePod(1, 2), silent]), /NoReport/, "it is lost");
 });
+
+t.test("a member's message tells a silent node and a stopping Pod from other causes", async (t) => {
+  const messageOf = (pod: Pod) =>
+    statusOf([anOnlinePod(0, 2), anOnlinePod(1, 2), pod]).instances?.[2]?.message;
+  const silent = aPod(2, { report: {}, containers: { ready: true } });
+  t.match(messageOf(silent), /no longer Ready, because its node has stopped reporting$/);
+  const leaving = aPod(2, { report: { state: "Unreachable" }, leaving: true });
+  t.equal(messageOf(leaving), "its Pod is stopping");
+});
