@@ -136,11 +136,15 @@ await t.test("a slow switchover names its cause, and outlives MySQL Shell", asyn
   await spared.query("BEGIN");
   await spared.query("SELECT * FROM app.c0");
   await t.rejects(spared.query("SELECT * FROM app.missing"));
+  const reader = await stage.connect(target, "app");
   const killShell = await stage.beforeShell(primary, {
     begin: () => stage.request(target),
     between: (killShell) => Promise.resolve(killShell),
   });
   await untilEvent("SwitchoverBlocked", `Run KILL ${spared.threadId} there`);
+
+  await reader.query("LOCK TABLES app.c1 READ").catch(() => {});
+  await t.rejects(reader.query("DO SLEEP(10)"), "a lock on the future primary is closed");
 
   const administrator = await stage.connect(primary, "root");
   const application = await stage.connect(primary, "app");

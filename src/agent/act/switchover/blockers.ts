@@ -14,6 +14,7 @@ import { ER_KILL_DENIED, killConnection } from "../../../mysql/clients/connectio
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import {
   addModifiedRowCounts,
+  type Client,
   isRefusingNewTransactions,
   isSwitchoverRunBy,
   readClientConnections,
@@ -115,17 +116,29 @@ export class SwitchoverBlockerKiller {
    * Keeps killing connections that block the running switchover, until close(). It takes no signal,
    * because MySQL continues a switchover after MySQL Shell has been interrupted. Never throws.
    */
-  async keepKilling(): Promise<void> {
+  async keepKilling(target: Endpoint): Promise<void> {
+    await this.#readAdministrators();
+    // Two loops, so that a slow target does not delay the deadline.
+    await Promise.all([
+      this.#repeatUntilClosed(async () => {
+        if (await this.enforceDeadline()) return;
+        const session = await this.#sessions.get(this.#primary);
+        await this.#kill(findBlockers(await readClientConnections(session, AGENT_USER)));
+      }),
+      this.#repeatUntilClosed(async () => {
+        const holders = await this.#findExplicitLocks(target);
+        if (!this.#sessions.isClosed) await this.#kill(holders.map(asLockHolder), target);
+      }),
+    ]);
+  }
+
+  async #repeatUntilClosed(killBlockers: () => Promise<void>): Promise<void> {
     const { clock, log } = this.#options;
     const { signal } = this.#closed;
-    await this.#readAdministrators();
     let failure = "";
     while (!signal.aborted) {
       try {
-        if (!await this.enforceDeadline()) {
-          const session = await this.#sessions.get(this.#primary);
-          await this.#kill(findBlockers(await readClientConnections(session, AGENT_USER)));
-        }
+        await killBlockers();
       } catch (error) {
         const err = describeError(error);
         if (err !== failure && !signal.aborted) log.warn("cannot kill blocking clients", { err });
@@ -215,16 +228,14 @@ export class SwitchoverBlockerKiller {
     const secondary = await this.#sessions.get(target);
     const isCaughtUp = await waitForSecondaryCatchUp({ primary, secondary }, MAX_LAG_SECONDS);
     const clients = isCaughtUp
-      ? (await readClientConnections(secondary, AGENT_USER)).filter(({ lock }) => lock)
+      ? await this.#findExplicitLocks(target)
       : await readApplierBlockers(secondary, AGENT_USER);
-    return {
-      isCaughtUp,
-      lockHolders: clients.map(({ id, lock, user }) => ({
-        id,
-        user,
-        kind: lock ?? "metadata lock",
-      })),
-    };
+    return { isCaughtUp, lockHolders: clients.map(asLockHolder) };
+  }
+
+  async #findExplicitLocks(member: Endpoint): Promise<Client[]> {
+    const clients = await readClientConnections(await this.#sessions.get(member), AGENT_USER);
+    return clients.filter(({ lock }) => lock);
   }
 
   // Tries every connection before it throws, so that one refused KILL spares no other client.
@@ -264,4 +275,8 @@ export class SwitchoverBlockerKiller {
   #nameOf(member: Endpoint): string {
     return podNameOfMember(this.#options.identity, member) ?? member.host;
   }
+}
+
+function asLockHolder({ id, lock, user }: Client): SwitchoverBlocker {
+  return { id, user, kind: lock ?? "metadata lock" };
 }

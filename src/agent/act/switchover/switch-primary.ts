@@ -57,7 +57,7 @@ async function moveClientsAndSwitch(
   const redirect = redirectOf(primary, target);
   await redirect.begin(signal);
   roles.hold(); // the suspension expires, and the redirect may have used up most of it
-  void blockers.keepKilling();
+  void blockers.keepKilling(target);
   const switching = shell.run(
     {
       type: "set-primary-instance",

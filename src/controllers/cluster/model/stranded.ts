@@ -5,6 +5,8 @@ import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf, isNodeSilent, podReadyCondition } from "../../pod-problem.ts";
 import type { Instance } from "./instances.ts";
 
+/** After an outage of the API server, a node can look silent until its kubelet reports again. */
+const KUBELET_RETURN_MS = 15_000;
 /** Longer than the kubelet usually needs to restart an agent. */
 const AGENT_RESTART_MS = 60_000;
 
@@ -42,8 +44,9 @@ export function findPrimaryOutsideService(all: readonly Instance[]): Instance | 
 export function findStrandedPrimary(all: readonly Instance[], now: number): Instance | undefined {
   const primary = findPrimaryOutsideService(all);
   if (primary?.pod === undefined) return undefined;
-  if (isNodeSilent(primary.pod) || lacksApiServer(primary, all)) return primary;
+  if (lacksApiServer(primary, all)) return primary;
   const unreadyMs = now - (parseTime(podReadyCondition(primary.pod)?.lastTransitionTime) ?? now);
+  if (isNodeSilent(primary.pod)) return unreadyMs >= KUBELET_RETURN_MS ? primary : undefined;
   const agent = containerStatusOf(primary.pod, "agent");
   const isAgentDown = agent?.ready === false && agent.state?.running === undefined;
   return isAgentDown && unreadyMs >= AGENT_RESTART_MS ? primary : undefined;

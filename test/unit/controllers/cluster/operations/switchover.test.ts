@@ -12,6 +12,11 @@ import { aCluster, aMember, anOnlinePod, aPod, aSnapshot, NOW } from "../builder
 const report = { role: "primary" } as const;
 const secondaries = [anOnlinePod(1), anOnlinePod(2)];
 const onSilentNode = aPod(0, { report, containers: { ready: true } });
+const briefly = aPod(0, {
+  report,
+  containers: { ready: true },
+  readySince: formatTime(NOW - 14_000),
+});
 const withoutAgent = (seconds: number) =>
   aPod(0, {
     report,
@@ -27,6 +32,7 @@ const beforeElection = [{ ...aMember(0), role: "SECONDARY" }, { ...aMember(1), r
 
 const TABLE: Record<string, [Pod[], string | undefined, Record<string, string>?]> = {
   "the primary's node is silent": [[onSilentNode, ...secondaries], "main-1"],
+  "its kubelet may still return": [[briefly, ...secondaries], undefined],
   "the user has named a member": [[onSilentNode, ...secondaries], "main-2", {
     [SET_PRIMARY_ANNOTATION]: "main-2",
   }],
