@@ -144,7 +144,8 @@ t.test("a member copies its data outside the group", async (t) => {
   await t.test("a clone survives its agent, and is repeated after a kill or a complete outage", async (t) => {
     await untilIdle(world, namespace);
     await joiner.stopServer();
-    await write(1);
+    // MySQL first throttles a clone after 100 ms, in which a fast machine copies a small database.
+    await first.sql("CREATE TABLE app.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 512M");
     await untilApplied(first, [second]);
     for (const one of [first, second]) await purgeBinaryLogs((sql) => one.sql(sql));
     joiner.startServer();
@@ -227,8 +228,7 @@ t.test("a member copies its data outside the group", async (t) => {
     await untilIdle(world, namespace);
     const primary = await untilHealthy(world, namespace, HEAL_MS) === first.pod ? first : second;
     await joiner.stopServer();
-    // This keeps the clone running for minutes.
-    await primary.sql("CREATE TABLE app.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
+    await write(1, primary);
     await untilApplied(primary, [first, second]);
     for (const one of [first, second]) await purgeBinaryLogs((sql) => one.sql(sql));
     joiner.startServer();
