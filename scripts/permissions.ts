@@ -43,9 +43,9 @@ export const PERMISSIONS: readonly Permission[] = [
   {
     group: API_GROUP,
     resources: ["mysqlbackups"],
-    verbs: ["get", "list", "watch", "create", "delete"],
+    verbs: ["get", "list", "watch", "create", "patch", "delete"],
     features: ["backups"],
-    purpose: "run and schedule backups; retention",
+    purpose: "run and schedule backups; record their results; retention",
   },
   {
     group: API_GROUP,
@@ -57,9 +57,9 @@ export const PERMISSIONS: readonly Permission[] = [
   {
     group: API_GROUP,
     resources: ["mysqlrestores"],
-    verbs: ["get", "list", "watch"],
+    verbs: ["get", "list", "watch", "patch"],
     features: ["backups"],
-    purpose: "run restores",
+    purpose: "run restores; record that they have begun",
   },
   {
     group: API_GROUP,
@@ -162,7 +162,8 @@ export const PERMISSIONS: readonly Permission[] = [
     resources: ["pods"],
     verbs: ["get", "list", "watch", "create", "patch"],
     features: [],
-    purpose: "read reports; preflight checks and dry runs; upgrade agents; for agents",
+    purpose:
+      "read reports; preflight checks and dry runs; upgrade agents; release Jobs' Pods; for agents",
   },
   {
     group: "",

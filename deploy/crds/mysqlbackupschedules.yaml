@@ -420,6 +420,9 @@ spec:
                   type: string
                   description: When a restore test last passed.
                   format: date-time
+                lastVerifiedBackup:
+                  type: string
+                  description: The Backup that this test restored.
                 lastVerifiedFrom:
                   type: string
                   description: The backup that the last successful restore test used.

@@ -39,7 +39,7 @@ patches:
           verbs: [list, watch]
         - apiGroups: [mysql.oracle.com]
           resources: [mysqlrestores]
-          verbs: [get, list, watch]
+          verbs: [get, list, watch, patch]
         - apiGroups: [mysql.oracle.com]
           resources: [mysqlbackupschedules/status, mysqlrestores/status]
           verbs: [patch]

@@ -190,6 +190,7 @@ export const BACKUP_CONDITION_REASONS = {
   MarkPending: "the backup is rejected or doubtful, and the storage lacks that mark so far",
   Distrusted: "the backup is marked as rejected or doubtful in the storage",
   InvalidSpec: "the spec is invalid",
+  Refused: "the Backup is a copy of another object, and names no usable backup",
   JobFailed: "all attempts failed; the message gives the last error",
   ReconcileFailed: "an API server request failed and is retried",
 } as const;

@@ -160,6 +160,14 @@ export const JOB_PROGRESS_ANNOTATION = "mysql.oracle.com/progress";
 export const JOB_OBSTACLE_ANNOTATION = "mysql.oracle.com/obstacle";
 /** The end of a Job's own container, if the operator had to stop an injected one. */
 export const JOB_RESULT_ANNOTATION = "mysql.oracle.com/result";
+/** The scheduling gate of a Job's Pod, which the operator removes unless the Job is a copy. */
+export const JOB_GATE = "mysql.oracle.com/live-owner";
+/** On a Job's Pod, set by the operator when it removes that gate: the Pod's UID. */
+export const RELEASED_POD_ANNOTATION = "mysql.oracle.com/released";
+/** The environment variable that passes that annotation to the Pod's program. */
+export const RELEASED_POD_VARIABLE = "MYSQL_RELEASED_POD_UID";
+/** On a Backup or Restore, set by the operator: see backup/record.ts. */
+export const RECORD_ANNOTATION = "mysql.oracle.com/record";
 /** On the Job of `kubectl mysql undo --apply`: the hash of its GTID set. */
 export const UNDO_REQUEST_ANNOTATION = "mysql.oracle.com/undo-request";
 /** On that Job: its own UID, set before it is told to write. */

@@ -135,6 +135,8 @@ export const backupChoiceJobName = (restore: Named): string => jobName(restore, 
 
 /** The Job that deletes a Backup's data from the storage. */
 export const backupDeletionJobName = (backup: Named): string => jobName(backup, "-removal");
+/** The Job that compares a recreated Backup with the storage. */
+export const backupCheckJobName = (backup: Named): string => jobName(backup, "-check");
 /** The Job that marks a Backup as rejected or doubtful in the storage. */
 export const backupMarkJobName = (backup: Named): string => jobName(backup, "-mark");
 

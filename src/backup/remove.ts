@@ -4,9 +4,12 @@
 
 import { isDumpPath } from "../api/backup/backup.ts";
 import { backupCatalogKey, storageRootOfBackup } from "../api/backup/log-archive.ts";
+import type { Recreation } from "../api/backup/record.ts";
+import { TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
 import { assertNotHeld } from "./holds.ts";
+import { findSignOfOriginal } from "./original.ts";
 import { pruneArchivedLogs } from "./archive/prune.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
@@ -16,6 +19,9 @@ export type RemoveBackupOptions = StorageOptions & {
    * this path. For a dump, the path is the object key.
    */
   readonly path: string;
+  /** Set if the Backup was recreated beside a new Cluster of the same name. */
+  readonly recreation?: Recreation | null;
+  readonly clusterName?: string;
   readonly log: Logger;
 };
 
@@ -26,9 +32,17 @@ export async function removeBackup(
   options: RemoveBackupOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, log, path } = options;
+  const { clock, clusterName = "", log, path, recreation } = options;
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
+    const sign = recreation &&
+      await findSignOfOriginal(store, { ...recreation, clusterName, path }, signal);
+    if (sign) {
+      throw new TerminalError(
+        `nothing was removed, because the original of this recreated Backup may still run: ${sign} ` +
+          "is newer than this copy. Delete the recreated Backup objects, which leaves their data",
+      );
+    }
     await assertNotHeld(store, options, signal);
     await store.discardParts(path, signal);
     // A dump is deleted before its mark, without which it would look trustworthy.

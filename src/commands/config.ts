@@ -7,6 +7,7 @@
 
 import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
+import { RELEASED_POD_VARIABLE } from "../api/labels.ts";
 import { type AgentConfig, agentFlagDefinitions } from "./agent/flags.ts";
 import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./jobs/flags.ts";
 import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
@@ -67,6 +68,7 @@ export type ParsedCommand =
       | "undo"
       | "remove"
       | "mark"
+      | "inspect"
       | "dump"
       | "load";
     readonly config: BackupCommandConfig;
@@ -101,6 +103,7 @@ export const USAGE_TEXT = `Usage:
   backup copy          check a running server and copy it to a volume
   backup remove        delete a Backup's data from the storage
   backup mark          mark a stored backup as rejected or doubtful
+  backup inspect       check that the storage has a recreated Backup's data
   verify               compare a Cluster's data; kubectl mysql verify starts it
   version              print the version
 Run a command with --help to list its flags.`;
@@ -114,6 +117,12 @@ export function parseCommandLine(line: CommandLine): ParsedCommand {
   if ((role === "agent" || role === "backup" || role === "verify") && isMinimalImage(line.env)) {
     throw new UsageError(
       `The minimal image runs only the operator: run "${role}" from the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`,
+    );
+  }
+  const releasedUid = line.env[RELEASED_POD_VARIABLE];
+  if (releasedUid !== undefined && releasedUid !== line.env[agentFlagDefinitions.podUid.env]) {
+    throw new UsageError(
+      "This Pod does nothing, because the operator has not released it: it is a copy of a Job's Pod. Delete it",
     );
   }
   switch (role) {
@@ -210,6 +219,7 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCo
     undo: "undo",
     remove: "remove",
     mark: "mark",
+    inspect: "inspect",
     dump: "dump",
     load: "load",
   } as const;

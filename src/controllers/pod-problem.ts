@@ -13,7 +13,9 @@ const UNBOUND_CLAIM_REMEDY = "if the claim stays Pending, check that it names a 
 /** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
 export function describePodProblem(pod: Pod): string | undefined {
   const scheduled = pod.status?.conditions?.find(({ type }) => type === "PodScheduled");
-  if (scheduled?.status === "False") {
+  // The condition outlasts the last gate until the scheduler has seen the Pod.
+  const isReleased = scheduled?.reason === "SchedulingGated" && !pod.spec.schedulingGates?.length;
+  if (scheduled?.status === "False" && !isReleased) {
     const problem = describeProblem("its Pod cannot be scheduled", scheduled);
     return problem.includes("unbound immediate PersistentVolumeClaims")
       ? `${problem} (${UNBOUND_CLAIM_REMEDY})`

@@ -23,6 +23,8 @@ export type SpecObjectReference = {
   readonly name: string;
   /** The keys that the object must have. */
   readonly keys: readonly string[];
+  /** What the user can do instead of creating it. By default, remove the field. */
+  readonly alternative?: string;
 };
 
 type Found = Partial<Pick<ConfigMap, "data" | "binaryData">>;
@@ -43,14 +45,14 @@ export async function describeMissingReferences(
   signal: AbortSignal,
 ): Promise<string[]> {
   const messages = references.map(async (reference) => {
-    const { field, type, name, keys } = reference;
+    const { field, type, name, keys, alternative = `remove ${field}` } = reference;
     const object: Partial<ConfigMap> | undefined = type === secrets && getSecret !== undefined
       ? await getSecret(name)
       : await client.of(type as ResourceType<ConfigMap>).get({ name, namespace }, signal);
     const what = `${type.kind} ${namespace}/${name}, referenced by ${field},`;
     if (object === undefined) {
       const how = keys.length === 0 ? "create it" : `create it with ${keys.join(", ")}`;
-      return [`${what} does not exist: ${how}, or remove ${field}`];
+      return [`${what} does not exist: ${how}, or ${alternative}`];
     }
     // kubectl stores values that are not valid UTF-8 in `binaryData`.
     const values: Record<string, unknown> = { ...object.binaryData, ...object.data };
@@ -74,7 +76,8 @@ export function archiveKeySecretReferences(
 ): SpecObjectReference[] {
   const name = until?.encryptionKeySecret?.name;
   if (name === undefined) return [];
-  return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];
+  const field = `${at}.encryptionKeySecret`;
+  return [{ field, type: secrets, name, keys: [], alternative: "start again with another Secret" }];
 }
 
 /**
@@ -89,7 +92,13 @@ export function backupStorageReferences(
   const of = (
     object: { readonly name: string } | undefined,
     rest: Omit<SpecObjectReference, "name">,
-  ): SpecObjectReference[] => object === undefined ? [] : [{ name: object.name, ...rest }];
+  ): SpecObjectReference[] => {
+    // The fields of a Backup cannot be removed, and its claim cannot change.
+    const alternative = rest.type === secrets
+      ? "name another Secret in that field"
+      : "start again with another claim";
+    return object === undefined ? [] : [{ name: object.name, alternative, ...rest }];
+  };
   const provider = `${at}.storageProvider`;
   return [
     ...of(s3?.credentialsSecret, {

@@ -70,6 +70,7 @@ export const scheduleStatusSchema = z.object({
   lastComplete: timestampSchema("When the newest complete Backup finished.").optional(),
   lastDrill: timestampSchema("Scheduled time of the last restore test.").optional(),
   lastVerified: timestampSchema("When a restore test last passed.").optional(),
+  lastVerifiedBackup: z.string().describe("The Backup that this test restored.").optional(),
   lastVerifiedFrom: z.enum(["Newest", "Oldest"])
     .describe(
       "The backup that the last successful restore test used.",

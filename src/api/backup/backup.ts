@@ -2,6 +2,7 @@
 // have the same names here.
 
 import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import {
   BACKUP_CONDITION_TYPES,
@@ -11,8 +12,8 @@ import {
 } from "../conditions.ts";
 import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
-import { immutabilityRule, type ValidationRule, withValidationRules } from "../rule.ts";
-import { backupDistrustSchema } from "./distrust.ts";
+import { type TransitionRule, type ValidationRule, withValidationRules } from "../rule.ts";
+import { backupDistrustSchema, backupVerdictSchema } from "./distrust.ts";
 import { storageProviderSchema } from "./storage-provider.ts";
 
 type Executor = { physical?: unknown; mysqldump?: unknown };
@@ -78,11 +79,30 @@ const template = z.object({
  */
 export const backupTemplateSchema = template.describe("The spec of each scheduled Backup.");
 
-export const backupSpecSchema = withValidationRules(
-  template,
-  [],
-  [immutabilityRule("a Backup's spec is immutable", "revert the change, or create another Backup")],
-).describe("What to back up, how, and where to store it.");
+/** Renders CEL that holds while the object's fields stay as they are, except Secrets' names. */
+function renderUnchanged(path: string, { shape }: { readonly shape: object }): string {
+  const nested: Record<string, { readonly shape: object }> = {
+    storageProvider: storageProviderSchema,
+    s3: storageProviderSchema.shape.s3.unwrap(),
+    azure: storageProviderSchema.shape.azure.unwrap(),
+  };
+  return Object.keys(shape).map((field) => {
+    const [now, before] = [`self${path}.${field}`, `oldSelf${path}.${field}`];
+    if (field.endsWith("Secret")) return `has(${now}) == has(${before})`;
+    const inner = nested[field];
+    const isSame = inner ? renderUnchanged(`${path}.${field}`, inner) : `${now} == ${before}`;
+    return `(has(${now}) ? has(${before}) && ${isSame} : !has(${before}))`;
+  }).join(" && ");
+}
+
+const onlySecretsChange: TransitionRule = {
+  cel: renderUnchanged("", template),
+  message: "a Backup's spec is immutable, except the names of its Secrets",
+  remedy: "revert the change, or create another Backup",
+};
+
+export const backupSpecSchema = withValidationRules(template, [], [onlySecretsChange])
+  .describe("What to back up, how, and where to store it.");
 
 export const backupStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
@@ -189,6 +209,20 @@ export function parseBackupResult(text: string): BackupResult | undefined {
     return undefined;
   }
 }
+
+const checkResultSchema = z.object({
+  /** Why the storage does not have the backup. */
+  problem: z.string().optional(),
+  /** Absent for a dump. */
+  manifest: resultSchema.optional(),
+  distrust: backupVerdictSchema.optional(),
+});
+
+/** The result of the Job that compares a recreated Backup with the storage. */
+export type BackupCheckResult = z.infer<typeof checkResultSchema>;
+
+export const parseCheckResult = (text = ""): BackupCheckResult | undefined =>
+  checkResultSchema.safeParse(parseJson(text)).data;
 
 export type BackupSpec = z.output<typeof backupSpecSchema>;
 export type BackupStatus = z.infer<typeof backupStatusSchema>;

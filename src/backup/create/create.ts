@@ -206,7 +206,7 @@ async function findCompleteBackup(
   return undefined;
 }
 
-function toBackupResult(location: string, manifest: Manifest): BackupResult {
+export function toBackupResult(location: string, manifest: Manifest): BackupResult {
   const sum = (parts: readonly { bytes: number }[]) =>
     parts.reduce((total, { bytes }) => total + bytes, 0);
   const { completedAt, donorChecked, gtidExecuted, instance, serverVersion: version } = manifest;

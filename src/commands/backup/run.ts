@@ -23,6 +23,7 @@ import { storeDump } from "../../backup/dump/dump.ts";
 import { withHold } from "../../backup/holds.ts";
 import { loadDump } from "../../backup/dump/load-dump.ts";
 import type { GroupConnectionOptions } from "../../backup/group.ts";
+import { inspectBackup } from "../../backup/inspect.ts";
 import { markBackup } from "../../backup/mark.ts";
 import { formatChangesForPodLog } from "../../backup/archive/change-table.ts";
 import { findChanges } from "../../backup/archive/changes.ts";
@@ -72,6 +73,7 @@ const SUBCOMMANDS = {
   undo,
   remove,
   mark,
+  inspect,
   dump,
   load,
 };
@@ -243,6 +245,14 @@ async function mark(options: BackupOptions & Deps, signal: AbortSignal): Promise
   if (distrust === null) throw new TerminalError("backup mark needs --distrust");
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   await markBackup(store, { ...distrust, location }, signal).finally(() => store.close());
+}
+
+async function inspect(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  return JSON.stringify(
+    await inspectBackup(store, { ...options, keys }, signal).finally(() => store.close()),
+  );
 }
 
 async function readGroupAccess(

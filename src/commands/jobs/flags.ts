@@ -7,6 +7,7 @@ import { agentFlagDefinitions } from "../agent/flags.ts";
 import { POD_PATHS as at } from "../../api/agent/pod-paths.ts";
 import { TRANSFERS_VARIABLE, UNFIT_MEMBERS_VARIABLE } from "../../api/backup/backup.ts";
 import { copyRequestSchema } from "../../api/backup/initial-copy.ts";
+import { recreationSchema } from "../../api/backup/record.ts";
 import { databaseRenamesSchema } from "../../api/backup/restore.ts";
 import { storageProviderSchema } from "../../api/backup/storage-provider.ts";
 import { verificationRequestSchema } from "../../api/cluster/verification.ts";
@@ -129,11 +130,20 @@ export const backupFlagDefinitions = {
     description: "For `mark`: the level and cause in a Backup's status.distrust.",
     schema: json(backupVerdictSchema.nullable(), "a JSON object with a level and a cause"),
   },
+  recreation: {
+    name: "recreation",
+    type: "JSON",
+    default: "null",
+    description:
+      "For `remove`: when the Backup was recreated. Nothing is removed if its original Cluster " +
+      "has written to the storage since.",
+    schema: json(recreationSchema.nullable(), "a JSON object with a time and a list of IDs"),
+  },
   backupName: {
     name: "backup-name",
     type: "name",
     default: "",
-    description: "For `create`: name of the Backup, which is recorded in the backup's manifest.",
+    description: "For `create` and `inspect`: the Backup's name in the backup's manifest.",
     schema: anyStringSchema,
   },
   epoch: {

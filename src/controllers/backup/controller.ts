@@ -3,17 +3,19 @@
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
+import { isRecreated } from "../../api/backup/record.ts";
 import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters } from "../../api/group.ts";
-import { type Job, jobs, pods } from "../../api/kinds.ts";
+import { type Job, jobs, pods, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION, SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
-import type { WatchedKind } from "../../runtime/stores.ts";
+import type { Stores, WatchedKind } from "../../runtime/stores.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import {
   createBackupOrRestoreController,
+  isFinishedOrDeleting,
   JOBS_BY_OWNER_INDEX,
   lookUpClusterAndStatefulSet,
 } from "../jobs/job-controller.ts";
@@ -22,7 +24,10 @@ import { backupStorageReferences, describeMissingReferences } from "../reference
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { comparisonSource, followReaders, reconcileFinishedBackup } from "./finished.ts";
+import { isQueued } from "./marking.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
+import { storedLocationOf } from "./stored-data.ts";
+import type { BackupReconcileInput } from "./snapshot.ts";
 
 /**
  * The watches of the Backup controller. They are optional: the operator starts even if they fail.
@@ -47,10 +52,12 @@ export function createBackupController(options: ControllerOptions): Controller {
       Retrying: ["Running", "Warning"],
       Stored: ["Complete", "Normal"],
       InvalidSpec: ["Failed", "Warning"],
+      Refused: ["Failed", "Warning"],
       JobFailed: ["Failed", "Warning"],
       ReconcileFailed: ["waits", "Warning"],
     },
     plan: planBackup,
+    recordedStatus: ({ status }) => storedLocationOf(status) === undefined ? undefined : status,
     reconcileFinished: reconcileFinishedBackup,
     sources: [comparisonSource(options.stores)],
     deriveStatus: deriveBackupStatus,
@@ -75,6 +82,7 @@ export function createBackupController(options: ControllerOptions): Controller {
       });
       return {
         ...found,
+        ...(isRecreated(backup) && observeRecreated(stores, backup, found.statefulSet)),
         disabledFeatures: listDisabledFeatures(options.features),
         reports: new Map(reports),
         backup,
@@ -93,6 +101,21 @@ export function createBackupController(options: ControllerOptions): Controller {
   }, { ...options, recorder: withArchiveMismatchEvents(options) });
   followReaders(options.stores, (key) => controller.enqueue(key, "a backup was read or checked"));
   return controller;
+}
+
+/** The check only reads the storage, so the Pod template of any Cluster serves. */
+function observeRecreated(
+  stores: Stores,
+  backup: Backup,
+  own: StatefulSet | undefined,
+): Pick<BackupReconcileInput, "isQueued" | "statefulSet"> {
+  const isUnchecked = (other: Backup): boolean =>
+    !isFinishedOrDeleting(other) && isRecreated(other);
+  return {
+    isQueued: isQueued(backup, stores.of(backups).list(), isUnchecked),
+    statefulSet: own ?? stores.of(statefulSets).list()
+      .find(({ metadata }) => metadata.namespace === backup.metadata.namespace),
+  };
 }
 
 /**

@@ -81,6 +81,13 @@ export function listDamageEvidence(readers: BackupReaders): unknown[] {
   ];
 }
 
+/** Stored data up to 0.5.0: only the message of the condition Verified names the Backup. */
+function lastVerifiedBackupOf({ status }: BackupSchedule): string | undefined {
+  if (status?.lastVerifiedBackup !== undefined) return status.lastVerifiedBackup;
+  const verified = findCondition(status?.conditions, "Verified");
+  return verified?.status === "True" ? / Backup (\S+) /.exec(verified.message)?.[1] : undefined;
+}
+
 /** When a restore or a restore test last read the entire backup, or 0. */
 function lastRestoreTime(
   { metadata: { name }, status }: Backup,
@@ -90,10 +97,7 @@ function lastRestoreTime(
     isConditionTrue(one.status?.conditions, "Complete") &&
     (one.spec?.backup?.name === name || one.status?.location === status?.outcome?.location)
   );
-  const tested = schedules.filter((one) =>
-    isConditionTrue(one.status?.conditions, "Verified") &&
-    findCondition(one.status?.conditions, "Verified")?.message.includes(` Backup ${name} `)
-  );
+  const tested = schedules.filter((one) => lastVerifiedBackupOf(one) === name);
   return Math.max(
     0,
     ...restored.map((one) => timeOf(one.status?.timeCompleted)),

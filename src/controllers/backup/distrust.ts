@@ -15,6 +15,7 @@ import { verificationOf } from "../../api/cluster/verification.ts";
 import { findCondition } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
 import { doubtful, STANDBY_DIFFERS } from "../jobs/doubts.ts";
+import { hasForeignData } from "./stored-data.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
 /** Stored data up to 0.4.0: a rejection is recorded only in this message. */
@@ -82,7 +83,7 @@ export function describeUnmarkedBackups(
 ): string[] {
   return all.flatMap((backup) => {
     const { level, location, marked } = distrustOf(backup) ?? {};
-    if (location === undefined || marked) return [];
+    if (location === undefined || marked || hasForeignData(backup)) return [];
     if (path !== location && path !== storageRootOfBackup(location)) return [];
     const { name, namespace } = backup.metadata;
     return `Backup ${namespace}/${name} is ${level}, and the storage lacks that mark so far: see ` +

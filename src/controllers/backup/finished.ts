@@ -31,6 +31,7 @@ import {
 } from "./damage.ts";
 import { distrustOf } from "./distrust.ts";
 import { isMarkQueued, type MarkingPlan, pendingMark, planMarking } from "./marking.ts";
+import { hasForeignData } from "./stored-data.ts";
 
 const RECHECK_INTERVAL_MS = 10_000;
 
@@ -79,7 +80,12 @@ export async function reconcileFinishedBackup(
     schedules: inNamespaceOf(backup, stores.of(backupSchedules).list()),
   });
   const judged = await advanceDistrust(reconciler, backup, signal);
-  const status = deriveDamagedStatus(judged, damage, clock.now());
+  // Deployment tools wait until an edit of a Secret's name is observed.
+  const isEdited = (before.observedGeneration ?? 1) < (metadata.generation ?? 1);
+  const status = {
+    ...deriveDamagedStatus(judged, damage, clock.now()),
+    ...(isEdited && { observedGeneration: metadata.generation }),
+  };
   if (!sameJson(before, status)) {
     await writeStatus(reconciler, { type: backups, object: backup, status }, signal);
     const warning = findCondition(judged.conditions, "Warning");
@@ -91,7 +97,8 @@ export async function reconcileFinishedBackup(
       recorder.emit(backup, { type: "Warning", reason, message });
     }
   }
-  return status.distrust && !status.distrust.marked ? { requeueAfterMs: RECHECK_INTERVAL_MS } : {};
+  const needsMark = status.distrust && !status.distrust.marked && !hasForeignData(backup);
+  return needsMark ? { requeueAfterMs: RECHECK_INTERVAL_MS } : {};
 }
 
 function inNamespaceOf<T extends KubeObject>({ metadata }: KubeObject, all: readonly T[]): T[] {
@@ -108,7 +115,7 @@ async function advanceDistrust(
   const { metadata, spec, status: before = {} } = backup;
   const cluster = stores.of(clusters).get(`${metadata.namespace}/${spec?.cluster.name}`);
   const found = distrustOf(backup, cluster);
-  if (found === undefined || found.marked) return before;
+  if (found === undefined || found.marked || hasForeignData(backup)) return before;
   const { distrust, message, reason } = isMarkQueued(backup, stores.of(backups).list())
     ? pendingMark(found, "The Job that writes the mark is queued")
     : await advanceMarking(reconciler, { backup, distrust: found }, signal);

@@ -3,7 +3,6 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import { type BackupDistrust, describeDistrust } from "../../api/backup/distrust.ts";
-import type { BackupConditionReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { backupMarkJobName } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
@@ -11,9 +10,7 @@ import { sameJson } from "../../base/json.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
-import type { BackupReconcileInput } from "./snapshot.ts";
-
-export type MarkingReason = Extract<BackupConditionReason, "Distrusted" | "MarkPending">;
+import type { BackupReconcileInput, MarkingReason } from "./snapshot.ts";
 
 export type MarkingPlan = {
   readonly distrust: BackupDistrust;
@@ -71,14 +68,22 @@ export function pendingMark(distrust: BackupDistrust, state: string): MarkingPla
   return { distrust, reason: "MarkPending", message };
 }
 
-/** One comparison can put hundreds of Backups in doubt. A few are marked at a time, by name. */
-export function isMarkQueued({ metadata, spec, status }: Backup, all: readonly Backup[]): boolean {
+/** One comparison can put hundreds of Backups in doubt. */
+export function isMarkQueued(backup: Backup, all: readonly Backup[]): boolean {
+  const needsMark = ({ status }: Backup): boolean =>
+    status?.distrust !== undefined && !status.distrust.marked;
+  return backup.status?.distrust === undefined || isQueued(backup, all, needsMark);
+}
+
+/** Of the Backups that need a Job on the same storage, a few get one at a time, by name. */
+export function isQueued(
+  { metadata, spec }: Backup,
+  all: readonly Backup[],
+  needsJob: (other: Backup) => boolean,
+): boolean {
   let ahead = 0;
   const isAhead = (other: Backup): boolean =>
-    other.status?.distrust !== undefined && !other.status.distrust.marked &&
-    other.metadata.deletionTimestamp === undefined &&
     other.metadata.namespace === metadata.namespace && other.metadata.name > metadata.name &&
-    sameJson(other.spec, spec);
-  return status?.distrust === undefined ||
-    all.some((other) => isAhead(other) && ++ahead === MAX_JOBS_PER_STORAGE);
+    other.metadata.deletionTimestamp === undefined && needsJob(other) && sameJson(other.spec, spec);
+  return all.some((other) => isAhead(other) && ++ahead === MAX_JOBS_PER_STORAGE);
 }

@@ -3,14 +3,15 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import { damageOf } from "../../api/backup/damage.ts";
-import { backups, backupSchedules } from "../../api/group.ts";
+import { backups, backupSchedules, clusters } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";
-import type { MetricRegistry } from "../../base/metrics.ts";
+import type { Labels, MetricRegistry } from "../../base/metrics.ts";
 import type { Stores } from "../../runtime/stores.ts";
+import { hasForeignData } from "./stored-data.ts";
 
 /**
- * Registers the gauges for each Cluster's last backup and last restore test. A gauge keeps its last
- * value when all Backups are deleted, so that alerts on the backup's age still fire.
+ * Registers the gauges for each Cluster's last backup and last restore test. While the Cluster
+ * exists, the first keeps its value when all Backups are deleted, so that alerts on the age still fire.
  */
 export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
   const labels = ["namespace", "cluster"];
@@ -24,24 +25,33 @@ export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stor
     "Unix time when a restore test last passed.",
     labels,
   );
+  const lastTimes = new Map<string, number>();
+  const exists = (key: string): boolean => stores.of(clusters).get(key) !== undefined;
   metrics.beforeRender(() => {
     const completed = (stores.of(backups).list() as readonly Backup[])
       .filter((one) => one.status?.timeCompleted !== undefined && damageOf(one) === undefined)
+      .filter((one) => !hasForeignData(one))
       .toSorted((a, b) => timeOf(a.status?.timeCompleted) - timeOf(b.status?.timeCompleted));
-    for (const backup of completed) {
-      const labels = labelsOf(backup, backup.spec?.cluster.name);
-      complete.set(labels, timeOf(backup.status?.timeCompleted) / 1000);
+    for (const { metadata, spec, status } of completed) {
+      lastTimes.set(`${metadata.namespace}/${spec?.cluster.name}`, timeOf(status?.timeCompleted));
     }
+    for (const [key, time] of lastTimes) {
+      if (exists(key)) complete.set(labelsOf(key), time / 1000);
+      else lastTimes.delete(key);
+    }
+  }, complete);
+  metrics.beforeRender(() => {
     for (const schedule of stores.of(backupSchedules).list() as readonly BackupSchedule[]) {
       const at = schedule.status?.lastVerified;
-      const name = schedule.spec?.backupTemplate.cluster.name;
-      if (at !== undefined) verified.set(labelsOf(schedule, name), timeOf(at) / 1000);
+      const key = `${schedule.metadata.namespace}/${schedule.spec?.backupTemplate.cluster.name}`;
+      if (at !== undefined && exists(key)) verified.set(labelsOf(key), timeOf(at) / 1000);
     }
-  });
+  }, verified);
 }
 
 const timeOf = (text: string | undefined): number => parseTime(text) ?? 0;
 
-const labelsOf = ({ metadata: { namespace = "" } }: Backup | BackupSchedule, cluster = "") => (
-  { namespace, cluster }
-);
+function labelsOf(key: string): Labels {
+  const [namespace = "", cluster = ""] = key.split("/");
+  return { namespace, cluster };
+}

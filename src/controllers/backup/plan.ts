@@ -1,6 +1,7 @@
 // Plans one reconcile of a Backup. Pure. The first case that applies decides:
 //
 //   invalid    the spec is rejected, so the Backup fails
+//   recreated  the Backup is a copy of an earlier object (recreated.ts)
 //   running    its Job is running or retrying
 //   stored     its Job has succeeded and reported the backup's location
 //   failed     its Job has failed, or has copied a member whose data is wrong
@@ -10,39 +11,30 @@
 // All state is in Kubernetes and the backup storage, so an interrupted Backup resumes, and no
 // Backup blocks another.
 
-import {
-  type BackupResult,
-  type BackupStatus,
-  parseBackupResult,
-} from "../../api/backup/backup.ts";
-import type { BackupDistrust } from "../../api/backup/distrust.ts";
-import type { BackupConditionReason } from "../../api/conditions.ts";
+import { type BackupStatus, parseBackupResult } from "../../api/backup/backup.ts";
+import { isRecreated } from "../../api/backup/record.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
-import { checkClusterReadyForJob, type JobPlan } from "../jobs/job-controller.ts";
+import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { describeLackOfFitMember, findUnfitMembers } from "../jobs/unfit-members.ts";
 import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { classifyNewBackup } from "./distrust.ts";
-import type { MarkingReason } from "./marking.ts";
+import { planRecreatedBackup } from "./recreated.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
-import type { BackupReconcileInput } from "./snapshot.ts";
-
-export type BackupPlan = JobPlan<Exclude<BackupConditionReason, MarkingReason | "Damaged">> & {
-  readonly result?: BackupResult;
-  readonly distrust?: BackupDistrust | undefined;
-};
+import type { BackupPlan, BackupReconcileInput } from "./snapshot.ts";
 
 const RECHECK_INTERVAL_MS = 5_000;
 
-export function planBackup(snapshot: BackupReconcileInput): BackupPlan {
+export function planBackup(snapshot: BackupReconcileInput, now = 0): BackupPlan {
   const { jobs, parsed } = snapshot;
   if (!parsed.ok) {
     const message = `${describeIssues(parsed.issues)}. Create another Backup`;
     return { reason: "InvalidSpec", message };
   }
+  if (isRecreated(snapshot.backup)) return planRecreatedBackup(snapshot, parsed.spec, now);
   const job = jobs.at(-1);
   return job === undefined ? beginOrWait(snapshot) : planFromJobOutcome(snapshot, job);
 }
@@ -138,6 +130,8 @@ export function deriveBackupStatus(
   { create, distrust, result }: Pick<BackupPlan, "create" | "distrust" | "result">,
 ): Omit<BackupStatus, "conditions"> {
   const { conditions: _, ...before } = backup.status ?? {};
+  // A path would let retention remove data that the copy has no proven claim to.
+  if (isRecreated(backup)) return before;
   const [first] = jobs;
   const timeStarted = before.timeStarted ?? first?.metadata.creationTimestamp;
   const path = before.path ??

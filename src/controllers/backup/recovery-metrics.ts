@@ -7,6 +7,7 @@ import { backups, backupSchedules } from "../../api/group.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Stores } from "../../runtime/stores.ts";
 import { isRunning, type Measure, registerClusterGauge } from "../cluster/data-metrics.ts";
+import { hasForeignData } from "./stored-data.ts";
 
 type StoreReader = Pick<Stores, "of">;
 
@@ -25,7 +26,7 @@ export function registerPointInTimeRecoveryMetrics(
 function measureUsable(stores: StoreReader): Measure {
   const backedUp = new Set(
     (stores.of(backups).list() as readonly Backup[])
-      .filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
+      .filter((one) => isConditionTrue(one.status?.conditions, "Complete") && !hasForeignData(one))
       .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.cluster.name}`),
   );
   const scheduled = new Set(

@@ -1,10 +1,12 @@
-// The immutable input of one Backup reconcile.
+// The input and the result of one Backup reconcile.
 
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
-import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
+import type { Backup, BackupResult, BackupSpec } from "../../api/backup/backup.ts";
+import type { BackupDistrust } from "../../api/backup/distrust.ts";
+import type { BackupConditionReason } from "../../api/conditions.ts";
 import type { Feature } from "../../api/features.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
-import type { ObservedClusterAndJobs } from "../jobs/job-controller.ts";
+import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
 export type BackupReconcileInput = ObservedClusterAndJobs & {
   readonly backup: Backup;
@@ -15,6 +17,15 @@ export type BackupReconcileInput = ObservedClusterAndJobs & {
    * is created.
    */
   readonly missing: readonly string[];
+  /** True if a recreated Backup must wait for the checks of others. */
+  readonly isQueued?: boolean;
   /** The reports of the Cluster's agents, by Pod name. */
   readonly reports?: ReadonlyMap<string, InstanceReport | undefined>;
+};
+
+export type MarkingReason = Extract<BackupConditionReason, "Distrusted" | "MarkPending">;
+
+export type BackupPlan = JobPlan<Exclude<BackupConditionReason, MarkingReason | "Damaged">> & {
+  readonly result?: BackupResult;
+  readonly distrust?: BackupDistrust | undefined;
 };

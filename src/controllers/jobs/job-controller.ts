@@ -2,6 +2,7 @@
 // the status. Each reconcile observes, plans, acts and writes the status. Only the Job connects to
 // the backup storage or to MySQL.
 
+import type { BackupStatus } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import {
   type BackupConditionType,
@@ -12,6 +13,7 @@ import {
 } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import { type Job, jobs, type Pod, pods, type StatefulSet, statefulSets } from "../../api/kinds.ts";
+import { RECORD_ANNOTATION } from "../../api/labels.ts";
 import { statefulSetName } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
@@ -20,13 +22,19 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult, type WatchSource } from "../../runtime/controller.ts";
-import { type KubeWrite, performWrites, type WriteContext } from "../write/apply.ts";
+import {
+  type KubeWrite,
+  type KubeWriteResults,
+  performWrites,
+  type WriteContext,
+} from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { withServerImageOf } from "./job-pod.ts";
 import { withJobResources } from "./job-resources.ts";
+import { planRecording } from "./recording.ts";
 import { progressOf } from "./storage-job.ts";
 
 type Status = { conditions?: Condition[] | undefined };
@@ -50,6 +58,8 @@ export type JobPlan<R extends string> = {
   readonly create?: Job;
   /** A patch to apply to the Cluster or the Job in this reconcile. */
   readonly patch?: KubeWrite;
+  /** A finished status to write in place of the derived one. */
+  readonly status?: Status;
   /** Requeue after this delay, because the object that blocks progress is not watched. */
   readonly recheckAfterMs?: number;
 };
@@ -72,6 +82,8 @@ export type BackupOrRestoreControllerDefinition<
   readonly plan: (snapshot: S, now: number) => P;
   /** Derives the status without its conditions. Pure. */
   readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
+  /** The part of a status that a copy of the object needs. Pure. */
+  readonly recordedStatus?: (object: T) => BackupStatus | undefined;
   /** Reconciles an object that is finished or being deleted. By default nothing is done. */
   readonly reconcileFinished?: (
     reconciler: JobReconcileContext,
@@ -136,12 +148,22 @@ export function createBackupOrRestoreController<
     async reconcile(key, { log }, signal) {
       const stored = options.stores.of(kind.type).get(key) as T | undefined;
       if (stored === undefined) return {};
-      return await reconcileWithJob(
+      const reconciler = { ...options, ...caches, log };
+      const object = caches.recent.latest(stored);
+      const recording = object.metadata.deletionTimestamp === undefined
+        ? planRecording(kind.type, object, kind.recordedStatus?.(object))
+        : [];
+      const { failure } = await performWrites(recording, reconciler, signal);
+      if (isConflict(failure?.error)) throw failure?.error;
+      const recorded = caches.recent.latest(object);
+      const result = await reconcileWithJob(
         kind,
-        { ...options, ...caches, log },
-        caches.recent.latest(stored),
+        reconciler,
+        { object: recorded, unrecorded: failure },
         signal,
       );
+      if (failure !== undefined) throw failure.error;
+      return result;
     },
   });
 }
@@ -167,11 +189,16 @@ async function reconcileWithJob<
       R
     >,
   reconciler: JobReconcileContext,
-  object: T,
+  { object, unrecorded }: { readonly object: T; readonly unrecorded: KubeWriteResults["failure"] },
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, recorder } = reconciler;
   if (isFinishedOrDeleting(object)) {
+    if (unrecorded !== undefined) {
+      const message = `Cannot write the annotation ${RECORD_ANNOTATION}, so a namespace restore ` +
+        `would run this ${type.kind} again: ${describeError(unrecorded.error)}`;
+      recorder.emit(object, { type: "Warning", reason: "ReconcileFailed", message });
+    }
     return await reconcileFinished?.(reconciler, object, signal) ?? {};
   }
   const { generation } = object.metadata;
@@ -180,16 +207,11 @@ async function reconcileWithJob<
   const planned = decide(snapshot, clock.now());
   const { create, patch } = planned;
   const how = { type: "create", resource: jobs, mayExist: true, reason: `a ${type.kind}` } as const;
-  const { failure } = await performWrites(
-    [
-      ...create === undefined
-        ? []
-        : [{ ...how, object: withJobResources(create, snapshot.cluster) }],
-      ...patch === undefined ? [] : [patch],
-    ],
-    reconciler,
-    signal,
-  );
+  const writes: KubeWrite[] = [];
+  if (create) writes.push({ ...how, object: withJobResources(create, snapshot.cluster) });
+  if (patch) writes.push(patch);
+  // Nothing begins without the record, because a copy of the object would begin it again.
+  const failure = unrecorded ?? (await performWrites(writes, reconciler, signal)).failure;
   // Another writer changed the object first. The next reconcile sees the new version.
   if (isConflict(failure?.error)) throw failure?.error;
   const plan: P | JobPlan<R> = failure === undefined
@@ -205,7 +227,7 @@ async function reconcileWithJob<
     ...observed,
   }));
   const progress = active === "Running" ? progressOf(snapshot.jobs.at(-1)) : undefined;
-  const status = {
+  const derived = {
     ...deriveStatus(snapshot, plan),
     progress,
     ...observed,
@@ -214,6 +236,7 @@ async function reconcileWithJob<
       before ?? [],
     ),
   };
+  const status = plan.status ? { ...plan.status, ...observed } : derived;
   if (!sameJson(object.status ?? {}, status)) {
     await writeStatus(reconciler, { type, object, status: status as T["status"] }, signal);
     const previous = findCondition(before, "Complete");

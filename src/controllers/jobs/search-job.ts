@@ -4,6 +4,7 @@
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { controllerRef } from "../../api/owner.ts";
+import { withoutGate } from "./gate.ts";
 import { withJobResources } from "./job-resources.ts";
 import { renderSingleContainerJob } from "./plain-job.ts";
 import { archiveSourceOf } from "./restore-job.ts";
@@ -39,7 +40,7 @@ export function pluginJobMetadata(cluster: Cluster): Job["metadata"] {
 
 /** A user waits for the Job, so it has one attempt, and expires if the plugin does not delete it. */
 export function finishPluginJob(rendered: Job, cluster: Cluster): Job {
-  const job = withSingleAttempt(rendered);
+  const job = withSingleAttempt(withoutGate(rendered));
   return withJobResources(
     { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: TTL_SECONDS } },
     cluster,

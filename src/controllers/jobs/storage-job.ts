@@ -34,6 +34,7 @@ import {
   backupStorageVolumes,
   type Mount,
 } from "../storage-volumes.ts";
+import { isGated, withGate } from "./gate.ts";
 
 /**
  * How many times a Job retries after its first Pod fails. With Kubernetes' backoff, the retries
@@ -121,7 +122,7 @@ export function renderJob(
           labels: { ...labels, ...identity, [ALLOWED_CLIENT_LABEL]: clientOf },
           annotations: { ...AUTOSCALER_PROTECTION, ...annotations },
         },
-        spec: {
+        spec: withGate({
           ...memberPodBaseSpec(template),
           // No container needs a graceful shutdown.
           terminationGracePeriodSeconds: 5,
@@ -131,7 +132,7 @@ export function renderJob(
           // the members' Pod template already has storage volumes with the same names as this
           // Job's.
           volumes: [...new Map(pod.volumes?.map((volume) => [volume.name, volume])).values()],
-        },
+        }),
       },
     },
   };
@@ -143,8 +144,9 @@ export function withSingleAttempt(job: Job): Job {
   return { ...job, spec: { ...spec, backoffLimit: 0 } };
 }
 
-/** The label that Kubernetes puts on the Pods of a Job. */
+/** The labels that Kubernetes puts on the Pods of a Job. */
 const JOB_LABEL = "batch.kubernetes.io/job-name";
+const JOB_UID_LABEL = "batch.kubernetes.io/controller-uid";
 
 export type JobOutcome =
   | {
@@ -172,9 +174,11 @@ export async function listPodsOfJobs(
   jobs: readonly Job[],
   signal: AbortSignal,
 ): Promise<Pod[]> {
-  const found = await Promise.all(jobs.map(async ({ metadata: { name, namespace } }) => {
+  const found = await Promise.all(jobs.map(async ({ metadata: { name, namespace, uid } }) => {
     const labelSelector = `${JOB_LABEL}=${name}`;
-    return (await client.of(pods).list({ namespace, labelSelector }, signal)).items;
+    const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
+    // A recreated Pod has the labels of an earlier Job of this name.
+    return items.filter(({ metadata }) => (metadata.labels?.[JOB_UID_LABEL] ?? uid) === uid);
   }));
   return found.flat();
 }
@@ -216,7 +220,8 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };
   const last = attempts.at(-1)?.pod;
-  const problem = last === failed?.pod ? undefined : last && describePodProblem(last);
+  const isStarting = last !== undefined && last !== failed?.pod && !isGated(last.spec);
+  const problem = isStarting ? describePodProblem(last) : undefined;
   // Ignore this scheduler message: it appears briefly for every Pod with an ephemeral volume.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined

@@ -14,6 +14,7 @@ import { parseProgress } from "../../base/progress.ts";
 import { latestWarningEventByObject } from "../cluster/observe/pod-warnings.ts";
 import { containersOf, containerStatusOf } from "../pod-problem.ts";
 import type { KubeWrite } from "../write/apply.ts";
+import { isGated } from "./gate.ts";
 import {
   byAge,
   isRunningOrFailed,
@@ -36,6 +37,9 @@ export type JobObservation = {
 
 /** An injected container may end by itself. */
 const INJECTED_GRACE_MS = 30_000;
+const MAX_GATED_MS = 15_000;
+const GATED_OBSTACLE = "the operator has not removed its Pod's scheduling gate: check that " +
+  "admission webhooks let the operator update Pods";
 const HOUR_SECONDS = 3_600;
 const NO_POD_REMEDY =
   "Change the namespace's limits, or set spec.jobResources in the Cluster and start the operation again";
@@ -104,7 +108,10 @@ function planEndOfInjected({ job, now, pods }: JobObservation): KubeWrite["body"
 
 function planRetention(job: Job): KubeWrite["body"] {
   const isShort = (job.spec.ttlSecondsAfterFinished ?? Infinity) < JOB_TTL_SECONDS;
-  return isShort && isRunningOrFailed(job)
+  // The expiry of these Jobs starts their next attempt.
+  const [, verb = ""] = job.spec.template.spec?.containers[0]?.args ?? [];
+  const isRetried = ["mark", "inspect"].includes(verb);
+  return isShort && !isRetried && isRunningOrFailed(job)
     ? { spec: { ttlSecondsAfterFinished: JOB_TTL_SECONDS } }
     : undefined;
 }
@@ -131,8 +138,12 @@ function planNotes(observed: JobObservation): KubeWrite["body"] {
 }
 
 /** Only what a Pod's status does not show. */
-function describeObstacle({ events, pods }: JobObservation): string | undefined {
+function describeObstacle({ events, now, pods }: JobObservation): string | undefined {
   const pod = findCurrentPod(pods);
+  if (pod && isGated(pod.spec)) {
+    const isOverdue = now - (parseTime(pod.metadata.creationTimestamp) ?? now) > MAX_GATED_MS;
+    return isOverdue ? GATED_OBSTACLE : undefined;
+  }
   const hasStarted = pod && containersOf(pod).some(({ state }) => !state?.waiting);
   const reasons = pod === undefined
     ? ["FailedCreate"]

@@ -1,19 +1,23 @@
-// The controller that observes each running Job for supervision.ts.
+// The controller that observes each running Job for supervision.ts and gate.ts.
 
-import { API_GROUP } from "../../api/group.ts";
+import { listDisabledFeatures } from "../../api/disabled-features.ts";
+import { API_GROUP, backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { events, type Job, jobs, type Pod, pods } from "../../api/kinds.ts";
 import { CLUSTER_LABEL } from "../../api/labels.ts";
-import { ApiError, isConflict } from "../../kube/api-error.ts";
+import { isControlledBy } from "../../api/owner.ts";
+import { ApiError, isConflict, isNotFound } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
-import { resourcePath } from "../../kube/resource.ts";
+import type { KubeObject } from "../../kube/object.ts";
+import { resourcePath, type ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import type { ControllerOptions } from "../options.ts";
-import { performWrites } from "../write/apply.ts";
+import { type KubeWrite, performWrites } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
-import { JOBS_BY_OWNER_INDEX, ownerIndexKeysOf } from "./job-controller.ts";
+import { isOrphan, planDisarming, planEndOfOrphan, planRelease } from "./gate.ts";
+import { isFinishedOrDeleting, JOBS_BY_OWNER_INDEX, ownerIndexKeysOf } from "./job-controller.ts";
 import { isRunningOrFailed, jobOutcome, listPodsOfJobs } from "./storage-job.ts";
 import {
   findCurrentPod,
@@ -23,6 +27,7 @@ import {
 } from "./supervision.ts";
 
 const POLL_INTERVAL_MS = 5_000;
+const CONFLICT_DELAY_MS = 200;
 
 /** Running Pods up to 0.1.0: the watch is optional, because that release's Role forbids it. */
 export function kindsWatchedForJobs(namespaces: readonly string[]): WatchedKind[] {
@@ -51,17 +56,43 @@ export function createJobSupervisor(options: ControllerOptions): Controller {
     sources: [{ type: jobs, keys: (job) => [keyOf(job)] }],
     async reconcile(key, { log }, signal) {
       const stored = stores.of(jobs).get(key);
-      if (stored === undefined || !isOurs(stored) || !isRunningOrFailed(stored)) return {};
+      if (stored === undefined || !isOurs(stored) && !isOrphan(stored)) return {};
       const job = caches.recent.latest(stored);
-      const writes = planSupervision({ ...await observe(client, job, signal), now: clock.now() });
+      const writes = await planWrites(options, job, signal);
       const { failure } = await performWrites(writes, { ...caches, client, log }, signal);
-      // After a conflict, the changed Job causes another reconcile.
-      if (failure !== undefined && !isConflict(failure.error)) throw failure.error;
-      return jobOutcome(job, [], "").state === "running"
-        ? { requeueAfterMs: POLL_INTERVAL_MS }
-        : {};
+      if (failure === undefined) return isRunning(job) ? { requeueAfterMs: POLL_INTERVAL_MS } : {};
+      if (!isConflict(failure.error) && !isNotFound(failure.error)) throw failure.error;
+      return { requeueAfterMs: CONFLICT_DELAY_MS };
     },
   });
+}
+
+const isRunning = (job: Job): boolean => jobOutcome(job, [], "").state === "running";
+
+async function planWrites(
+  options: ControllerOptions,
+  job: Job,
+  signal: AbortSignal,
+): Promise<KubeWrite[]> {
+  if (isOrphan(job)) return isRunning(job) ? planEndOfOrphan(job) : planDisarming(job);
+  const disarming = isRunning(job) ? [] : planDisarming(job);
+  if (disarming.length > 0 || !isRunningOrFailed(job)) return disarming;
+  const observed = { ...await observe(options.client, job, signal), now: options.clock.now() };
+  const release = hasLiveOwner(options, job) ? planRelease(job, observed.pods) : [];
+  return [...release, ...planSupervision(observed)];
+}
+
+/** A copy may have kept its owner reference. A finished Restore has no work left. */
+function hasLiveOwner({ features, stores }: ControllerOptions, job: Job): boolean {
+  const { namespace, ownerReferences: [reference] = [] } = job.metadata;
+  const hasBackups = !listDisabledFeatures(features).includes("backups");
+  const watched: ResourceType<KubeObject>[] = hasBackups
+    ? [clusters, backups, backupSchedules, restores]
+    : [clusters];
+  const type = watched.find(({ kind }) => kind === reference?.kind);
+  const owner = type && stores.of(type).get(`${namespace}/${reference?.name}`);
+  if (owner === undefined || !isControlledBy(job, owner)) return false;
+  return type !== restores || !isFinishedOrDeleting(owner);
 }
 
 async function observe(

@@ -1,6 +1,7 @@
 // What backups add to the reconcile of a Cluster: `spec.initFrom` with a backup, and the end of an
 // in-place restore.
 
+import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { backups, clusters, restores } from "../../api/group.ts";
@@ -39,7 +40,7 @@ export const RESTORE_STEPS: FeatureSteps = {
 
 /** False once the Restore has replaced the data, has finished or has been deleted. */
 export function needsStoppedMembers(restore: Restore | undefined, { status }: Cluster): boolean {
-  return restore !== undefined && !isFinishedOrDeleting(restore) &&
+  return restore !== undefined && !isFinishedOrDeleting(restore) && !isRecreated(restore) &&
     status?.bootstrap?.restore?.uid !== restore.metadata.uid;
 }
 

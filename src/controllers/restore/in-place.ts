@@ -176,7 +176,9 @@ export function planPhysicalRestoreProgress(
   }
   if (outcome.state === "running") {
     const isUnschedulable = pods.some(({ status }) =>
-      status?.conditions?.some((one) => one.type === "PodScheduled" && one.status === "False")
+      status?.conditions?.some((one) =>
+        one.type === "PodScheduled" && one.status === "False" && one.reason !== "SchedulingGated"
+      )
     );
     const remedy = isUnschedulable ? `. ${UNSCHEDULABLE_REMEDY}` : "";
     return running(

@@ -8,6 +8,7 @@ import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { uncheckedLocationOf } from "../backup/stored-data.ts";
 import type { InitialDataStep } from "../cluster/feature-steps.ts";
 import {
   type JobRenderer,
@@ -54,7 +55,8 @@ export function findBackupLocation(
     return initFrom.until && archiveSourceOf(sourceCluster, initFrom.until);
   }
   if (initFrom?.location !== undefined) return initFrom.location;
-  const path = backup?.status?.outcome?.location;
+  // Without a Cluster, no Job can check a recreated Backup. The restore reads the manifest itself.
+  const path = backup && (backup.status?.outcome?.location ?? uncheckedLocationOf(backup));
   if (path === undefined || backup?.spec === undefined) return undefined;
   if (backup.spec.executor?.mysqldump !== undefined) return undefined;
   const { encryptionKeySecret, storageProvider } = backup.spec;

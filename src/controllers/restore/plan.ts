@@ -1,6 +1,6 @@
 // Plans one reconcile of a Restore. Pure. The first case that applies decides:
 //
-//   refused    the spec is invalid, the Backup is unusable, a feature is off, or the Restore is too old
+//   refused    the Restore is a copy, invalid or too old, the Backup is unusable, or a feature is off
 //   starting   the Cluster is starting on the data of a physical backup (in-place.ts)
 //   running    its Job is loading the dump or restoring the data
 //   loaded     its Job has succeeded
@@ -13,6 +13,7 @@
 
 import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
+import { describeDistrust } from "../../api/backup/distrust.ts";
 import { parseJobResult } from "../../api/backup/job-result.ts";
 import {
   findCondition,
@@ -22,6 +23,7 @@ import {
 import { describeStandbyRefusal } from "../../api/backup/standby.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
+import { RECORD_ANNOTATION } from "../../api/labels.ts";
 import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import {
@@ -29,6 +31,7 @@ import {
   type RestoreSpec,
   type RestoreStatus,
 } from "../../api/backup/restore.ts";
+import { isRecreated, NEW_WORK_ADVICE } from "../../api/backup/record.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
@@ -65,6 +68,13 @@ const START_DEADLINE_MS = 3_600_000;
 export function planRestore(snapshot: RestoreReconcileInput, now: number): RestorePlan {
   const { jobs: [job], parsed, restore: { metadata, status } } = snapshot;
   const refuse = (message: string): RestorePlan => ({ reason: "Refused", message });
+  if (isRecreated(snapshot.restore)) {
+    return refuse(
+      `This Restore is a copy, as its annotation ${RECORD_ANNOTATION} shows, so it changes ` +
+        "nothing and can be deleted. If the original had not completed, check the data. To " +
+        `restore again, ${RETRY_RESTORE_ADVICE} ${NEW_WORK_ADVICE}`,
+    );
+  }
   if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_RESTORE_ADVICE}`);
   const { spec } = parsed;
   if (isRestoreRecordedInClusterStatus(snapshot)) return planStartupAfterRestore(snapshot, spec);
@@ -176,6 +186,11 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   }
   if (!isConditionTrue(conditions, "Complete") || outcome === undefined) {
     return wait("BackupNotReady", `${source} is not complete yet: ${backupMessage}`);
+  }
+  // Only a recreated Backup can be complete, although the storage rejects it.
+  const { distrust } = backup.status ?? {};
+  if (distrust?.level === "rejected") {
+    return { reason: "Refused", message: `${source}: ${describeDistrust(distrust)}` };
   }
   const backupSpec = parseBackupSpec(backup.spec);
   if (!backupSpec.ok) {

@@ -1,7 +1,7 @@
 // The BackupSchedule controller: its watches, and a reconcile that observes, plans, acts and writes
 // the status.
 
-import type { Backup } from "../../api/backup/backup.ts";
+import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import {
   type BackupSchedule,
   parseScheduleSpec,
@@ -17,6 +17,7 @@ import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isRestoreTestJobName, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
+import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
@@ -25,18 +26,23 @@ import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { performWrites, type WriteContext } from "../write/apply.ts";
-import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
+import { hasForeignData } from "../backup/stored-data.ts";
+import { describeForbiddenAccess } from "../jobs/job-access.ts";
+import { isFinishedOrDeleting, JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
+import { backupStorageReferences, describeMissingReferences } from "../references.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { isRunningOrFailed, listPodsOfJobs } from "../jobs/storage-job.ts";
+import { planCredentialUpdates } from "./credentials.ts";
 import { deriveBackupsDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsForConditionChanges } from "./events.ts";
 import { lastScheduledTimesFromStatus, planSchedule } from "./plan.ts";
 import { compareByCreationTime } from "./removals.ts";
+import { findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
@@ -139,6 +145,13 @@ async function reconcileSchedule(
   };
   await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
   if (failure !== undefined) throw failure.error;
+  // This comes last, so that a refused update holds up no backup. Pruned reports a missing Secret.
+  if (snapshot.parsed.ok) {
+    const all = listBackupsOf(schedule, snapshot.allBackups);
+    const updates = planCredentialUpdates(all, snapshot.parsed.spec);
+    const result = await performWrites(updates, reconciler, signal);
+    if (result.failure !== undefined) throw result.failure.error;
+  }
   const nextMs = (plan.nextBackup ?? Infinity) - now;
   return { requeueAfterMs: Math.min(MAX_REQUEUE_DELAY_MS, Math.max(1000, nextMs)) };
 }
@@ -163,12 +176,13 @@ async function publish(
 const MAX_INSPECTED_REMOVAL_JOBS = 3;
 
 async function observe(
-  { client, stores }: Reconciler,
+  reconciler: Reconciler,
   schedule: BackupSchedule,
   signal: AbortSignal,
 ): Promise<ScheduleReconcileInput> {
+  const { client, clock, stores } = reconciler;
   const parsed = parseScheduleSpec(schedule.spec);
-  const { name, namespace } = schedule.metadata;
+  const { namespace } = schedule.metadata;
   const own = stores.of(jobs).byIndex(
     JOBS_BY_OWNER_INDEX,
     `${backupSchedules.kind} ${keyOf(schedule)}`,
@@ -184,21 +198,60 @@ async function observe(
     ...running === undefined ? [] : [running],
   ];
   const pods = await listPodsOfJobs(client, reported, signal);
+  const labelled = listBackupsOf(schedule, allBackups);
+  const usable = labelled.filter((one) =>
+    !hasForeignData(one) && (isFinishedOrDeleting(one) || !isRecreated(one))
+  );
+  const clusterObject = stores.of(clusters).get(`${namespace}/${cluster}`);
+  const expired = findExpiredBackups(usable, {
+    cluster: clusterObject,
+    retention: parsed.ok ? parsed.spec.retention : undefined,
+    now: clock.now(),
+  });
   return {
     schedule,
     parsed,
     jobs: own,
     pods,
     allBackups,
-    backups: allBackups.filter(({ metadata }) =>
-      metadata.namespace === namespace && metadata.labels?.[SCHEDULE_LABEL] === name
-    ),
+    backups: usable,
+    foreign: labelled.filter(hasForeignData),
+    missing: await findMissingAccess(reconciler, expired, signal),
     clusters: stores.of(clusters).list(),
     restores: stores.of(restores).list() as readonly Restore[],
     areRestoresSynced: stores.of(restores).synced,
-    cluster: stores.of(clusters).get(`${namespace}/${cluster}`),
+    cluster: clusterObject,
     statefulSet: stores.of(statefulSets).get(`${namespace}/${statefulSetName(cluster)}`) as
       | StatefulSet
       | undefined,
   };
+}
+
+function listBackupsOf({ metadata }: BackupSchedule, all: readonly Backup[]): Backup[] {
+  return all.filter(({ metadata: { labels, namespace } }) =>
+    labels?.[SCHEDULE_LABEL] === metadata.name && namespace === metadata.namespace
+  );
+}
+
+/** Checks each distinct storage once. A removal needs no encryption key. */
+async function findMissingAccess(
+  reconciler: Reconciler,
+  expired: readonly Backup[],
+  signal: AbortSignal,
+): Promise<Map<string, string>> {
+  const missing = new Map<string, string>();
+  const byStorage = Map.groupBy(expired, ({ spec }) => JSON.stringify(spec?.storageProvider));
+  for (const group of byStorage.values()) {
+    const parsed = parseBackupSpec(group[0]?.spec);
+    if (!parsed.ok) continue;
+    const { storageProvider: storage } = parsed.spec;
+    const namespace = group[0]?.metadata.namespace;
+    const references = backupStorageReferences({ storageProvider: storage }, "its spec");
+    const [problem] = [
+      ...await describeMissingReferences(reconciler.client, { namespace, references }, signal),
+      ...await describeForbiddenAccess(reconciler, { namespace, storage }, signal),
+    ];
+    if (problem !== undefined) group.forEach(({ metadata }) => missing.set(metadata.name, problem));
+  }
+  return missing;
 }

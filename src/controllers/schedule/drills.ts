@@ -80,7 +80,12 @@ export function latestRestoreTestJobs(
   };
 }
 
-export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFrom"> & {
+type LastPassedTest = Pick<
+  ScheduleStatus,
+  "lastVerified" | "lastVerifiedBackup" | "lastVerifiedFrom"
+>;
+
+export type RestoreTestResult = LastPassedTest & {
   /** The condition Verified. */
   readonly verdict: ScheduleCondition;
 };
@@ -93,14 +98,8 @@ export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerif
 export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): RestoreTestResult {
   const { jobs, pods, schedule: { spec, status } } = snapshot;
   const { finished, running } = latestRestoreTestJobs(jobs);
-  const hasPassed = finished !== undefined && jobOutcome(finished, [], "").state === "succeeded";
-  const from = finished?.metadata.annotations?.[RESTORE_TEST_ANNOTATIONS.from];
-  const passed: Omit<RestoreTestResult, "verdict"> = hasPassed
-    ? {
-      lastVerified: completionTimeOf(finished) ?? status?.lastVerified,
-      lastVerifiedFrom: from === "Oldest" ? from : "Newest",
-    }
-    : { lastVerified: status?.lastVerified, lastVerifiedFrom: status?.lastVerifiedFrom };
+  // Without `drill`, the time of the last test would keep the alert about its age firing.
+  const passed = spec?.drill === undefined ? {} : deriveLastPassedTest(finished, status);
   const stored = spec?.drill === undefined ? undefined : storedVerdict(snapshot);
   const result = finished === undefined ? stored : deriveFinishedTestCondition(snapshot, finished);
   const outcome = running && jobOutcome(running, pods, restoreTestContainerName(running));
@@ -118,6 +117,21 @@ export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): Resto
     message: "No recent restore test",
   };
   return { ...passed, verdict: result ?? none };
+}
+
+function deriveLastPassedTest(
+  finished: Job | undefined,
+  { lastVerified, lastVerifiedBackup, lastVerifiedFrom }: LastPassedTest = {},
+): LastPassedTest {
+  if (finished === undefined || jobOutcome(finished, [], "").state !== "succeeded") {
+    return { lastVerified, lastVerifiedBackup, lastVerifiedFrom };
+  }
+  const { annotations = {} } = finished.metadata;
+  return {
+    lastVerified: completionTimeOf(finished) ?? lastVerified,
+    lastVerifiedBackup: annotations[RESTORE_TEST_ANNOTATIONS.backup],
+    lastVerifiedFrom: annotations[RESTORE_TEST_ANNOTATIONS.from] === "Oldest" ? "Oldest" : "Newest",
+  };
 }
 
 /** A result names its Job, which shows whether that result is already in the status. */

@@ -40,13 +40,15 @@ export type SchedulePlan = {
    */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
-  /** Why the schedule expression is invalid. */
+  /** Why the name or a cron expression is invalid. */
   readonly refusal?: string;
   /** Why a due backup has not started or was skipped. */
   readonly late?: string;
   /** The condition Pruned; absent if the spec is invalid. */
   readonly pruned?: ScheduleCondition;
 };
+
+const MAX_NAME_LENGTH = 63;
 
 export function newestCompleteBackup(backups: readonly Backup[]): Backup | undefined {
   const timeOf = ({ status }: Backup) => status?.timeCompleted ?? "";
@@ -76,6 +78,11 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   }
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
+  if (metadata.name.length > MAX_NAME_LENGTH) {
+    const refusal = `The name has more than ${MAX_NAME_LENGTH} characters, so it cannot be a ` +
+      "label of the Backups: create the BackupSchedule with a shorter name";
+    return { actions: [], handled, refusal };
+  }
   const since = parseTime(metadata.creationTimestamp) ?? now;
   let times: ScheduleDueTimes;
   let drills: ScheduleDueTimes | undefined;

@@ -9,6 +9,7 @@ import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
+import { JOB_OBSTACLE_ANNOTATION } from "../../api/labels.ts";
 import { backupDeletionJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
@@ -74,12 +75,20 @@ export function planBackupRemovals(
   const inUse = findInUse(snapshot);
   const due = removing.filter((backup) => !inUse(backup));
   const obstacle = findObstacle(snapshot);
-  const actions = due.flatMap((backup) =>
-    planRemoval(snapshot, { backup, jobs: jobsOf(backup), mayStart: obstacle === undefined, now })
+  const lackOf = ({ metadata: { name }, status }: Backup): Failure | undefined => {
+    const problem = status?.path === undefined ? undefined : snapshot.missing?.get(name);
+    return problem === undefined ? undefined : { at: now, message: `Backup ${name}: ${problem}` };
+  };
+  const actions = due.flatMap((backup) => {
+    const mayStart = obstacle === undefined && lackOf(backup) === undefined;
+    return planRemoval(snapshot, { backup, jobs: jobsOf(backup), mayStart, now });
+  });
+  const failures = due.flatMap((backup) =>
+    lackOf(backup) ?? describeFailure(snapshot, jobsOf(backup), now) ?? []
   );
-  const failures = due.flatMap((backup) => describeFailure(snapshot, jobsOf(backup), now) ?? []);
   const verdict = derivePrunedCondition({
     failures,
+    foreign: retention === undefined ? [] : snapshot.foreign ?? [],
     obstacle: due.length > 0 ? obstacle : undefined,
     keptUntil: kept.map((backup) => extendedRetentionEndTime(backup, starts)),
   });
@@ -210,7 +219,7 @@ function describeFailure(
     const outcome = jobOutcome(job, pods, BACKUP_REMOVAL_CONTAINER);
     if (outcome.state === "succeeded") return undefined;
     const isStalled = outcome.state === "running" && now - createdAt(job) > REMOVAL_TIMEOUT_MS;
-    const cause = outcome.failure ??
+    const cause = outcome.failure ?? job.metadata.annotations?.[JOB_OBSTACLE_ANNOTATION] ??
       (isStalled ? outcome.obstacle ?? "the Job has not finished within an hour" : undefined);
     if (cause !== undefined) {
       return { at: createdAt(job), message: `Job ${job.metadata.name}: ${cause}` };
@@ -219,8 +228,9 @@ function describeFailure(
   return undefined;
 }
 
-function derivePrunedCondition({ failures, keptUntil, obstacle }: {
+function derivePrunedCondition({ failures, foreign, keptUntil, obstacle }: {
   readonly failures: readonly Failure[];
+  readonly foreign: readonly Backup[];
   readonly obstacle: string | undefined;
   readonly keptUntil: readonly number[];
 }): ScheduleCondition {
@@ -233,6 +243,12 @@ function derivePrunedCondition({ failures, keptUntil, obstacle }: {
   }
   if (obstacle !== undefined) {
     const message = `Expired backups are kept until ${obstacle}`;
+    return { status: "False", reason: "RemovalDeferred", message };
+  }
+  if (foreign.length > 0) {
+    const message = `Retention leaves ${foreign.length} recreated Backups alone, such as ` +
+      `${foreign[0]?.metadata.name}, because their data is not known to be this namespace's. ` +
+      "Delete those objects when you no longer need them, which leaves their data";
     return { status: "False", reason: "RemovalDeferred", message };
   }
   if (keptUntil.length > 0) {

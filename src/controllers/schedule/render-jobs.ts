@@ -2,9 +2,11 @@
 // real restore, on a volume that is deleted with the Pod.
 
 import type { Backup } from "../../api/backup/backup.ts";
+import { isRecreated, type Recreation } from "../../api/backup/record.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { restoreTestJobName } from "../../api/names.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
+import { isBackupOfCluster } from "../backup/archive-match.ts";
 import { SMALL_SERVER_RESOURCES, temporaryDataVolume } from "../jobs/job-pod.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
@@ -114,16 +116,19 @@ export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
 export function renderBackupRemovalJob(
-  { cluster, schedule }: ScheduleReconcileInput,
+  snapshot: ScheduleReconcileInput,
   { backup, isRetry, name, statefulSet }: Subject & {
     readonly name: string;
     readonly isRetry: boolean;
   },
 ): Job {
+  const { cluster, schedule } = snapshot;
   const metadata = jobMetadata(name, schedule, clusterOf(backup));
+  const recreation = deriveRecreation(snapshot, backup);
+  const guard = recreation ? ["--recreation", JSON.stringify(recreation)] : [];
   const job = renderSingleContainerJob(metadata, statefulSet.spec.template, {
     name: BACKUP_REMOVAL_CONTAINER,
-    args: ["backup", "remove", "--path", backup.status?.path ?? ""],
+    args: ["backup", "remove", "--path", backup.status?.path ?? "", ...guard],
     storage: { ...storageOf(backup), isKeyOptional: true },
   });
   // A Job that retries a failed removal gets only one attempt. Otherwise a lasting failure would
@@ -132,6 +137,19 @@ export function renderBackupRemovalJob(
     isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job,
     cluster,
   );
+}
+
+/** Undefined if the data is known to be this Cluster's. */
+function deriveRecreation(
+  { allBackups, cluster }: ScheduleReconcileInput,
+  backup: Backup,
+): Recreation | undefined {
+  if (!isRecreated(backup) || cluster && isBackupOfCluster(backup, cluster)) return undefined;
+  const { creationTimestamp: at = "", namespace } = backup.metadata;
+  const known = allBackups
+    .filter(({ metadata, spec }) => metadata.namespace === namespace && spec?.executor?.mysqldump)
+    .map(({ metadata }) => metadata.uid?.slice(0, 8) ?? "");
+  return { at, known };
 }
 
 const clusterOf = ({ spec }: Backup): string => spec?.cluster.name ?? "";

@@ -8,6 +8,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { damageOf } from "../../api/backup/damage.ts";
+import { isRecreated } from "../../api/backup/record.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
@@ -58,9 +59,14 @@ export function extendedRetentionEndTime(
   backup: Backup,
   bootstrapAndRecoveryTimes: readonly number[],
 ): number {
-  const endedAt = bootstrapAndRecoveryTimes.find((start) => start > backupStartTime(backup));
-  const isComplete = isConditionTrue(backup.status?.conditions, "Complete");
-  return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
+  const isLater = (start: number): boolean => start > backupStartTime(backup);
+  const endedAt = isRecreated(backup)
+    // The time lets an original that still runs leave a trace in the storage.
+    ? Math.max(createdAt(backup), bootstrapAndRecoveryTimes.find(isLater) ?? 0)
+    : bootstrapAndRecoveryTimes.find(isLater);
+  const hasData = isConditionTrue(backup.status?.conditions, "Complete") ||
+    isRecreated(backup) && backup.status?.path !== undefined;
+  return endedAt === undefined || !hasData ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }
 
 export function isDamagedBackup(backup: Backup, cluster: Cluster | undefined): boolean {

@@ -10,8 +10,12 @@ import type { Restore } from "../../api/backup/restore.ts";
 export type ScheduleReconcileInput = {
   readonly schedule: BackupSchedule;
   readonly parsed: SpecParseResult<ScheduleSpec>;
-  /** The Backups that the schedule created. */
+  /** The Backups that the schedule created, except copies that are unchecked or `foreign`. */
   readonly backups: readonly Backup[];
+  /** Copies of another namespace's Backups. */
+  readonly foreign?: readonly Backup[];
+  /** By the name of an expired Backup: the missing Secret or permission that its removal needs. */
+  readonly missing?: ReadonlyMap<string, string>;
   /** The schedule's Jobs, which run restore tests or delete the data of expired backups. */
   readonly jobs: readonly Job[];
   /** The Pods of the schedule's recent Jobs. They supply test results and failure causes. */

@@ -36,11 +36,12 @@ export function deriveScheduleStatus(
   const { backups, schedule: { metadata: { generation }, status = {} } } = snapshot;
   const good = backups.filter((one) =>
     !isDamagedBackup(one, snapshot.cluster) &&
-    distrustOf(one, snapshot.cluster)?.level !== "doubtful"
+    !(isConditionTrue(one.status?.conditions, "Complete") && distrustOf(one, snapshot.cluster))
   );
   const newest = newestCompleteBackup(good)?.status?.timeCompleted ??
     (good.length < backups.length ? undefined : status.lastComplete);
-  const { lastVerified, lastVerifiedFrom, verdict: verified } = deriveRestoreTestResult(snapshot);
+  const { lastVerified, lastVerifiedBackup, lastVerifiedFrom, verdict: verified } =
+    deriveRestoreTestResult(snapshot);
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
   const backedUp = deriveBackupHealth(snapshot, plan);
@@ -81,6 +82,7 @@ export function deriveScheduleStatus(
     ...(plan.nextBackup !== undefined && { nextBackup: formatTime(plan.nextBackup) }),
     ...(newest !== undefined && { lastComplete: newest }),
     ...(lastVerified !== undefined && { lastVerified }),
+    ...(lastVerifiedBackup !== undefined && { lastVerifiedBackup }),
     ...(lastVerifiedFrom !== undefined && { lastVerifiedFrom }),
   };
 }
@@ -113,7 +115,7 @@ function deriveBackupHealth(
   if (doubt !== undefined) {
     return no(
       "BackupFailed",
-      `Backup ${last?.metadata.name} is doubtful, because ${doubt.cause}. Retention does not count it. Repair the Cluster before the next backup`,
+      `Backup ${last?.metadata.name} is ${doubt.level}, because ${doubt.cause}. Retention does not count it. Repair the Cluster before the next backup`,
     );
   }
   if (plan.late !== undefined) return no("BackupLate", plan.late);

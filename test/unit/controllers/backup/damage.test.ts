@@ -194,3 +194,13 @@ t.test("a schedule does not count a Backup on which a restore has failed", async
   t.strictSame([made, healthy?.reason], [[], "BackupFailed"]);
   t.equal(status.lastComplete, older.status?.timeCompleted);
 });
+
+t.test("a restore test clears the damage of the Backup that its field names", async (t) => {
+  const damageAfterTestOf = (lastVerifiedBackup: string) => {
+    const conditions = [condition("Verified", "True", "DrillPassed", "any wording")];
+    const schedule = aSchedule({}, { lastVerified: at(12), lastVerifiedBackup, conditions });
+    return deriveDamage(stored(), { restores: [failed(LOST)], schedules: [schedule] });
+  };
+  t.equal(damageAfterTestOf(stored().metadata.name), undefined);
+  t.match(damageAfterTestOf("other"), /damaged/);
+});

@@ -22,7 +22,10 @@ t.test("metrics give the times of each Cluster's newest complete backup and last
     backup("main", "1970-01-01T00:00:30Z"),
   ];
   const list = (kind: string) => kind === "Backup" ? made : [schedule];
-  const stores = { of: ({ kind }: { kind: string }) => ({ list: () => list(kind) }) };
+  let cluster: object | undefined = {};
+  const stores = {
+    of: ({ kind }: { kind: string }) => ({ list: () => list(kind), get: () => cluster }),
+  };
   const metrics = new MetricRegistry();
   registerBackupMetrics(metrics, stores as never);
   const labels = String.raw`\{namespace="db",cluster="main"\}`;
@@ -34,4 +37,7 @@ t.test("metrics give the times of each Cluster's newest complete backup and last
     new RegExp(`backup_complete_seconds${labels} 60\n`),
     "the time remains after the Backups are deleted",
   );
+  made = [backup("main", "1970-01-01T00:01:00Z")];
+  cluster = undefined;
+  t.notMatch(metrics.render(), /cluster="main"/, "both end with the Cluster");
 });

@@ -218,7 +218,7 @@ t.test("the first backup starts at once, and is named after the schedule's creat
 t.test("the status shows the newest backup, the next due time, and the last restore test's result", async (t) => {
   const job = aJob("nightly-drill-20260110040000", "complete");
   const done = { ...job, status: { ...job.status, completionTime: "2026-01-10T04:02:00Z" } };
-  const passed = pass({ backups: three, jobs: [done] });
+  const passed = pass({ spec: { drill: "0 0 1 6 *" }, backups: three, jobs: [done] });
   t.match(passed.status, {
     nextBackup: "2026-01-11T03:00:00Z",
     lastComplete: "2026-01-10T03:00:00Z",
@@ -246,4 +246,23 @@ t.test("a removal Job mounts the storage credentials, and the encryption key is 
   t.match(secretOf("operator-storage-keys"), { secretName: "keys" });
   t.match(secretOf("operator-encryption"), { secretName: "gone", optional: true });
   t.match(containers[0]?.args?.slice(0, 4), ["backup", "remove", "--path", `${ROOT}/backups/p-08`]);
+});
+
+t.test("a name that cannot be a label is refused", async (t) => {
+  const withName = (length: number) => {
+    const schedule = aSchedule({});
+    schedule.metadata.name = "n".repeat(length);
+    const { made, status } = pass({ schedule });
+    return [made.length, status.conditions?.find(({ type }) => type === "Stalled")?.status];
+  };
+  t.strictSame([withName(63), withName(64)], [[1, "False"], [0, "True"]]);
+});
+
+t.test("the last restore test names its Backup, and is forgotten without drill", async (t) => {
+  const job = aJob("nightly-drill-20260110040000", "complete");
+  job.metadata.annotations = { "mysql.oracle.com/drill-backup": "b" };
+  const tested = pass({ spec: { drill: "@daily" }, jobs: [job] }).status;
+  t.equal(tested.lastVerifiedBackup, "b");
+  const { status } = pass({ status: { ...tested, lastVerified: "2026-01-10T04:02:00Z" } });
+  t.strictSame([status.lastVerified, status.lastVerifiedBackup], [undefined, undefined]);
 });

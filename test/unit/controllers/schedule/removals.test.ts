@@ -135,3 +135,37 @@ t.test("removals wait while the history or the recovery window is not known", as
     `create ${FIRST}`,
   ]);
 });
+
+t.test("a missing Secret is reported at once, and starts no Job", async (t) => {
+  const seen = prune({ missing: new Map([[oldest.metadata.name, "Secret db/keys is missing"]]) });
+  t.strictSame(seen.made, []);
+  t.match(seen.pruned, { status: "False", reason: "RemovalFailed", message: /030000: Secret db/ });
+  const hanging = removal(FIRST, "running", 1);
+  hanging.metadata.annotations = { "mysql.oracle.com/obstacle": "its Pod cannot start" };
+  t.match(prune({ jobs: [hanging] }).pruned, { status: "False", message: /Pod cannot start/ });
+});
+
+t.test("a recreated Backup stays for 30 days, and its removal looks for the original", async (t) => {
+  const recreated = {
+    ...oldest,
+    metadata: {
+      ...oldest.metadata,
+      creationTimestamp: formatTime(NOW),
+      annotations: { "mysql.oracle.com/record": '{"uid":"old","name":"b"}' },
+    },
+    status: { ...oldest.status, path: "db.main.0a1b2c3d/backups/p-08" },
+  };
+  const given = { backups: [recreated, ...backups.slice(1)] };
+  t.match(prune({ ...given, now: NOW + 29 * DAY }), {
+    made: { length: 0 },
+    pruned: { reason: "HistoryKept" },
+  });
+  const [action] = prune({ ...given, now: NOW + 31 * DAY }).plan.actions;
+  const args = (action?.object as Job).spec.template.spec?.containers[0]?.args ?? [];
+  t.equal(JSON.parse(args[args.indexOf("--recreation") + 1]!).at, formatTime(NOW));
+  t.match(prune({ backups: [], foreign: [recreated] }).pruned, {
+    status: "False",
+    reason: "RemovalDeferred",
+    message: /leaves 1 recreated Backups alone/,
+  });
+});
