@@ -64,6 +64,9 @@ export function planRecreatedBackup(
     return { ...wait("Running", `Job ${create.metadata.name} ${activity}`), create };
   }
   const what = `Job ${job.metadata.name}`;
+  if (!job.spec.template.spec?.containers[0]?.args?.includes(location)) {
+    return refuse(`the annotation has changed since ${what} began`);
+  }
   const outcome = jobOutcome(job, pods, CHECK_CONTAINER);
   if (outcome.state === "running") {
     const reason = outcome.failure === undefined ? "Running" : "Retrying";
@@ -79,7 +82,9 @@ export function planRecreatedBackup(
   }
   if (result.problem !== undefined) return refuse(result.problem);
   const status = deriveCheckedStatus(recorded, { ...result, location }, now);
-  return { reason: "Stored", message: `The backup is stored at ${location}`, status };
+  const message = `The backup is stored at ${location}`;
+  if (status.distrust?.level !== "rejected") return { reason: "Stored", message, status };
+  return { reason: "Refused", message: `${message}, but it is rejected`, status };
 }
 
 function isPathForSpec(location: string, name: string, spec: BackupSpec): boolean {
