@@ -11,7 +11,7 @@
 #   --build-arg RUNTIME=deno      uses Deno instead of Node.js
 ARG NODE_IMAGE=docker.io/library/node:26-slim
 ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.6
-ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4
+ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4.1
 ARG RUNTIME=node
 
 FROM ${NODE_IMAGE} AS packages

@@ -134,13 +134,13 @@ spec:
               properties:
                 version:
                   type: string
-                  description: "MySQL version and image tag: a patch release (9.7.4), a package revision (9.7.4-2) or a floating series (8.4). Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a rolling upgrade. Upgrade one series at a time; returning to an earlier series is not possible. Default: 9.7.4."
+                  description: "MySQL version and image tag: a fixed build (9.7.4.1), a patch release (9.7.4) or a series (8.4), with an optional suffix (9.7.4-2). The last two kinds of tag move to newer builds. Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a rolling upgrade. Upgrade one series at a time; returning to an earlier series is not possible. Default: 9.7.4."
                   default: 9.7.4
                   x-kubernetes-validations:
-                    - rule: self.matches('^(8[.]0([.](3[4-9]|[4-9][0-9]))?|8[.]4([.][0-9]+)?|9[.]7([.][0-9]+)?)(-.*)?$')
+                    - rule: self.matches('^(8[.]0([.](3[4-9]|[4-9][0-9])([.][0-9]+)?)?|(8[.]4|9[.]7)([.][0-9]+){0,2})(-.*)?$')
                       message: this version of MySQL is not supported; use MySQL 8.0 (8.0.34 or later), 8.4 or 9.7
                   maxLength: 64
-                  pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
+                  pattern: ^[0-9]+\.[0-9]+(\.[0-9]+){0,2}(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
                   type: string
                   description: "Repository of the MySQL server image. It may have a port and a digest, but no tag: spec.version is the tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql. A Cluster that already runs Oracle's community-server image keeps that repository."
@@ -2327,7 +2327,7 @@ spec:
                         description: The node on which its Pod was last scheduled.
                       version:
                         type: string
-                        description: Version that the server reports.
+                        description: Version that the server reports, with its update number unless that is 0.
                       since:
                         type: string
                         description: When the instance was first seen in its current state.

@@ -4,7 +4,7 @@ kind: Cluster
 metadata:
   name: orders
 spec:
-  version: 9.7.4
+  version: 9.7.4.1
   members: 5
   volumeClaimTemplate:
     metadata:

@@ -52,7 +52,8 @@ function describeVersionMismatch(source: string, target: string): string | undef
     return `${facts}: a downgrade is not possible. Set spec.version to ${seriesOf(from)}`;
   }
   const index = SERIES.indexOf(seriesOf(from));
-  if (index < 0 || SERIES.indexOf(seriesOf(to)) <= index + 1) return undefined;
+  const next = parseVersion(SERIES[index + 1] ?? "");
+  if (index < 0 || next === undefined || compareVersions(to, next) <= 0) return undefined;
   return `${facts}: an upgrade cannot skip a series. Restore the backup to a Cluster that runs MySQL ${
     SERIES[index + 1]
   }`;

@@ -126,7 +126,8 @@ export function classifyVerifiedHosts(source: ReplicaSpec["source"], donorHost: 
 }
 
 function versionOf({ variables }: ServerFacts): { series: string; patch: number; text: string } {
-  const text = /^[\d.]*\d/.exec(variables.version ?? "")?.[0] ?? "";
+  // Without an update number, which neither replication nor CLONE compares.
+  const text = /^\d+(\.\d+){0,2}/.exec(variables.version ?? "")?.[0] ?? "";
   const version = parseVersion(text);
   return { series: version ? seriesOf(version) : "", patch: version?.patch ?? 0, text };
 }

@@ -89,6 +89,8 @@ export type DataFacts = {
   /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
   readonly starting: "no" | "atBoot" | "autoRejoin";
   readonly userSchemas: number;
+  /** The fourth number of the server's version. Servers before 8.4.13 and 9.7.4 have none. */
+  readonly serverUpdate?: number;
   /** The applier's error, if it comes from the data, such as a duplicate key. Otherwise "". */
   readonly conflict: string;
   /** The applier's error, of any kind. */
@@ -198,6 +200,8 @@ const DATA_SQL = `
       WHERE VARIABLE_NAME = 'group_replication_group_name') groupName,
     (SELECT NULLIF(VARIABLE_VALUE, 'AUTOMATIC') FROM performance_schema.global_variables
       WHERE VARIABLE_NAME = 'group_replication_view_change_uuid') viewUuid,
+    (SELECT VARIABLE_VALUE FROM performance_schema.global_variables
+      WHERE VARIABLE_NAME = 'version_with_update') versionWithUpdate,
     (SELECT GROUP_CONCAT(NAME) FROM performance_schema.threads
       WHERE NAME IN ('thread/group_rpl/THD_delayed_initialization', 'thread/group_rpl/THD_autorejoin')
     ) threads,
@@ -215,6 +219,7 @@ const DATA_SQL = `
 export async function readGtidsAndMetadata(session: Session): Promise<DataFacts> {
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
+  const update = /^\d+\.\d+\.\d+\.(\d+)/.exec(text(row.versionWithUpdate))?.[1];
   const awaitsClone = Number(row.awaitsClone) > 0;
   const clone = awaitsClone ? (await readCloneStatus(session)).running : undefined;
   return {
@@ -230,6 +235,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
       ? "autoRejoin"
       : "no",
     userSchemas: Number(row.userSchemas),
+    ...update !== undefined && { serverUpdate: Number(update) },
     conflict: withoutStatementBody(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},
     ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},

@@ -2,7 +2,9 @@
 // be a day.
 
 import t from "tap";
+import { parseVersion } from "../../src/api/cluster/version.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
+import { readGtidsAndMetadata, readMemberFacts } from "../../src/mysql/queries.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { openTestSession } from "./mysql-session.ts";
 
@@ -36,4 +38,16 @@ await t.test("closing a session rejects its running statement and leaves no time
   await ended;
   t.equal(timers, 0);
   await t.rejects(session.query("SELECT 1"), { message: /the connection is closed/ });
+});
+
+await t.test("the update number is read from the servers that have one", async (t) => {
+  const stage = await openStage(t, 13_120);
+  await stage.start(4101);
+  const session = await openTestSession(stage.server(4101), systemClock);
+  t.teardown(() => session.close());
+  const [{ Value: full } = {}] = await session.query("SHOW VARIABLES LIKE 'version_with_update'");
+  const { serverUpdate } = await readGtidsAndMetadata(session);
+  t.equal(serverUpdate, full === undefined ? undefined : parseVersion(String(full))?.update ?? NaN);
+  const { version } = await readMemberFacts(session);
+  t.match(version, /^\d+\.\d+\.\d+(-|$)/, "@@version has three numbers");
 });

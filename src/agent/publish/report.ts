@@ -175,10 +175,14 @@ function serverIdentityFields(
   local: LocalServerState,
   before: InstanceReport | undefined,
 ): Partial<InstanceReport> {
+  const data = local.server === "up" ? local.data : undefined;
+  const { serverUpdate } = data ?? before ?? {};
+  const update = serverUpdate === undefined ? {} : { serverUpdate };
   if (local.server === "up") {
-    return { serverUuid: local.member.uuid, serverVersion: local.member.version };
+    return { serverUuid: local.member.uuid, serverVersion: local.member.version, ...update };
   }
   return {
+    ...update,
     ...(before?.serverUuid === undefined ? {} : { serverUuid: before.serverUuid }),
     ...(before?.serverVersion === undefined ? {} : { serverVersion: before.serverVersion }),
   };

@@ -65,7 +65,9 @@ const instanceReportSchema = z.object({
   observedAt: z.string(), // when the report last changed, in RFC 3339 format
   agentVersion: z.string().optional(), // Running Pods up to 0.3.0: absent.
   serverUuid: z.string().optional(),
-  serverVersion: z.string().optional(),
+  serverVersion: z.string().optional(), // @@version, which has no update number
+  // The fourth number of @@version_with_update. Running Pods up to 0.5.0: absent.
+  serverUpdate: z.number().optional(),
   state: z.enum(INSTANCE_STATES),
   role: z.enum(["primary", "secondary"]).optional(),
   readOnly: z.boolean().optional(), // true if this ONLINE primary has super_read_only ON

@@ -43,7 +43,7 @@ const MAX_BASE_SERVER_ID = 4_294_967_286;
 
 const versionSchema = withValidationRules(
   z.string().max(64).regex(new RegExp(VERSION_PATTERN), {
-    error: "must be a version such as 9.7.4, 8.4 or 9.7.4-2",
+    error: "must be a version such as 9.7.4.1, 9.7.4 or 8.4",
   }),
   [{
     cel: `self.matches('${SUPPORTED_VERSION_PATTERN}')`,
@@ -52,8 +52,9 @@ const versionSchema = withValidationRules(
     remedy: "use MySQL 8.0 (8.0.34 or later), 8.4 or 9.7",
   }],
 ).describe(
-  "MySQL version and image tag: a patch release (9.7.4), a package revision (9.7.4-2) or a " +
-    "floating series (8.4). Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a " +
+  "MySQL version and image tag: a fixed build (9.7.4.1), a patch release (9.7.4) or a series " +
+    "(8.4), with an optional suffix (9.7.4-2). The last two kinds of tag move to newer builds. " +
+    "Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a " +
     "rolling upgrade. Upgrade one series at a time; returning to an earlier series is not " +
     `possible. Default: ${DEFAULT_MYSQL_VERSION}.`,
 ).default(DEFAULT_MYSQL_VERSION);

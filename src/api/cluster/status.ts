@@ -85,7 +85,9 @@ const instanceSchema = z.object({
   role: z.enum(["primary", "secondary"]).describe("Role in the group; absent unless ONLINE.")
     .optional(),
   node: z.string().describe("The node on which its Pod was last scheduled.").optional(),
-  version: z.string().describe("Version that the server reports.").optional(),
+  version: z.string().describe(
+    "Version that the server reports, with its update number unless that is 0.",
+  ).optional(),
   since: timestampSchema("When the instance was first seen in its current state.").optional(),
   message: z.string().describe("What the instance is doing, or why it is blocked.").optional(),
   waiting: z.enum(waitReasonNames).describe("Why the instance is blocked; absent if it is not.")

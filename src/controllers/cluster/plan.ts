@@ -16,6 +16,7 @@ import { planVolumeDeletion } from "./operations/delete-volumes.ts";
 import { computeEffectiveSpec, isSettled } from "./operations/effective-spec.ts";
 import { planForeignKeyRecords } from "./operations/foreign-keys.ts";
 import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/release-claim.ts";
+import { planVersionRecords } from "./operations/version-in-use.ts";
 import type { RenderSettings } from "./render/context.ts";
 
 export type ClusterPlanOptions = {
@@ -37,6 +38,9 @@ export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptio
   const records = ["free", "waiting"].includes(plan.verdict.state)
     ? planForeignKeyRecords(snapshot, plan.effective?.context.nativeForeignKeys === true)
     : [];
+  if (plan.verdict.state === "free" && records.length === 0) {
+    records.push(...planVersionRecords(snapshot));
+  }
   const actions = [...planVolumeDeletion(snapshot), ...plan.actions, ...records];
   if (awaitsReport(snapshot)) return { ...plan, actions, recheckAfterMs: POLL_INTERVAL_MS };
   return { ...plan, actions };

@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import t from "tap";
 import packageJson from "../../../package.json" with { type: "json" };
+import { DEFAULT_MYSQL_VERSION } from "../../../src/api/cluster/version.ts";
 import { manifest } from "../database.ts";
 import { tagImage } from "../day-two.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
@@ -70,7 +71,7 @@ t.before(async () => {
   symlinkSync(program, join(bin, "kubectl"));
   await type(`git clone -q . ${clone}`, { cwd: ROOT });
   const server = /^ARG MYSQL_IMAGE=(.*)/m.exec(await type("cat deploy/Dockerfile"))?.[1] ?? "";
-  await tagImage(`localhost/mysql-server:${server.split(":")[1]}`, server);
+  await tagImage(`localhost/mysql-server:${DEFAULT_MYSQL_VERSION}`, server);
   await uninstallFromDeploy();
 });
 

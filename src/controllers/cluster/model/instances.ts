@@ -14,6 +14,7 @@ import type { InstanceReport, InstanceState } from "../../../api/agent/instance-
 import { listUnprovenMembers } from "../../../api/agent/recovery-plan.ts";
 import { ordinalOf, podName } from "../../../api/names.ts";
 import { isReadyIgnoringSidecars, unreadySidecars } from "../../../api/cluster/sidecars.ts";
+import { withUpdateNumber } from "../../../api/cluster/version.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Pod } from "../../../api/kinds.ts";
@@ -148,7 +149,8 @@ export function buildInstanceStatus(
     state,
     ...(role !== undefined && { role }),
     ...(node !== undefined && { node }),
-    ...(report?.serverVersion !== undefined && { version: report.serverVersion }),
+    ...(report?.serverVersion !== undefined &&
+      { version: withUpdateNumber(report.serverVersion, report.serverUpdate) }),
     since,
     ...(message !== undefined && { message }),
     ...(state !== "Unknown" && waiting !== undefined && { waiting }),

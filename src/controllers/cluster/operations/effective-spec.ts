@@ -20,15 +20,11 @@ import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
-import { chooseServerImageRepository, serverImageOfStatefulSet } from "../model/repository.ts";
+import { chooseServerImageRepository } from "../model/repository.ts";
 import { mustStartOnlyFirstMember } from "./restore-hold.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
-import {
-  reportedServerVersions,
-  upgradeObstacles,
-  whyVersionChangeRefused,
-} from "./upgrade-mysql.ts";
+import { checkVersionChange } from "./version-in-use.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
   "spec.archive is set, but without Backups no point-in-time recovery is possible, " +
@@ -86,14 +82,14 @@ export function computeEffectiveSpec(
     isStopped ? Math.max(replicas, knownMembers) : replicas,
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
-  const wantedImage = serverImage(chooseServerImageRepository(snapshot, spec, flag), spec.version);
-  const kept = checkVersionChange(snapshot, { running, version: spec.version, wantedImage });
+  const repository = chooseServerImageRepository(snapshot, spec, flag);
+  const kept = checkVersionChange(snapshot, repository, spec.version);
   if (kept !== undefined) refusals.push(kept.refusal);
   const context = {
     cluster,
-    spec: kept === undefined ? spec : { ...spec, version: versionOf(kept.image) },
+    spec: kept === undefined ? spec : { ...spec, version: kept.version },
     members,
-    serverImage: kept?.image ?? wantedImage,
+    serverImage: kept?.image ?? serverImage(repository, spec.version),
     acceptedSettings: deriveAcceptedSettings(snapshot),
     nativeForeignKeys: decideNativeForeignKeys(snapshot, spec),
     hasReadLabel: selectsByReadLabel(snapshot),
@@ -145,27 +141,6 @@ export const isSettled = (
 ): boolean =>
   settledInputs === renderInputs && !overruled?.size && !runningRecloneOf(cluster.status);
 
-/** If the version change is not allowed, returns the image to keep and the refusal message. */
-function checkVersionChange(
-  { cluster, reports }: ClusterSnapshot,
-  { running, version, wantedImage }: {
-    readonly running: StatefulSet | undefined;
-    readonly version: string;
-    readonly wantedImage: string;
-  },
-): { image: string; refusal: string; isMidUpgrade: boolean } | undefined {
-  const image = serverImageOfStatefulSet(running);
-  const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
-  if (isSame || cluster.status?.bootstrap === undefined) return undefined;
-  const runningVersions = reportedServerVersions(reports.values());
-  const from = runningVersions.length > 0 ? runningVersions : [versionOf(image)];
-  const why = whyVersionChangeRefused(version, from, upgradeObstacles(reports.values()));
-  if (why === undefined) return undefined;
-  const refusal = `spec.version ${version}: ${why}. The members keep the image ${image}; ` +
-    `set spec.version back to ${versionOf(image)}`;
-  return { image, refusal, isMidUpgrade: runningVersions.length > 1 };
-}
-
 /**
  * Keeps the existing StatefulSet's volume claim templates, which are immutable. Adds a refusal
  * message if the spec changes them in any way other than a larger size.
@@ -204,10 +179,4 @@ function labelsOf(templates: NonNullable<StatefulSet["spec"]["volumeClaimTemplat
 function domainOf(statefulSet: StatefulSet | undefined): string | undefined {
   return statefulSet?.spec.template.spec.initContainers?.flatMap(({ env = [] }) => env)
     .find(({ name }) => name === CLUSTER_DOMAIN_ENV_NAME)?.value;
-}
-
-/** Returns the image's tag, ignoring a registry port and a digest. */
-function versionOf(image: string): string {
-  const last = image.split("@")[0]?.split("/").at(-1) ?? "";
-  return last.split(":")[1] ?? "";
 }

@@ -11,6 +11,7 @@ import {
   parseVersion,
   seriesOf,
   SUPPORTED_MYSQL_SERIES,
+  withUpdateNumber,
 } from "../../../api/cluster/version.ts";
 
 const SERIES: readonly string[] = SUPPORTED_MYSQL_SERIES;
@@ -23,20 +24,31 @@ const NATIVE_PASSWORD_OBSTACLE_PREFIX = "accounts that log in with mysql_native_
 
 /** The distinct server versions in the reports, oldest first. */
 export function reportedServerVersions(reports: Iterable<InstanceReport>): string[] {
-  const versions = new Set([...reports].flatMap(({ serverVersion }) => serverVersion ?? []));
-  return [...versions].toSorted(compareVersionStrings);
+  const all = [...reports];
+  return sortVersions(all.flatMap(({ serverUpdate, serverVersion }) => {
+    if (serverVersion === undefined) return [];
+    // Running Pods up to 0.5.0: their agents report no update number, which is no sign of a mix.
+    const update = serverUpdate ??
+      all.find((one) => one.serverVersion === serverVersion && one.serverUpdate !== undefined)
+        ?.serverUpdate;
+    return withUpdateNumber(serverVersion, update);
+  }));
+}
+
+/** The distinct versions, oldest first. */
+export function sortVersions(versions: readonly string[]): string[] {
+  return [...new Set(versions)].toSorted(compareVersionStrings);
 }
 
 /**
  * The problems, reported by the primary's agent, that would break clients after an upgrade to the
- * next MySQL release series. While members report but none is the primary, they are unknown.
+ * next MySQL release series. Without a primary they are unknown, unless the Cluster is stopped.
  */
-export function upgradeObstacles(reports: Iterable<InstanceReport>): string[] {
+export function upgradeObstacles(reports: Iterable<InstanceReport>, isStopped = false): string[] {
   const all = [...reports];
   const found = all.flatMap((report) => report.upgradeObstacles ?? []);
-  if (found.length > 0 || all.length === 0 || all.some(({ role }) => role === "primary")) {
-    return found;
-  }
+  const isKnown = all.length === 0 ? isStopped : all.some(({ role }) => role === "primary");
+  if (found.length > 0 || isKnown) return found;
   return ["whether a removed feature is in use is unknown until the group has a primary"];
 }
 
@@ -47,9 +59,12 @@ export function whyVersionChangeRefused(
   obstacles: readonly string[] = [],
 ): string | undefined {
   const next = parseVersion(wanted);
+  if (next === undefined || !SERIES.includes(seriesOf(next))) {
+    return "this version of MySQL is not supported";
+  }
   for (const version of running) {
     const current = parseVersion(version);
-    const why = current && next && whyChangeFromVersionRefused(current, next, obstacles);
+    const why = current && whyChangeFromVersionRefused(current, next, obstacles);
     if (why !== undefined) return `the members run ${running.join(" and ")}: ${why}`;
   }
   return undefined;
@@ -62,7 +77,7 @@ export function whyVersionChangeRefused(
 export function describeAllowedVersions(running: string): string {
   const current = parseVersion(running);
   const series = current === undefined ? "" : seriesOf(current);
-  const after = SERIES[SERIES.indexOf(series) + 1];
+  const after = SERIES.includes(series) ? SERIES[SERIES.indexOf(series) + 1] : undefined;
   const within = series === "8.0" ? "a newer 8.0" : `another ${series}`;
   return after === undefined ? within : `${within} or ${after}`;
 }
@@ -75,13 +90,17 @@ function whyChangeFromVersionRefused(
   const from = seriesOf(current);
   const to = seriesOf(next);
   const steps = SERIES.indexOf(to) - SERIES.indexOf(from);
-  if (steps < 0) return `MySQL ${to} cannot open data of ${from}`;
+  if (from !== to && compareVersions(next, current) < 0) {
+    return `MySQL ${to} cannot open data of ${from}`;
+  }
   if (steps > 1) return `upgrade to ${SERIES[SERIES.indexOf(from) + 1]} first`;
   const blocking = obstacles.filter((one) =>
     to !== "8.4" || !one.startsWith(NATIVE_PASSWORD_OBSTACLE_PREFIX)
   );
   if (steps === 1 && blocking.length > 0) return blocking.join(". ");
-  const isDowngrade = from === "8.0" && to === "8.0" && compareVersions(next, current) < 0;
+  // Group Replication compares three numbers, so it ignores update numbers and package revisions.
+  const isDowngrade = from === "8.0" && to === "8.0" &&
+    (next.patch ?? Infinity) < (current.patch ?? 0);
   return isDowngrade
     ? "an 8.0 group does not accept a member with an older MySQL version"
     : undefined;

@@ -45,6 +45,11 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     readOnly: undefined,
   }],
   [
+    "a server with a security update",
+    input({ facts: with_(0, a.up(a.member(0), a.data({ serverUpdate: 1 }))) }),
+    { serverVersion: "9.7.4", serverUpdate: 1 },
+  ],
+  [
     "a read-only primary",
     input({
       facts: with_(0, a.up(a.member(0, { superReadOnly: true }))),

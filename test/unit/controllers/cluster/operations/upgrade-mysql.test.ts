@@ -85,5 +85,6 @@ t.test("the obstacles are unknown while no member is the primary", async (t) => 
   ];
   t.strictSame(upgradeObstacles([primary, secondary]), []);
   t.match(upgradeObstacles([secondary]), [/unknown until the group has a primary/]);
-  t.strictSame(upgradeObstacles([]), [], "a stopped Cluster can change its version");
+  t.strictSame(upgradeObstacles([], true), [], "a stopped Cluster can change its version");
+  t.match(upgradeObstacles([]), [/unknown until/], "members that have yet to start");
 });

@@ -1,0 +1,114 @@
+// Finds the MySQL version that a Cluster's data is at, and checks `spec.version` against it.
+//
+// A restored or recreated Cluster has no status, and may have no StatefulSet. The data volume claims
+// therefore record the version too.
+
+import {
+  ACCEPTED_SETTINGS_KEY,
+  parseAcceptedSettings,
+} from "../../../api/agent/accepted-settings.ts";
+import { isSupportedVersion } from "../../../api/cluster/version.ts";
+import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
+import { SERVER_IMAGE_ANNOTATION, SERVER_VERSION_ANNOTATION } from "../../../api/labels.ts";
+import { configMapName, dataClaimName, serverImage } from "../../../api/names.ts";
+import type { KubeWrite } from "../../write/apply.ts";
+import { isBeingDeleted } from "../model/claims.ts";
+import { kindAndNameKey } from "../model/owned-objects.ts";
+import { serverImageOfStatefulSet } from "../model/repository.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import {
+  reportedServerVersions,
+  sortVersions,
+  upgradeObstacles,
+  whyVersionChangeRefused,
+} from "./upgrade-mysql.ts";
+
+type KeptVersion = {
+  readonly image: string;
+  readonly version: string;
+  readonly refusal: string;
+  readonly isMidUpgrade: boolean;
+};
+
+/** If the change to `wanted` is not allowed, returns the image to keep and the refusal message. */
+export function checkVersionChange(
+  snapshot: ClusterSnapshot,
+  repository: string,
+  wanted: string,
+): KeptVersion | undefined {
+  const { cluster: { status }, reports } = snapshot;
+  const recorded = listRecordedVersions(snapshot);
+  const image = findImageInUse(snapshot, repository, recorded.at(-1));
+  if (image === undefined) return undefined;
+  const version = tagOf(image);
+  if (version === wanted) return undefined;
+  const reported = reportedServerVersions(reports.values());
+  const from = reported.length > 0 ? reported : sortVersions([version, ...recorded]);
+  const obstacles = upgradeObstacles(reports.values(), status?.stopped !== undefined);
+  const why = whyVersionChangeRefused(wanted, from, obstacles);
+  if (why === undefined) return undefined;
+  const refusal = `spec.version ${wanted}: ${why}. The members keep the image ${image}; ` +
+    `set spec.version back to ${version}`;
+  return { image, version, refusal, isMidUpgrade: reported.length > 1 };
+}
+
+/** Undefined for a Cluster without data, which may change to any version. */
+function findImageInUse(
+  snapshot: ClusterSnapshot,
+  repository: string,
+  recorded: string | undefined,
+): string | undefined {
+  const { status } = snapshot.cluster;
+  const hasGroup = status?.bootstrap !== undefined;
+  if (!hasGroup && recorded === undefined) return undefined;
+  const image = serverImageOfStatefulSet(ownedStatefulSet(snapshot)) ??
+    (hasGroup ? status?.image : undefined);
+  if (image !== undefined || recorded === undefined) return image;
+  // A digest in the repository would select the wanted version under any tag.
+  return serverImage(repository.replace(/@.*/, ""), recorded);
+}
+
+/** The versions that have run on the data volumes, oldest first. */
+function listRecordedVersions({ cluster, dataClaims = [], live }: ClusterSnapshot): string[] {
+  const claims = dataClaims.filter((claim) => !isBeingDeleted(claim, cluster));
+  const versions = claims.flatMap(({ metadata }) =>
+    metadata.annotations?.[SERVER_VERSION_ANNOTATION] ?? []
+  );
+  if (claims.length > 0 && versions.length === 0) {
+    // Stored data up to 0.5.0: only the ConfigMap has the version that all members last ran.
+    const key = kindAndNameKey(configMaps.kind, configMapName(cluster.metadata.name));
+    const { data } = live.get(key) as ConfigMap | undefined ?? {};
+    const accepted = parseAcceptedSettings(data?.[ACCEPTED_SETTINGS_KEY]);
+    if (accepted !== undefined) versions.push(accepted.version);
+  }
+  return sortVersions(versions.filter(isSupportedVersion));
+}
+
+/** Records a member's image tag on its claim, once that server has opened the data. */
+export function planVersionRecords(
+  { cluster, dataClaims = [], parsed, pods, reports }: ClusterSnapshot,
+): KubeWrite[] {
+  if (!parsed.ok || cluster.status?.bootstrap === undefined) return [];
+  const volume = parsed.spec.volumeClaimTemplate?.metadata.name;
+  return pods.flatMap(({ metadata: { annotations, name } }): KubeWrite[] => {
+    const image = annotations?.[SERVER_IMAGE_ANNOTATION];
+    const claim = dataClaims.find(({ metadata }) => metadata.name === dataClaimName(volume, name));
+    if (!image || !claim || !reports.get(name)?.serverVersion) return [];
+    const version = tagOf(image);
+    const isRecorded = claim.metadata.annotations?.[SERVER_VERSION_ANNOTATION] === version;
+    if (isRecorded || isBeingDeleted(claim, cluster)) return [];
+    return [{
+      type: "patch",
+      resource: persistentVolumeClaims,
+      object: claim,
+      body: { metadata: { annotations: { [SERVER_VERSION_ANNOTATION]: version } } },
+      reason: "it does not record the MySQL version of its data",
+    }];
+  });
+}
+
+/** Returns the image's tag, ignoring a registry port and a digest. */
+function tagOf(image: string): string {
+  const last = image.split("@")[0]?.split("/").at(-1) ?? "";
+  return last.split(":")[1] ?? "";
+}
