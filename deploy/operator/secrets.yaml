@@ -20,11 +20,22 @@ spec:
         && authorizer.group('mysql.oracle.com').resource('mysqlclusters').subresource('status')
         .namespace(request.namespace).check('patch').allowed()
         && !authorizer.requestResource.check('update').allowed()
+  variables:
+    # A connection Secret that the operator wrote (provider: mysql-operator) returns to a User. It keeps naming its account.
+    - name: isTakenBack
+      expression: >-
+        oldObject.metadata.?ownerReferences.orValue([]).size() == 0
+        && oldObject.?type.orValue('') == 'servicebinding.io/mysql'
+        && oldObject.?data.?provider.orValue('') == 'bXlzcWwtb3BlcmF0b3I='
+        && oldObject.?data.?username.hasValue() && object.?data.?username == oldObject.?data.?username
+        && object.metadata.?ownerReferences.orValue([]).exists(owner, owner.apiVersion == 'mysql.oracle.com/v1alpha1'
+        && owner.kind == 'User')
   validations:
     - message: the operator may change only connection Secrets and generated CAs
       expression: >-
         oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.apiVersion == 'mysql.oracle.com/v1alpha1'
         && (owner.kind == 'User' || oldObject.metadata.name == owner.name + '-operator-ca'))
+        || variables.isTakenBack
     - message: the operator may not change a password
       expression: object.?data.?password == oldObject.?data.?password
 ---

@@ -150,6 +150,10 @@ export const CA_HASH_ANNOTATION = "mysql.oracle.com/ca-hash";
 export const MANAGED_METADATA_ANNOTATION = "mysql.oracle.com/managed-metadata";
 /** On a Cluster, set by the user to "prepare" and then "switch", and removed to finish. */
 export const REPLACE_CA_ANNOTATION = "mysql.oracle.com/replace-ca";
+/** On a User, set by the operator: the UID that it had when it last had a connection Secret. */
+export const SECRET_WRITTEN_ANNOTATION = "mysql.oracle.com/secret-written";
+/** On a Database, set by the operator: a copy of `status.droppedAt`. It outlasts the status. */
+export const DROPPED_AT_ANNOTATION = "mysql.oracle.com/dropped-at";
 /** On a Database, set by the user to its `status.droppedAt`. */
 export const ACKNOWLEDGE_DROP_ANNOTATION = "mysql.oracle.com/acknowledge-drop";
 /** On a Cluster, set by the user to `status.backupsTurnedOffAt` or a later time. */

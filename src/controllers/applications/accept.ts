@@ -5,6 +5,7 @@ import type { WantedApplications } from "../../api/agent/applications.ts";
 import { type DatabaseSpec, databaseSpecSchema } from "../../api/application/database.ts";
 import { accountNameSchema, databaseNameSchema } from "../../api/application/privileges.ts";
 import { type UserSpec, userSpecSchema } from "../../api/application/user.ts";
+import { SECRET_WRITTEN_ANNOTATION } from "../../api/labels.ts";
 import {
   agentSecretName,
   caSecretName,
@@ -86,6 +87,8 @@ export function decideAcceptance(
     [
       Number(isDeleting(object)),
       Number(!listed.has(uidOf(object))),
+      // Restored objects have new UIDs and creation times.
+      Number(!object.metadata.annotations?.[SECRET_WRITTEN_ANNOTATION]),
       object.metadata.creationTimestamp,
       object.metadata.name,
     ].join(" ");

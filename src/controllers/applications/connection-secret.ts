@@ -18,10 +18,11 @@ import {
   readableServiceName,
   replicasServiceName,
 } from "../../api/names.ts";
-import { controllerRef } from "../../api/owner.ts";
+import { controllerRef, isControlledBy } from "../../api/owner.ts";
 import { shortHash } from "../../base/hash.ts";
 import { parseJson } from "../../base/json.ts";
 import { passwordFromSecret, type Secret as SecretValue } from "../../base/secret.ts";
+import type { KubeObject, OwnerReference } from "../../kube/object.ts";
 import { splitCertificates } from "../../pki/certificates.ts";
 import { decodeSecret, encodeSecretPatch, type SecretTexts } from "../secret-data.ts";
 import type { Accepted } from "./accept.ts";
@@ -41,6 +42,8 @@ export type SecretUpdate = {
   readonly outdated: readonly string[];
 };
 
+const SECRET_TYPE = "servicebinding.io/mysql";
+
 const managedKeysSchema = z.object({
   labels: z.array(z.string()),
   annotations: z.array(z.string()),
@@ -48,6 +51,28 @@ const managedKeysSchema = z.object({
 
 export const connectionSecretNameOf = ({ object, spec }: Accepted<UserSpec>): string =>
   spec.secret?.name ?? connectionSecretName(object.metadata.name);
+
+/** A blocking owner reference would need a further permission. */
+const ownersFor = (user: KubeObject): OwnerReference[] => [
+  { ...controllerRef(user), blockOwnerDeletion: false },
+];
+
+/** The Service of an address such as main-primary.shop.svc, whatever its namespace. */
+const serviceOf = (address = ""): string | undefined => /^([^.]+)\.[^.]+\.svc$/.exec(address)?.[1];
+
+/**
+ * True if the User owns the Secret, or if the operator wrote it for the User's account and it has
+ * lost its owner, as in the restore of a namespace. deploy/operator/secrets.yaml has a similar rule.
+ */
+export function belongsTo(user: Accepted<UserSpec>, secret: Secret): boolean {
+  if (secret.metadata.ownerReferences?.length) return isControlledBy(secret, user.object);
+  const { host, provider, username } = decodeSecret(secret);
+  const service = serviceOf(host);
+  const isForOtherCluster = service?.endsWith(primaryServiceName("")) &&
+    service !== primaryServiceName(user.spec.cluster.name);
+  return secret.type === SECRET_TYPE && provider === MANAGED_BY_VALUE && username === user.name &&
+    !isForOtherCluster;
+}
 
 export function renderConnectionSecret(
   user: Accepted<UserSpec>,
@@ -64,10 +89,9 @@ export function renderConnectionSecret(
       name: connectionSecretNameOf(user),
       namespace: object.metadata.namespace ?? "",
       ...renderMetadata(spec, trust.ca),
-      // A blocking owner reference would need a further permission.
-      ownerReferences: [{ ...controllerRef(object), blockOwnerDeletion: false }],
+      ownerReferences: ownersFor(object),
     },
-    type: "servicebinding.io/mysql",
+    type: SECRET_TYPE,
     stringData: Object.fromEntries(
       Object.entries(values).flatMap(([key, text]) => text ? [[key, text]] : []),
     ),
@@ -83,8 +107,9 @@ export function planSecretUpdate(
   const present = decodeSecret(live);
   // Without the annotation, a user has added the certificates to a Cluster that has no CA.
   const keepsCertificates = trust.ca === "" || !trust.ca && !annotations[CA_HASH_ANNOTATION];
+  const takesBack = !isControlledBy(live, user.object);
   const values = {
-    ...deriveValues(user, present),
+    ...deriveValues(user, takesBack ? withLocalAddresses(user, present) : present),
     ...(!keepsCertificates && { certificates: deriveCertificates(present.certificates, trust) }),
   };
   const changed = Object.entries(values).filter(([key, text]) => present[key] !== text);
@@ -96,12 +121,12 @@ export function planSecretUpdate(
     labels: diffMaps(labels, wanted.labels, managed?.labels ?? []),
     annotations: diffMaps(annotations, wanted.annotations, [...own, ...managed?.annotations ?? []]),
   };
-  if (changed.length === 0 && Object.keys({ ...maps.labels, ...maps.annotations }).length === 0) {
-    return undefined;
-  }
+  const changesMaps = Object.keys({ ...maps.labels, ...maps.annotations }).length > 0;
+  if (changed.length === 0 && !changesMaps && !takesBack) return undefined;
+  const owners = takesBack && { ownerReferences: ownersFor(user.object) };
   return {
     body: {
-      metadata: { resourceVersion, ...maps },
+      metadata: { resourceVersion, ...maps, ...owners },
       data: encodeSecretPatch(Object.fromEntries(changed)),
     },
     outdated: changed.map(([key]) => key).filter((key) => key in present),
@@ -112,6 +137,15 @@ export function planSecretUpdate(
 export function listEditedAddresses(user: Accepted<UserSpec>, present: SecretTexts): string[] {
   return Object.entries(addressesOf(user)).filter(([key, text]) => (present[key] || text) !== text)
     .map(([key]) => key);
+}
+
+/** The copy of a Secret in another namespace must not lead its applications to the original. */
+function withLocalAddresses(user: Accepted<UserSpec>, present: SecretTexts): SecretTexts {
+  const local = Object.entries(addressesOf(user)).filter(([key, address]) => {
+    const service = serviceOf(address);
+    return service !== undefined && service === serviceOf(present[key]);
+  });
+  return { ...present, ...Object.fromEntries(local) };
 }
 
 function addressesOf({ object, spec: { cluster } }: Accepted<UserSpec>): SecretTexts {

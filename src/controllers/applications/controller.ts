@@ -32,7 +32,13 @@ import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { publishToAgents } from "./publish.ts";
 import { type ApplicationObject, type ApplicationsSnapshot, isDeleting } from "./snapshot.ts";
-import { classifyCluster, type ObjectPlan, planObjects, type Publication } from "./status.ts";
+import {
+  classifyCluster,
+  type ObjectPlan,
+  planAnnotations,
+  planObjects,
+  type Publication,
+} from "./status.ts";
 import { POLL_INTERVAL_MS, UserSecretTracker } from "./user-secrets.ts";
 
 type Options = ControllerOptions & { readonly settings: RenderSettings };
@@ -175,13 +181,14 @@ async function writeObject(plan: ObjectPlan, context: Context): Promise<void> {
   const { recorder, signal } = context;
   const type: ResourceType<ApplicationObject> = object.kind === users.kind ? users : databases;
   const { finalizers: present = [] } = object.metadata;
-  // The finalizer comes first, so that an object which is Ready is certain to have it.
-  if (needsFinalizer !== present.includes(DROP_FINALIZER)) {
+  const annotations = planAnnotations(plan);
+  // The metadata comes first, so that an object which is Ready is certain to have it.
+  if (needsFinalizer !== present.includes(DROP_FINALIZER) || Object.keys(annotations).length > 0) {
     const others = present.filter((name) => name !== DROP_FINALIZER);
     const body = {
-      metadata: { finalizers: needsFinalizer ? [...others, DROP_FINALIZER] : others },
+      metadata: { annotations, finalizers: needsFinalizer ? [...others, DROP_FINALIZER] : others },
     };
-    const reason = `deletionPolicy ${object.spec?.deletionPolicy}`;
+    const reason = "finalizer and annotations";
     const write = { type: "patch", resource: type, object, body, reason } as const;
     const { failure } = await performWrites([write], context, signal);
     if (failure !== undefined) throw failure.error;

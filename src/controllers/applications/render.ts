@@ -7,7 +7,7 @@ import {
   type WantedDatabase,
   type WantedUser,
 } from "../../api/agent/applications.ts";
-import type { Database } from "../../api/application/database.ts";
+import { type Database, databaseStatusSchema } from "../../api/application/database.ts";
 import { databaseGrantsOf } from "../../api/application/user.ts";
 import {
   type ConfigMap,
@@ -17,7 +17,7 @@ import {
   roleBindings,
   roles,
 } from "../../api/kinds.ts";
-import { ACKNOWLEDGE_DROP_ANNOTATION } from "../../api/labels.ts";
+import { ACKNOWLEDGE_DROP_ANNOTATION, DROPPED_AT_ANNOTATION } from "../../api/labels.ts";
 import { agentServiceAccountName, applicationsName } from "../../api/names.ts";
 import { formatTime } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
@@ -90,16 +90,26 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
     : wanted;
 }
 
-/** The ConfigMap remembers a database's origin. The status takes over if the ConfigMap is lost. */
-function deriveOrigin(
+/** What the object itself remembers. After the restore of a namespace, that is only a drop. */
+function recordedOrigin(
   { metadata, status }: Database,
+): Pick<WantedDatabase, "droppedAt" | "origin"> {
+  if (status?.origin !== undefined) return status;
+  const droppedAt = metadata.annotations?.[DROPPED_AT_ANNOTATION];
+  const isValid = droppedAt && databaseStatusSchema.shape.droppedAt.safeParse(droppedAt).success;
+  return isValid ? { origin: "Dropped", droppedAt } : { origin: "Unknown" };
+}
+
+/** The ConfigMap remembers a database's origin. The object takes over if the ConfigMap is lost. */
+function deriveOrigin(
+  database: Database,
   published: WantedDatabase | undefined,
   { clusterUid, now, previous, report, restoreUid }: WantedInput,
 ): Pick<WantedDatabase, "acknowledged" | "droppedAt" | "origin"> {
   const { acknowledged, since = Infinity, uid = "" } = published ?? {};
-  const { droppedAt, origin } = published ?? { origin: "Unknown" as const, ...status };
+  const { droppedAt, origin } = published ?? recordedOrigin(database);
   if (origin === "Dropped") {
-    return metadata.annotations?.[ACKNOWLEDGE_DROP_ANNOTATION] === droppedAt
+    return database.metadata.annotations?.[ACKNOWLEDGE_DROP_ANNOTATION] === droppedAt
       ? { origin: "Unknown", acknowledged: droppedAt }
       : { origin, droppedAt, acknowledged };
   }

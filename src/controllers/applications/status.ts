@@ -9,7 +9,12 @@ import type {
 import type { DatabaseStatus } from "../../api/application/database.ts";
 import type { UserStatus } from "../../api/application/user.ts";
 import { findCondition, type NewCondition, setCondition } from "../../api/conditions.ts";
-import { ACKNOWLEDGE_DROP_ANNOTATION, DROP_FINALIZER } from "../../api/labels.ts";
+import {
+  ACKNOWLEDGE_DROP_ANNOTATION,
+  DROP_FINALIZER,
+  DROPPED_AT_ANNOTATION,
+  SECRET_WRITTEN_ANNOTATION,
+} from "../../api/labels.ts";
 import type { EventContent } from "../write/recorder.ts";
 import {
   type ApplicationObject,
@@ -108,6 +113,16 @@ export function planObjects(
       needsFinalizer,
     };
   });
+}
+
+/** A merge patch for the annotations that keep what matters of the status if a backup tool drops it. */
+export function planAnnotations({ object, status }: ObjectPlan): Record<string, string | null> {
+  if (isDeleting(object)) return {};
+  const isMarked = object.metadata.annotations?.[SECRET_WRITTEN_ANNOTATION] === uidOf(object);
+  if (status?.binding && !isMarked) return { [SECRET_WRITTEN_ANNOTATION]: uidOf(object) };
+  const recorded = object.metadata.annotations?.[DROPPED_AT_ANNOTATION];
+  if (status?.origin === undefined || status.droppedAt === recorded) return {};
+  return { [DROPPED_AT_ANNOTATION]: status.droppedAt ?? null };
 }
 
 /** These fields keep their values while nothing is published. Only a drop outlasts the Cluster. */

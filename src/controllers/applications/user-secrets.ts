@@ -7,9 +7,12 @@ import type { WantedUser } from "../../api/agent/applications.ts";
 import type { UserSpec } from "../../api/application/user.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { type Secret, secrets } from "../../api/kinds.ts";
-import { CA_HASH_ANNOTATION, PASSWORD_FOR_LABEL } from "../../api/labels.ts";
+import {
+  CA_HASH_ANNOTATION,
+  PASSWORD_FOR_LABEL,
+  SECRET_WRITTEN_ANNOTATION,
+} from "../../api/labels.ts";
 import { caSecretName } from "../../api/names.ts";
-import { isControlledBy } from "../../api/owner.ts";
 import { describeError } from "../../base/errors.ts";
 import { shortHash } from "../../base/hash.ts";
 import { isAlreadyExists } from "../../kube/api-error.ts";
@@ -25,6 +28,7 @@ import { decodeSecret } from "../secret-data.ts";
 import { isRefusedWrite } from "../write/apply.ts";
 import type { Accepted } from "./accept.ts";
 import {
+  belongsTo,
   connectionSecretNameOf,
   listEditedAddresses,
   planSecretUpdate,
@@ -65,7 +69,7 @@ export function classifyUserSecrets(
 ): UserSecretState {
   const { cluster, passwordSecret } = user.spec;
   const name = connectionSecretNameOf(user);
-  const isOurs = isControlledBy(connection, user.object);
+  const isOurs = belongsTo(user, connection);
   const isAllowed = own?.metadata.labels?.[PASSWORD_FOR_LABEL] === cluster.name;
   const source = passwordSecret ? isAllowed && own : isOurs && connection;
   const state = {
@@ -93,6 +97,18 @@ export function classifyUserSecrets(
   const message = `spec.passwordSecret needs a Secret ${passwordSecret?.name} with the label ` +
     `${PASSWORD_FOR_LABEL}=${cluster.name}`;
   return { ...state, problem: { reason: "ReferenceMissing", message } };
+}
+
+/** A User that was restored before its Secret must not get a new password. */
+function classifyMissingSecret(user: Accepted<UserSpec>): Verdict | undefined {
+  const { metadata } = user.object;
+  const writtenFor = metadata.annotations?.[SECRET_WRITTEN_ANNOTATION] ?? metadata.uid;
+  if (writtenFor === metadata.uid || user.spec.passwordSecret) return undefined;
+  const message =
+    `The Secret ${connectionSecretNameOf(user)} with this User's password is missing. ` +
+    "Restore it, or get a new password: " +
+    `kubectl annotate mysqluser ${metadata.name} ${SECRET_WRITTEN_ANNOTATION}-`;
+  return { reason: "ReferenceMissing", message };
 }
 
 function versionOf({ metadata }: KubeObject): WantedUser["secret"] {
@@ -179,12 +195,14 @@ export class UserSecretTracker {
     const { client } = this.#options;
     const ref = { namespace: user.object.metadata.namespace, name: connectionSecretNameOf(user) };
     let connection = await client.of(secrets).get(ref, signal);
+    const awaited = connection === undefined && classifyMissingSecret(user);
+    if (awaited) return { problem: awaited };
     if (connection === undefined && trust.ca === "") {
       const message =
         "The connection Secret waits for the Cluster's ca.crt. See the Cluster's conditions";
       return { problem: { reason: "ReferenceMissing", message } };
     }
-    const update = connection && isControlledBy(connection, user.object) &&
+    const update = connection && belongsTo(user, connection) &&
       planSecretUpdate(user, connection, trust);
     let refused: FoundSecrets["refused"];
     try {

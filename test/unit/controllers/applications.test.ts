@@ -15,6 +15,7 @@ import {
   ACKNOWLEDGE_DROP_ANNOTATION,
   DROP_FINALIZER,
   PASSWORD_FOR_LABEL,
+  SECRET_WRITTEN_ANNOTATION,
 } from "../../../src/api/labels.ts";
 import { controllerRef } from "../../../src/api/owner.ts";
 import { decideAcceptance } from "../../../src/controllers/applications/accept.ts";
@@ -64,6 +65,8 @@ t.test("of two objects with one MySQL name, the current holder wins, or else the
   const [older, newer] = [aUser("z", name, { creationTimestamp: "1" }), aUser("a", name)];
   t.strictSame(winner([newer, older]), ["z"], "the older one");
   t.strictSame(winner([newer, older], wantedOf([newer])), ["a"], "the current holder");
+  const restored = aUser("b", name, { annotations: { [SECRET_WRITTEN_ANNOTATION]: "old" } });
+  t.strictSame(winner([older, restored]), ["b"], "the holder before a restore");
   const dropped = aUser("a", { ...name, ...DELETE }, DELETING);
   t.strictSame(winner([dropped]), ["drop a"]);
   t.strictSame(
