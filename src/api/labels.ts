@@ -86,6 +86,8 @@ export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
  * replaces the out-of-service taint where the Node is deleted or the operator cannot read it.
  */
 export const POWERED_OFF_ANNOTATION = "mysql.oracle.com/powered-off";
+/** On a Cluster with volumes, set by the operator: its group (see agent/recreation.ts). */
+export const GROUP_ANNOTATION = "mysql.oracle.com/group";
 /** On a Cluster, set by the user to "true": a member may restart although it outgrows its node. */
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */

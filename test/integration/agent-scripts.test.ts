@@ -104,7 +104,7 @@ const REFUSED: readonly [name: string, mark: string | undefined, message: RegExp
   [
     "another Cluster's data",
     renderVolumeOwnerFile({ ...MARK, cluster: "db/other" }),
-    /another Cluster: *cluster=db\/other/,
+    /another Cluster: *cluster=db\/other.*original namespace.*spec\.initFrom\.location/,
   ],
   [
     "another instance's data",
@@ -119,7 +119,7 @@ for (const [name, mark, message] of REFUSED) {
     const { root, run } = place(t);
     mkdirSync(join(root, "volume/data"));
     if (mark !== undefined) writeFileSync(join(root, "volume/instance"), mark);
-    t.match(await run("initialize.sh").ended, { code: 1, stderr: message });
+    t.match(await run("initialize.sh").ended, { code: 65, stderr: message });
   });
 }
 

@@ -9,8 +9,10 @@
 // Before step 3, no client is routed to the group and no member joins it. So the agent can safely
 // undo an interrupted creation and try again. Undoing it keeps any data restored from a backup.
 
+import { GROUP_ANNOTATION } from "../../api/labels.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { type AgentAction, wait } from "./actions.ts";
+import { podNameOf } from "./recovery/outage.ts";
 import { decideOutageAction } from "./recovery/reboot.ts";
 import {
   type ClusterFacts,
@@ -32,40 +34,93 @@ export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): Agen
   }
   if (cluster.bootstrap.at !== undefined) return decideOutageAction(facts, local, cluster);
   const retained = retainedGroups(facts, local, cluster);
-  if (retained.length > 0) return adoptRetainedGroup(facts, retained);
+  if (cluster.earlierGroup !== undefined) return decideAfterRecreation(facts, local, retained);
+  if (retained.size > 0) return adoptRetainedGroup(facts, retained);
   if (facts.self.ordinal !== 0) return waitForBootstrap(local);
   return decideCreate(facts, local, cluster);
 }
 
-// Returns the names of the replication groups whose data is on retained volumes. A retained volume
-// is left over from a deleted Cluster of the same name.
+/** Delays the record of a group while an earlier Cluster's approval could apply to that group. */
+export function holdAdoption(action: AgentAction, { cluster }: Facts): AgentAction {
+  const waivers = cluster?.inheritedWaivers ?? [];
+  if (action.type !== "record-bootstrap" || waivers.length === 0) return action;
+  return wait(
+    "WaitingForPeers",
+    `an earlier Cluster has left the annotations ${waivers.join(", ")}. The data is adopted once ` +
+      "the operator has removed them. If the operator does not run, remove them yourself",
+  );
+}
+
+/** By the name of a replication group, the Pods whose volumes have its data. */
+type RetainedGroups = ReadonlyMap<string, readonly string[]>;
+
+// A recreated Cluster never creates a group. Its volumes may come from different moments, and their
+// claims may be newer than the Cluster, so only the servers can say what the volumes hold.
+function decideAfterRecreation(
+  facts: Facts,
+  local: ServerWithData,
+  retained: RetainedGroups,
+): AgentAction {
+  const { cluster, peers, self } = facts;
+  const silent = self.addresses.slice(0, cluster?.members).filter((address) =>
+    address !== self.address && !peers.some((peer) => peer.reachable && peer.address === address)
+  ).map((address) => podNameOf(facts, address));
+  if (silent.length > 0) {
+    return wait(
+      "WaitingForPeers",
+      `this Cluster was recreated, and the newest data may be on ${silent.join(", ")}, which ` +
+        "this member does not reach. If such a member cannot start, delete its volume claim and Pod",
+    );
+  }
+  if (retained.size > 0) return adoptRetainedGroup(facts, retained);
+  return wait(
+    hasData(local.data) ? "ForeignData" : "DataLost",
+    `this Cluster was recreated, but no volume has the data of its group ${cluster?.earlierGroup}. ` +
+      "Restore the volumes, or load a backup with a Restore. To start a new Cluster, empty or " +
+      `from spec.initFrom, remove the Cluster's annotation ${GROUP_ANNOTATION}`,
+  );
+}
+
+// Returns the replication groups whose data is on retained volumes. A retained volume is left over
+// from a deleted Cluster of the same name.
 //
-// Returns an empty list once this Cluster has started to create its own group, which sets
+// Returns none once this Cluster has started to create its own group, which sets
 // status.bootstrap.serverUuid. A group found on the volumes could then be that new group.
-function retainedGroups(facts: Facts, local: ServerWithData, cluster: ClusterFacts): string[] {
-  if (cluster.bootstrap.serverUuid !== undefined) return [];
-  const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];
-  const groups = servers.flatMap(({ data, member }) => {
-    const { clusters = [] } = data.metadata ?? {};
-    return isInMetadata(data.metadata, member.uuid)
-      ? clusters.filter(({ name }) => name === facts.self.clusterName)
-      : [];
-  });
-  return [...new Set(groups.map(({ groupName }) => groupName))];
+function retainedGroups(
+  facts: Facts,
+  local: ServerWithData,
+  cluster: ClusterFacts,
+): RetainedGroups {
+  const groups = new Map<string, string[]>();
+  if (cluster.bootstrap.serverUuid !== undefined) return groups;
+  const own = { ...local, address: facts.self.address };
+  for (const { address, data, member } of [own, ...facts.peers.filter((peer) => peer.reachable)]) {
+    if (!isInMetadata(data.metadata, member.uuid)) continue;
+    for (const { groupName, name } of data.metadata?.clusters ?? []) {
+      if (name !== facts.self.clusterName) continue;
+      groups.set(groupName, [...groups.get(groupName) ?? [], podNameOf(facts, address)].sort());
+    }
+  }
+  return groups;
 }
 
 // Adopts the group found on volumes that were retained from a deleted Cluster. Recording the group
 // in status.bootstrap stops the agents from creating a new one. They reboot the adopted group
 // instead, as they would after a complete outage.
 function adoptRetainedGroup(
-  { self }: Facts,
-  [groupName = "", ...others]: readonly string[],
+  { cluster, self }: Facts,
+  retained: RetainedGroups,
 ): AgentAction {
-  if (others.length > 0) {
+  const [groupName = ""] = retained.keys();
+  if (retained.size > 1) {
+    const groups = [...retained].map(([name, pods]) => {
+      const note = name === cluster?.earlierGroup ? ", which the Cluster last recorded," : "";
+      return `${name}${note} on ${pods.join(" and ")}`;
+    });
     return wait(
       "SplitBrain",
-      `the volumes hold data of several replication groups: ${[groupName, ...others].join(", ")}` +
-        ". The agent leaves them unchanged. Delete the volumes of the unwanted groups",
+      `the volumes hold data of several replication groups: ${groups.sort().join("; ")}` +
+        ". The agent leaves them unchanged. Delete the volume claims and Pods of the unwanted groups",
     );
   }
   if (self.ordinal === 0) return { type: "record-bootstrap", groupName };

@@ -71,6 +71,10 @@ export type ClusterFacts = TrustEvidence & {
      */
     readonly at?: string | undefined;
   };
+  /** The group of a recreated Cluster that has not adopted one yet (api/agent/recreation.ts). */
+  readonly earlierGroup?: string | undefined;
+  /** The annotations that the operator must remove before a group is adopted. */
+  readonly inheritedWaivers?: readonly string[];
   /**
    * True if the Cluster is initialised from a backup. The agent then never creates an empty group.
    */

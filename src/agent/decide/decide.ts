@@ -8,7 +8,7 @@
 //   3. The agent discards transactions only with the user's consent.
 
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
-import { decideWhenNoGroupRuns } from "./bootstrap.ts";
+import { decideWhenNoGroupRuns, holdAdoption } from "./bootstrap.ts";
 import { decideUnfinishedCopy } from "./copy.ts";
 import { overrideOnDiskProblem } from "./disk.ts";
 import { decideJoin, decideWhenNotInMetadata } from "./join.ts";
@@ -30,7 +30,7 @@ import { findRunningGroup } from "./group.ts";
 
 /** The next action for this instance. */
 export function decide(facts: Facts): AgentAction {
-  const action = overrideOnDamagedMetadata(decideByState(facts), facts);
+  const action = overrideOnDamagedMetadata(holdAdoption(decideByState(facts), facts), facts);
   return overrideOnDiskProblem(withBackoff(action, facts), facts);
 }
 

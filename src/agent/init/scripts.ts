@@ -12,6 +12,7 @@ import {
   backupDownloadDirectory,
   binlogReplayDirectory,
   dataDirectoryOn,
+  FOREIGN_VOLUME_EXIT_CODE,
   previousDataDirectory,
   RESTORE_REQUEST_FILE,
   RESTORED_BACKUP_INFO_FILE,
@@ -117,6 +118,11 @@ refuse() {
   exit 1
 }
 
+refuse_foreign() {
+  echo "initialize: $*" >&2
+  exit ${FOREIGN_VOLUME_EXIT_CODE}
+}
+
 mark=${places.volumeDirectory}/instance
 data=${data}
 new=${data}.initializing
@@ -188,12 +194,16 @@ if [ "\${1:-}" = copy ]; then
 fi
 
 if [ -d "$data" ]; then
-  [ -f "$mark" ] || refuse "$data exists but was not made by this operator; it is left alone." \\
+  [ -f "$mark" ] || refuse_foreign "$data exists but was not made by this operator; it is left alone." \\
     "Use an empty volume, or move that directory away."
-  grep -qx 'cluster=${mark.cluster}' "$mark" || refuse "$data belongs to another Cluster:" \\
-    "$(grep '^cluster=' "$mark"); this one is ${mark.cluster}. It is left alone. Use an empty volume."
-  grep -qx 'instance=${mark.pod}' "$mark" || refuse "$data belongs to another instance:" \\
-    "$(grep '^instance=' "$mark"); this one is ${mark.pod}. It is left alone."
+  grep -qx 'cluster=${mark.cluster}' "$mark" || refuse_foreign "$data belongs to another Cluster:" \\
+    "$(grep '^cluster=' "$mark"); this one is ${mark.cluster}. It is left alone." \\
+    "To use this data, restore the volumes under their original namespace and Cluster name, take a Backup" \\
+    "there, and name it in spec.initFrom.location here; see deploy/docs/restore-namespace.md." \\
+    "To start without it, use an empty volume."
+  grep -qx 'instance=${mark.pod}' "$mark" || refuse_foreign "$data belongs to another instance:" \\
+    "$(grep '^instance=' "$mark"); this one is ${mark.pod}. It is left alone." \\
+    "Give each member its own volume, or an empty one."
 fi
 ${renderMovePreviousData(places, mark)}
 if [ -d "$restored" ] && [ ! -d "$data" ]; then

@@ -19,6 +19,7 @@ import {
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
+import { findEarlierGroup, listInheritedWaivers } from "../../api/agent/recreation.ts";
 import { readSwitchoverInputs } from "../../api/agent/switchover.ts";
 import { trustEvidenceOf } from "../../api/agent/fitness.ts";
 import { isConflict } from "../../kube/api-error.ts";
@@ -224,6 +225,8 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     wasStopped: status?.stopped !== undefined,
     deleting: metadata.deletionTimestamp !== undefined,
     bootstrap: status?.bootstrap ?? {},
+    earlierGroup: findEarlierGroup(cluster),
+    inheritedWaivers: listInheritedWaivers(cluster),
     startsFromBackup: status?.bootstrap?.restore !== undefined || spec.initFrom !== undefined,
   };
 }

@@ -80,8 +80,9 @@ export class InstanceReportPublisher {
 
   async #write(report: InstanceReport, signal: AbortSignal): Promise<void> {
     const { client, identity } = this.#options;
+    const podUid = identity.podUid || undefined;
     const metadata = {
-      annotations: { [AGENT_REPORT_ANNOTATION]: renderInstanceReport(report) },
+      annotations: { [AGENT_REPORT_ANNOTATION]: renderInstanceReport({ ...report, podUid }) },
       ...(identity.podUid === "" ? {} : { uid: identity.podUid }),
     };
     const ref = { namespace: identity.namespace, name: identity.podName };

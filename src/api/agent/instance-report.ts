@@ -21,6 +21,8 @@ import { z } from "zod";
 import { shortHash } from "../../base/hash.ts";
 import { parseJson, sameJson } from "../../base/json.ts";
 import { WAIT_REASONS, type WaitReason } from "../conditions.ts";
+import type { Pod } from "../kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../labels.ts";
 import { applicationsReportSchema } from "./applications.ts";
 import { findingSchema } from "./findings.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
@@ -63,6 +65,7 @@ const memberSchema = z.object({
 
 const instanceReportSchema = z.object({
   observedAt: z.string(), // when the report last changed, in RFC 3339 format
+  podUid: z.string().optional(), // Running Pods up to 0.5.0: absent.
   agentVersion: z.string().optional(), // Running Pods up to 0.3.0: absent.
   serverUuid: z.string().optional(),
   serverVersion: z.string().optional(), // @@version, which has no update number
@@ -157,6 +160,13 @@ export function parseInstanceReport(text: string | undefined): InstanceReport | 
   if (text === undefined) return undefined;
   const result = instanceReportSchema.safeParse(parseJson(text));
   return result.success ? result.data : undefined;
+}
+
+/** The report of the Pod's own agent. A backup tool copies an earlier Pod's report to a new Pod. */
+export function readInstanceReport(pod: Pod | undefined): InstanceReport | undefined {
+  const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+  const isCopied = report?.podUid !== undefined && report.podUid !== pod?.metadata.uid;
+  return isCopied ? undefined : report;
 }
 
 /**

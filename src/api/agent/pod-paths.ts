@@ -87,3 +87,6 @@ export const MYSQL_PORT = 3306;
 export const AGENT_PORT = 10_512;
 /** Prometheus' mysqld_exporter serves /metrics on this port. */
 export const EXPORTER_PORT = 9104;
+
+/** The exit code of initialize.sh if the volume has data that is not this member's. */
+export const FOREIGN_VOLUME_EXIT_CODE = 65;

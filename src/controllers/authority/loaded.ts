@@ -1,9 +1,8 @@
 // Finds out which CA certificates a Cluster's members have loaded.
 
-import { parseInstanceReport } from "../../api/agent/instance-report.ts";
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { pods } from "../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION } from "../../api/labels.ts";
 import type { Stores } from "../../runtime/stores.ts";
 
 /** By Pod name, the hash of ca.crt. Undefined for a member that does not report it. */
@@ -16,7 +15,7 @@ export function findLoadedAuthorities(
       const pod = stores.of(pods).get(`${metadata.namespace}/${name}`);
       return [
         name,
-        parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION])?.caHash,
+        readInstanceReport(pod)?.caHash,
       ];
     }),
   );

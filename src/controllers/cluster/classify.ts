@@ -5,7 +5,8 @@
 //     the other objects.
 //   invalid: those in healing.ts. The name or the spec is invalid (an older CRD may have accepted it).
 //   paused: none. `spec.paused` is set.
-//   blocked: none. An object that the Cluster does not own has a name that the Cluster needs.
+//   blocked: none. An object that the Cluster does not own has a name that the Cluster needs,
+//     or a recreated Cluster's password Secrets are not back yet.
 //   waiting: everything except the StatefulSet. A Secret, ConfigMap or volume that the Pods mount
 //     is missing, mysqld would not start with the configuration, or the members' data needs a
 //     feature that is off.
@@ -14,9 +15,10 @@
 // A name conflict stops every write, not only the conflicting one: a foreign Service or Secret
 // could send members to the wrong servers or lock the agents out.
 
+import { findEarlierGroup } from "../../api/agent/recreation.ts";
 import { clusterNameIssues } from "../../api/cluster/cluster.ts";
 import type { Secret } from "../../api/kinds.ts";
-import { CLUSTER_LABEL } from "../../api/labels.ts";
+import { CLUSTER_LABEL, GROUP_ANNOTATION } from "../../api/labels.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -45,7 +47,8 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterClassificatio
 }
 
 export function classifyObjects(snapshot: ClusterSnapshot): ClusterClassification {
-  return checkNameConflicts(snapshot) ?? checkPrerequisites(snapshot) ?? { state: "free" };
+  return checkNameConflicts(snapshot) ?? checkInheritedSecrets(snapshot) ??
+    checkPrerequisites(snapshot) ?? { state: "free" };
 }
 
 function describeHealing(snapshot: ClusterSnapshot): string[] {
@@ -96,6 +99,22 @@ function describeObject({ kind, metadata }: KubeObject): string {
   return `${kind} ${metadata.namespace}/${metadata.name}${user ? ` of the User ${user.name}` : ""}`;
 }
 
+/** A backup tool skips a Secret that exists, so a generated password would replace the old one. */
+function checkInheritedSecrets(snapshot: ClusterSnapshot): ClusterClassification | undefined {
+  if (findEarlierGroup(snapshot.cluster) === undefined) return undefined;
+  const missing = listMissingSecrets(snapshot);
+  if (missing.length === 0) return undefined;
+  const message = `This Cluster was recreated without the Secrets ${missing.join(", ")}. ` +
+    `Restore them. To get new passwords instead, remove the annotation ${GROUP_ANNOTATION}`;
+  return { state: "blocked", reason: "ReferenceMissing", message };
+}
+
+function listMissingSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
+  if (!parsed.ok) return [];
+  return generatedSecretNames(cluster.metadata.name, parsed.spec)
+    .filter((secret) => !live.has(kindAndNameKey("Secret", secret)));
+}
+
 function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | undefined {
   const waits = describeWaitsForFeatures(snapshot);
   if (waits.length > 0) {
@@ -124,11 +143,10 @@ function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | 
  * created. The operator cannot generate such a Secret again: MySQL still expects the old password,
  * so a new one would lock out the agents and clients.
  */
-function describeLostSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
-  if (cluster.status?.bootstrap === undefined || !parsed.ok) return [];
-  const { namespace, name } = cluster.metadata;
-  return generatedSecretNames(name, parsed.spec)
-    .filter((secret) => !live.has(kindAndNameKey("Secret", secret)))
+function describeLostSecrets(snapshot: ClusterSnapshot): string[] {
+  const { metadata: { namespace, name }, status } = snapshot.cluster;
+  if (status?.bootstrap === undefined) return [];
+  return listMissingSecrets(snapshot)
     .map((secret) =>
       `Secret ${namespace}/${secret} is missing and cannot be regenerated, because the members ` +
       `still use its password. Recreate it with the old password under the key ${PASSWORD_KEY} ` +

@@ -15,6 +15,7 @@ import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
 import { computeEffectiveSpec, isSettled } from "./operations/effective-spec.ts";
 import { planForeignKeyRecords } from "./operations/foreign-keys.ts";
+import { planRecreationWrites } from "./operations/recreation.ts";
 import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/release-claim.ts";
 import { planVersionRecords } from "./operations/version-in-use.ts";
 import type { RenderSettings } from "./render/context.ts";
@@ -35,13 +36,17 @@ export const POLL_INTERVAL_MS = 5_000;
 
 export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {
   const plan = planObjects(snapshot, options);
-  const records = ["free", "waiting"].includes(plan.verdict.state)
+  const mayRecord = ["free", "waiting"].includes(plan.verdict.state);
+  const records = mayRecord
     ? planForeignKeyRecords(snapshot, plan.effective?.context.nativeForeignKeys === true)
     : [];
   if (plan.verdict.state === "free" && records.length === 0) {
     records.push(...planVersionRecords(snapshot));
   }
   const actions = [...planVolumeDeletion(snapshot), ...plan.actions, ...records];
+  // A second patch of the Cluster would conflict with the first, which causes another reconcile.
+  const isClusterPatched = actions.some(({ object }) => object === snapshot.cluster);
+  if (mayRecord && !isClusterPatched) actions.push(...planRecreationWrites(snapshot.cluster));
   if (awaitsReport(snapshot)) return { ...plan, actions, recheckAfterMs: POLL_INTERVAL_MS };
   return { ...plan, actions };
 }

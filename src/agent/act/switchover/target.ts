@@ -1,12 +1,12 @@
 // Checks whether a member may become the primary, and chooses one when the user has not named one.
 
 import { type Distrust, findUnfitness } from "../../../api/agent/fitness.ts";
-import { parseInstanceReport } from "../../../api/agent/instance-report.ts";
+import { readInstanceReport } from "../../../api/agent/instance-report.ts";
 import { reportsLag } from "../../../api/agent/lag.ts";
 import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { clusters } from "../../../api/group.ts";
 import { type Pod, pods, services } from "../../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
+import { FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
 import { primaryServiceName } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
 import { ApiError, isNotFound } from "../../../kube/api-error.ts";
@@ -57,7 +57,7 @@ export async function chooseSwitchoverTarget(
     const name = podNameOfMember(identity, target);
     if (name === undefined) return { target, unfit };
     const pod = await client.of(pods).get({ namespace, name }, signal);
-    const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    const report = readInstanceReport(pod);
     const primary = { namespace, name: cluster?.status?.primary ?? identity.podName };
     // If the primary lacks space too, a switchover makes nothing worse.
     const lacksSpace = isLowOnSpace(pod) &&
@@ -110,6 +110,6 @@ export async function findServiceObstacle(
 }
 
 function isLowOnSpace(pod: Pod | undefined): boolean {
-  const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+  const report = readInstanceReport(pod);
   return report?.findings?.some(({ reason }) => reason === "VolumeSpaceLow") === true;
 }

@@ -2,9 +2,8 @@
 // group is tested in every run. The others take turns, because a new firewall rule often spares the
 // open connections, and would show only at the next failure.
 
-import { parseInstanceReport } from "../../../api/agent/instance-report.ts";
+import { readInstanceReport } from "../../../api/agent/instance-report.ts";
 import { isServerUp, type PeerFault } from "../../../api/agent/unreachable.ts";
-import { AGENT_REPORT_ANNOTATION } from "../../../api/labels.ts";
 import { podName } from "../../../api/names.ts";
 import type { ContextFields } from "../../context.ts";
 import { classifyOrdinals } from "../../decide/addresses.ts";
@@ -96,7 +95,7 @@ export class PeerConnectionChecker implements Task {
     const pod = await readMemberPod(this.#options, name, this.#closing.signal)
       .catch(() => undefined); // without the API server, the fault could not be reported either
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return undefined;
-    const report = parseInstanceReport(pod.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    const report = readInstanceReport(pod);
     return isServerUp(report?.state) ? `${pod.metadata.uid} ${report?.mysqldRestarts}` : undefined;
   }
 }

@@ -3,11 +3,11 @@
 import {
   type InstanceReport,
   parseInstanceReport,
+  readInstanceReport,
   ROOT_PASSWORD_SETTING_NAME,
 } from "../../../api/agent/instance-report.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Pod } from "../../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION } from "../../../api/labels.ts";
 
 /**
  * The latest report of each Pod's agent. It is in the Cluster's status if the agent could not update
@@ -18,8 +18,9 @@ export function agentReportsByPod(
   { status }: Cluster,
 ): Map<string, InstanceReport> {
   const reports = new Map<string, InstanceReport>();
-  for (const { metadata: { annotations, name, uid } } of pods) {
-    const onPod = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
+  for (const pod of pods) {
+    const { name, uid } = pod.metadata;
+    const onPod = readInstanceReport(pod);
     const refused = parseInstanceReport(status?.refusedReports?.[name]);
     const isNewer = refused !== undefined && refused.observedAt > (onPod?.observedAt ?? "");
     const report = isNewer && refused.refusal?.podUid === uid ? refused : onPod;

@@ -2,6 +2,7 @@
 // several conditions share.
 
 import { isFindingReason } from "../../../api/agent/findings.ts";
+import { FOREIGN_VOLUME_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import {
   type ConditionReason,
@@ -11,6 +12,7 @@ import {
   type WaitReason,
 } from "../../../api/conditions.ts";
 import { parseTime } from "../../../base/clock.ts";
+import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
@@ -173,11 +175,18 @@ export function findNetworkCause({ problems }: ClusterConditionInput): Problem |
   );
 }
 
+/** Such a member has no agent that could report it, because its Pod does not get that far. */
+function hasRefusedItsVolume({ pod }: Instance): boolean {
+  const { lastState, state } = (pod && containerStatusOf(pod, "initialize")) ?? {};
+  return (state?.terminated ?? lastState?.terminated)?.exitCode === FOREIGN_VOLUME_EXIT_CODE;
+}
+
 export function mostSevereAgentWaitReason(
   { instances, problems }: ClusterConditionInput,
   among = SEVERE_WAIT_REASONS,
 ): ConditionReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
+  if (instances.some(hasRefusedItsVolume)) waits.add("ForeignData");
   const severe = among.find((reason) => waits.has(reason));
   // Prefer the cause to the symptom.
   // Running Pods up to 0.3.0: missing InnoDB Cluster metadata (MetadataDamaged) also makes those

@@ -11,7 +11,11 @@ import {
   renderInstanceReport,
 } from "../../../../src/api/agent/instance-report.ts";
 import { parseFeatures } from "../../../../src/api/features.ts";
-import { AGENT_REPORT_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
+import {
+  AGENT_REPORT_ANNOTATION,
+  GROUP_ANNOTATION,
+  selectorLabels,
+} from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
 import {
   kindAndNameKey,
@@ -80,13 +84,22 @@ type SnapshotOptions = Partial<Omit<ClusterSnapshot, "live">> & {
   readonly live?: readonly KubeObject[];
 };
 
+/** Adds the annotation that the operator keeps on a Cluster with volumes, unless it has one. */
+function withGroupRecord(cluster: Cluster): Cluster {
+  const { metadata, spec, status } = cluster;
+  const groupName = spec?.volumeClaimTemplate && status?.bootstrap?.groupName;
+  if (groupName === undefined) return cluster;
+  const record = JSON.stringify({ clusterUid: metadata.uid, groupName });
+  const annotations = { [GROUP_ANNOTATION]: record, ...metadata.annotations };
+  return { ...cluster, metadata: { ...metadata, annotations } };
+}
+
 export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
-  const cluster = options.cluster ?? aCluster();
+  const cluster = withGroupRecord(options.cluster ?? aCluster());
   const live = new Map((options.live ?? []).map((object) => [kindAndNameOf(object), object]));
   return {
     now: NOW,
     features: parseFeatures("all"),
-    cluster,
     ...parseSpecOf(cluster),
     missingReferences: [],
     nodes: new Map(),
@@ -96,6 +109,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
     pods: [],
     reports: agentReportsByPod(options.pods ?? [], cluster),
     ...options,
+    cluster,
     live,
   };
 }
@@ -104,7 +118,8 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
 export function liveObjects(cluster: Cluster): KubeObject[] {
   const fresh = { ...cluster };
   delete fresh.status;
-  const madeFor = (snapshot: ClusterSnapshot) => planCluster(snapshot, OPTIONS).actions;
+  const madeFor = (snapshot: ClusterSnapshot) =>
+    planCluster(snapshot, OPTIONS).actions.filter(({ object }) => object.kind !== "Cluster");
   const secrets = madeFor(aSnapshot({ cluster: fresh })).filter(({ type }) => type === "create");
   const live = secrets.map(({ object }) => object);
   // Tests take the StatefulSet from the end.

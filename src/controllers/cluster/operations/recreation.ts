@@ -1,0 +1,50 @@
+// Prepares a Cluster for being created again without its status, and completes one that was
+// (api/agent/recreation.ts).
+
+import {
+  findInheritedRecord,
+  type GroupRecord,
+  listInheritedWaivers,
+} from "../../../api/agent/recreation.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
+import { clusters } from "../../../api/group.ts";
+import { GROUP_ANNOTATION } from "../../../api/labels.ts";
+import type { KubeWrite } from "../../write/apply.ts";
+import { annotationRemovalPatch } from "./switchover.ts";
+
+export function planRecreationWrites(cluster: Cluster): KubeWrite[] {
+  const waivers = listInheritedWaivers(cluster);
+  if (waivers.length === 0) return planGroupRecord(cluster);
+  const reason = `an earlier Cluster has left ${waivers.join(", ")}`;
+  return [annotationRemovalPatch(cluster, waivers, reason)];
+}
+
+function planGroupRecord(cluster: Cluster): KubeWrite[] {
+  const { metadata, spec, status: { bootstrap, restoredTo } = {} } = cluster;
+  const groupName = bootstrap?.groupName;
+  // Without volumes, no data outlives the Pods.
+  if (groupName === undefined || spec?.volumeClaimTemplate === undefined) return [];
+  const inherited = findInheritedRecord(cluster);
+  if (inherited?.groupName === groupName && inherited.restoredTo && restoredTo === undefined) {
+    const body = { status: { restoredTo: inherited.restoredTo } };
+    const reason = "the data still comes from a restore that has a warning";
+    return [{
+      type: "patch",
+      resource: clusters,
+      object: cluster,
+      subresource: "status",
+      body,
+      reason,
+    }];
+  }
+  const record: GroupRecord = {
+    clusterUid: metadata.uid ?? "",
+    groupName,
+    ...(restoredTo?.warning !== undefined && { restoredTo }),
+  };
+  const value = JSON.stringify(record);
+  if (metadata.annotations?.[GROUP_ANNOTATION] === value) return [];
+  const body = { metadata: { annotations: { [GROUP_ANNOTATION]: value } } };
+  const reason = "its annotations do not record its group";
+  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
+}
