@@ -18,12 +18,12 @@ import {
   parseBinlogChunkKey,
   parseBinlogFileEndRecord,
   parseBinlogFileStartRecord,
-  parseReplayStops,
   type ReplayStop,
 } from "../api/backup/log-archive.ts";
 import { type ObjectStore, parseListing, requestEach } from "../objectstore/object-store.ts";
 import { getObjectText } from "../objectstore/records.ts";
 import { listUnchangedLogChunks } from "./changed-chunks.ts";
+import { readGaps } from "./gaps.ts";
 
 /**
  * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined
@@ -97,7 +97,7 @@ export async function readArchiveIndex(
     head: checkpoints.find((one) => one === newest) ?? timeOnly,
     isSuperseded: position >= 0 && position < epochs.length - 1,
     isClosed: await store.get(archiveClosedKey(root), signal) !== undefined,
-    stops: parseReplayStops(await getObjectText(store, `${folder}/unreplayable`, signal)) ?? [],
+    stops: (await readGaps({ store, epochFolder: folder }, signal)).stops,
   };
 }
 

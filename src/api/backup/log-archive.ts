@@ -7,9 +7,10 @@
 //     holds/POD-TIME                the backup that a running restore needs, and until when
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
-//       gap                         the newest gap in the logs; no restore can replay across it
+//       gaps/HASH                   one gap in the logs; no restore can replay across it
+//       gap                         a summary of the gaps, for earlier releases
 //       choices                     the times at which the user chose a member's data
-//       unreplayable                the times and GTIDs of transactions that no replay can apply
+//       unreplayable                the same for the transactions that no replay can apply
 //       check                       which backups reached the present at the last check
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time
@@ -108,6 +109,7 @@ const markerSchema = z.object({
   cause: z.string().optional(),
 });
 const stopSchema = z.object({ until: time, gtids });
+const gapSchema = markerSchema.extend({ gtids, stops: z.array(stopSchema) });
 const checkpointSchema = z.object({
   until: time,
   gtids,
@@ -172,6 +174,7 @@ export type BinlogFileStartRecord = z.infer<typeof beginSchema>;
 export type BinlogFileEndRecord = z.infer<typeof endSchema>;
 /** Transactions that a replay cannot apply. `until` is no later than the first one's commit. */
 export type ReplayStop = z.infer<typeof stopSchema>;
+export type GapRecord = z.infer<typeof gapSchema>;
 export type BackupCatalogEntry = z.infer<typeof catalogSchema>;
 export type BinlogArchiveJsonRecord =
   | ArchivePosition
@@ -198,6 +201,7 @@ export const parseArchiveCheckpoint = parser(checkpointSchema);
 export const parseBinlogFileEndRecord = parser(endSchema);
 export const parseArchiveCheck = parser(checkSchema);
 export const parseReplayStops = parser(z.array(stopSchema));
+export const parseGapRecord = parser(gapSchema);
 export const parseBackupCatalogEntry = parser(catalogSchema);
 
 /** Parses the file begin.json of an archived log. @throws if it has a newer format */

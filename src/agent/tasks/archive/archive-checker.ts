@@ -9,6 +9,7 @@ import {
   transactionHistoryId,
 } from "../../../api/backup/log-archive.ts";
 import { classifyBackups, readStoredState } from "../../../archive/check.ts";
+import { readGaps } from "../../../archive/gaps.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { shortHash } from "../../../base/hash.ts";
 import { sameJson } from "../../../base/json.ts";
@@ -113,8 +114,9 @@ export class ArchiveChecker implements Task {
     const { clock, openSession } = this.#options;
     const { epoch, location } = place;
     const keys = (await location.readKeys?.())?.ids ?? [];
-    const [gap, pruned, backup] = await requestEach(
-      ["gap", "pruned", "backup"],
+    const { gap } = await readGaps({ ...place, store: location.store }, this.#stop.signal);
+    const [pruned, backup] = await requestEach(
+      ["pruned", "backup"],
       async (name) => parseArchivePosition(await this.#read(place, name)),
     );
     const inputs = shortHash(JSON.stringify([keys, gap, pruned, backup]));

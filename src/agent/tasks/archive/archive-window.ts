@@ -17,6 +17,7 @@ import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { hasManifest, isBackupAfterArchiveGap } from "../../../archive/check.ts";
 import { deriveChoiceGap, readChoices } from "../../../archive/choices.ts";
 import { isRejected } from "../../../archive/distrust.ts";
+import { readGaps } from "../../../archive/gaps.ts";
 import { listObjectKeys, requestEach } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { BinlogArchiveLocation } from "./archive-writer.ts";
@@ -58,7 +59,7 @@ export class OldestUsableBackupFinder {
   ): Promise<RecoveryWindowStart> {
     const { root, store } = location;
     const folder = binlogArchiveFolder(root, epoch);
-    const gap = parseArchivePosition(await getObjectText(store, `${folder}/gap`, signal));
+    const { gap } = await readGaps({ store, epochFolder: folder }, signal);
     const pruned = parseArchivePosition(await getObjectText(store, `${folder}/pruned`, signal));
     const choice = deriveChoiceGap(await readChoices({ ...location, epoch }, signal));
     await this.#readCatalog(location, signal);

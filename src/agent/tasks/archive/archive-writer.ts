@@ -18,6 +18,7 @@ import {
   parseArchivePosition,
   parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
+import { recordGap } from "../../../archive/gaps.ts";
 import { formatTime, parseTime } from "../../../base/clock.ts";
 import { ignoreNotFound } from "../../../base/errors.ts";
 import {
@@ -129,7 +130,7 @@ export class BinlogArchiveWriter {
     // down, they could accept a backup from just before the gap.
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
-    await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
+    await recordGap({ store, epochFolder: this.#epochFolder }, { until, gtids }, signal);
     this.#options.onGap();
     await this.#openLog(session, current);
   }

@@ -3,7 +3,7 @@
 //
 // Every byte is scanned once, before it is uploaded. Row events are skipped by their headers.
 
-import { parseArchivePosition, parseReplayStops } from "../../../api/backup/log-archive.ts";
+import { recordGap } from "../../../archive/gaps.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../../mysql/archive/file.ts";
@@ -17,7 +17,6 @@ import { isTimeout } from "../../../mysql/dictionary/pace.ts";
 import { formatGtid, GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
-import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
 import { readLogPieces } from "./read-log.ts";
 
@@ -40,7 +39,6 @@ export type InspectedLog = {
 
 /** Enough for the log's first event, which tells the scanner whether events have checksums. */
 const HEAD_BYTES = 256;
-const MAX_STOPS = 100;
 const UNCHECKED = "may not be replayable: listing the views that it can depend on timed out";
 
 export class BinlogInspector {
@@ -162,22 +160,12 @@ export async function recordReplayGap(
   { epochFolder, previous, store }: Pick<InspectedLog, "epochFolder" | "previous" | "store">,
   { clock, log, signal }: Pick<LogInspectorOptions, "clock" | "log" | "signal">,
 ): Promise<boolean> {
-  const read = (name: string) => getObjectText(store, `${epochFolder}/${name}`, signal);
-  const write = (name: string, record: object) =>
-    putJsonObject(store, { key: `${epochFolder}/${name}`, record }, signal);
-  const gap = new GtidSet(parseArchivePosition(await read("gap"))?.gtids);
-  // A new primary uploads some transactions again.
-  if (gap.contains(gtids)) return false;
-  const stops = parseReplayStops(await read("unreplayable")) ?? [];
-  stops.push({ until: new Date(at).toISOString(), gtids: String(gtids.minus(gap)) });
-  // When the oldest stop is dropped, the next one takes its time, so no window grows.
-  const [oldest, next, ...rest] = stops;
-  const isFull = stops.length > MAX_STOPS;
-  await write("unreplayable", isFull ? [{ ...next, until: oldest?.until }, ...rest] : stops);
-  gap.addAll(gtids);
+  const stop = { until: new Date(at).toISOString(), gtids: String(gtids) };
   // The earlier transactions fill the holes between the GTIDs, which keeps the set short.
-  gap.addAll(new GtidSet(previous));
-  await write("gap", { until: formatTime(clock.now() + 999), gtids: String(gap), cause });
-  log.warn("point-in-time recovery needs a new backup", { cause });
-  return true;
+  const covered = new GtidSet(previous);
+  covered.addAll(gtids);
+  const gap = { until: formatTime(clock.now() + 999), gtids: String(covered), cause, stop };
+  const isNew = await recordGap({ epochFolder, store }, gap, signal);
+  if (isNew) log.warn("point-in-time recovery needs a new backup", { cause });
+  return isNew;
 }
