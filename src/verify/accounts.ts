@@ -8,10 +8,14 @@ import { readInventoryAccounts } from "../mysql/standby/inventory.ts";
 
 export const ACCOUNT_KIND = "account";
 
+/** An interrupted connectivity test of MySQL Shell leaves these, without privileges. */
+const SHELL_TEST_USERS = ["mysqlsh.test", "mysqlsh-lo.test"];
+
 /** Each member writes these without the binary log. The agents check the Cluster's own accounts. */
 function isLocalAccount({ host, user }: AccountName): boolean {
   return ["%", "localhost"].includes(host) &&
-    (["root", AGENT_USER].includes(user) || /^mysql(\.|_innodb_cluster_)/.test(user));
+    (["root", AGENT_USER, ...SHELL_TEST_USERS].includes(user) ||
+      /^mysql(\.|_innodb_cluster_)/.test(user));
 }
 
 /** @throws SqlError */

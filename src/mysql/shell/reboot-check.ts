@@ -29,9 +29,11 @@ const tablesWithoutKeySql = (within: SliceFilter): string =>
      AND NOT EXISTS (SELECT 1 FROM information_schema.STATISTICS s
        WHERE s.TABLE_SCHEMA = t.TABLE_SCHEMA AND s.TABLE_NAME = t.TABLE_NAME AND s.NON_UNIQUE = 0
        GROUP BY s.INDEX_NAME HAVING SUM(s.NULLABLE = 'YES') = 0)`;
+/** An interrupted connectivity test of the Shell leaves `mysqlsh.test`, which the Shell tolerates. */
 const UNMANAGED_CHANNELS_SQL = `
   SELECT CHANNEL_NAME name FROM performance_schema.replication_connection_configuration
-   WHERE CHANNEL_NAME NOT LIKE 'group\\_replication\\_%' AND CHANNEL_NAME NOT LIKE '\\_\\_mysql\\_innodb%' ORDER BY 1`;
+   WHERE CHANNEL_NAME NOT LIKE 'group\\_replication\\_%' AND CHANNEL_NAME NOT LIKE '\\_\\_mysql\\_innodb%'
+     AND CHANNEL_NAME <> 'mysqlsh.test' ORDER BY 1`;
 
 /**
  * Returns a message, with a remedy, for each problem that would block a reboot of the group.
