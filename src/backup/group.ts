@@ -4,7 +4,7 @@ import type { Clock } from "../base/clock.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { type OpenSession, STATEMENT_TIMEOUT_MS } from "../mysql/dump/session.ts";
-import { type Login, openSession, type Session } from "../mysql/session.ts";
+import { type Login, openSession, type Session, SqlError } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import type { GroupMemberRow } from "./create/donor.ts";
 import { KEEP_IDLE_SESSION_SQL, SESSION_TIMEOUTS } from "./scratch-server.ts";
@@ -31,7 +31,7 @@ export async function findMember(
   group: GroupConnectionOptions,
   choose: (rows: readonly GroupMemberRow[]) => GroupMemberRow | string,
 ): Promise<{ member: GroupMemberRow; primary: GroupMemberRow; online: GroupMemberRow[] }> {
-  const reasons: string[] = [];
+  const failures: MemberFailure[] = [];
   for (const server of group.members) {
     try {
       const rows = (await withMemberSession(group, server, (session) =>
@@ -50,13 +50,37 @@ export async function findMember(
           .toSorted((a, b) => Number(a.host > b.host) - Number(a.host < b.host));
         return { member, primary, online };
       }
-      reasons.push(`${server.host}: ${member}`);
+      failures.push({ host: server.host, cause: member });
     } catch (error) {
       group.log.debug("cannot query member", { host: server.host, err: error });
-      reasons.push(`${server.host}: ${describeError(error)}`);
+      failures.push({ host: server.host, cause: error });
     }
   }
-  throw new Error(`no suitable member is available. ${reasons.join("; ")}`);
+  throw new Error(`no suitable member is available. ${describeMemberFailures(failures)}`);
+}
+
+type MemberFailure = { readonly host: string; readonly cause: unknown };
+
+/**
+ * Pure. A Job does not know the Cluster's size, and tries every possible member's name. So the names
+ * that do not resolve are not listed: most of them never were members.
+ */
+export function describeMemberFailures(failures: readonly MemberFailure[]): string {
+  const reasons: string[] = [];
+  const lookupCodes = new Set<string>();
+  for (const { cause, host } of failures) {
+    const socketError = cause instanceof SqlError ? cause.cause : undefined;
+    const { code = "", syscall } = (socketError ?? {}) as { code?: string; syscall?: string };
+    if (syscall === "getaddrinfo") lookupCodes.add(code);
+    else reasons.push(`${host}: ${describeError(cause)}`);
+  }
+  const codes = [...lookupCodes].join(", ");
+  if (reasons.length === 0) {
+    return `No member's name resolves (${codes}): check that the Cluster's Pods run, and that DNS works`;
+  }
+  lookupCodes.delete("ENOTFOUND");
+  if (lookupCodes.size > 0) reasons.push(`DNS lookups of further names failed (${codes})`);
+  return reasons.join("; ");
 }
 
 /** Throws if the primary is read-only. Root could still write there, and a standby would diverge. */
