@@ -99,6 +99,8 @@ const verificationSchema = z.object({
 const noticesSchema = z.object({
   /** Why `spec.verifySchedule` yields no result. */
   scheduleWarning: z.string().optional(),
+  /** True if that warning is about an undecided comparison. */
+  isWarningUndecided: z.boolean().optional(),
   /** Why the last choice of a member to keep was refused. */
   keepRefusal: z.string().optional(),
 });

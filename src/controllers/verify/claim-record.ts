@@ -12,6 +12,7 @@ import {
   SOURCE_SERVER,
   type Tie,
   type Verification,
+  verificationOf,
 } from "../../api/cluster/verification.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../api/kinds.ts";
 import { DIFFERING_ANNOTATION, TIE_ANNOTATION } from "../../api/labels.ts";
@@ -60,9 +61,22 @@ export function planClaimRecords(
   });
 }
 
-/** The result with which a new Cluster starts, if its claims record a difference. */
+/**
+ * True until a new Cluster has a group or knows a difference. Its claims may be restored after it, so
+ * a request that was answered meanwhile does not count.
+ */
+export function mayInheritResult({ status }: Cluster): boolean {
+  const { differing = [], job, tie } = verificationOf(status) ?? {};
+  return status?.bootstrap?.at === undefined && differing.length === 0 && !tie && !job;
+}
+
+/**
+ * The result with which a new Cluster starts, if its claims record a difference. It answers
+ * `request`, the annotation with which the Cluster came back.
+ */
 export function deriveInheritedResult(
   claims: readonly PersistentVolumeClaim[],
+  request?: string,
 ): Verification | undefined {
   const records = claims.filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .map(({ metadata }) => metadata.annotations ?? {});
@@ -78,6 +92,7 @@ export function deriveInheritedResult(
     state: "Different",
     differing,
     ...tie && { tie },
+    ...request && { request },
     completedAt,
     message: describeVerdict({ differing, tie }),
   };

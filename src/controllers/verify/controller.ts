@@ -24,6 +24,7 @@ import { WriteResponseCache } from "../write/recent-writes.ts";
 import {
   deriveInheritedResult,
   listDifferencesToRecord,
+  mayInheritResult,
   namesOfDataClaims,
   planClaimRecords,
 } from "./claim-record.ts";
@@ -76,8 +77,9 @@ async function reconcile(
   const own = job === undefined ? [] : [job];
   const readClaims = () =>
     fetchNamedClaims(client, { namespace, names: namesOfDataClaims(cluster) }, signal);
-  const isNew = stored === undefined && cluster.status?.bootstrap?.at === undefined;
-  const inherited = isNew ? deriveInheritedResult(await readClaims()) : undefined;
+  const inherited = mayInheritResult(cluster)
+    ? deriveInheritedResult(await readClaims(), cluster.metadata.annotations?.[VERIFY_ANNOTATION])
+    : undefined;
   const planned = inherited ? { next: inherited } : planVerification({
     ...lookUpClusterAndStatefulSet(context, cluster, name),
     cluster,

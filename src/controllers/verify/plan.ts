@@ -30,6 +30,7 @@ import {
 import { verificationJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { shortHash } from "../../base/hash.ts";
+import { sameJson } from "../../base/json.ts";
 import { checkClusterReadyForJob, type ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import type { EventContent } from "../write/recorder.ts";
@@ -58,7 +59,6 @@ const MAX_REPEATS = 3;
 const REPEAT_DELAY_MS = 300_000;
 /** Lets a plan go on to its next member. A new result for that member would void the approval. */
 const CLONE_DELAY_MS = 15_000;
-const UNDECIDED = "The comparison is undecided";
 
 export function planVerification(input: VerificationInput, now: number): VerificationPlan {
   const { cluster } = input;
@@ -117,20 +117,22 @@ function withSchedule(
 ): VerificationPlan {
   const { cluster } = input;
   const { next, obstacle } = plan;
-  const shown = noticesOf(cluster.status).scheduleWarning;
-  const warn = (scheduleWarning: string | undefined, of = plan): VerificationPlan =>
-    scheduleWarning === shown ? of : { ...of, notices: { scheduleWarning } };
+  const shown = scheduleNoticeOf(cluster);
+  const show = (notice: ScheduleNotice, of: VerificationPlan): VerificationPlan =>
+    sameJson(notice, shown) ? of : { ...of, notices: notice };
+  const warn = (scheduleWarning: string | undefined): VerificationPlan =>
+    show(buildScheduleNotice(scheduleWarning, false), plan);
   if (!cluster.spec?.verifySchedule || cluster.spec.stopped) return warn(undefined);
   const waitMs = decideScheduleWait(cluster, next, now);
   if (typeof waitMs === "string") return warn(`Correct spec.verifySchedule: ${waitMs}`);
   // This warning outlasts the next run, so that an alert sees it on a frequent schedule too.
-  const undecided = shown?.startsWith(UNDECIDED) ? shown : undefined;
-  if (next?.state === "Running") return warn(obstacle ?? undecided);
+  const undecided = shown.isWarningUndecided ? shown : NO_NOTICE;
+  if (next?.state === "Running") return obstacle ? warn(obstacle) : show(undecided, plan);
   if (waitMs > 0) {
     const recheckAfterMs = Math.min(waitMs, plan.recheckAfterMs ?? Infinity);
     const remedy = "Remove the cause, and run kubectl mysql verify";
     const warning = next?.state === "Undecided" ? `${next.message}. ${remedy}` : undefined;
-    return warn(warning, { ...plan, recheckAfterMs });
+    return show(buildScheduleNotice(warning, true), { ...plan, recheckAfterMs });
   }
   const kept = next && keptMemberOf(next);
   const absent = cluster.status?.instances?.find(({ state }) => state !== "Online");
@@ -141,7 +143,24 @@ function withSchedule(
     : planJob(input, { differing: [], ...next }, now);
   return typeof started === "string"
     ? warn(`The scheduled comparison cannot start: ${started}`)
-    : warn(undecided, started);
+    : show(undecided, started);
+}
+
+type ScheduleNotice = Pick<VerificationNotices, "isWarningUndecided" | "scheduleWarning">;
+const NO_NOTICE: ScheduleNotice = { scheduleWarning: undefined, isWarningUndecided: undefined };
+
+function buildScheduleNotice(
+  scheduleWarning: string | undefined,
+  isWarningUndecided: boolean,
+): ScheduleNotice {
+  return scheduleWarning === undefined ? NO_NOTICE : { scheduleWarning, isWarningUndecided };
+}
+
+function scheduleNoticeOf({ status }: Cluster): ScheduleNotice {
+  const { isWarningUndecided, scheduleWarning } = noticesOf(status);
+  // Stored data up to 0.5.0: only the warning's text shows its cause.
+  const hasOldText = scheduleWarning?.startsWith("The comparison is undecided") === true;
+  return buildScheduleNotice(scheduleWarning, isWarningUndecided ?? hasOldText);
 }
 
 /** An active Cluster has no source to differ from, and no comparison could remove the entry. */
@@ -199,7 +218,7 @@ export function finish(
     const message = `The data is equal on ${report.equal.toSorted().join(", ")}`;
     return end("Equal", { type: "Normal", reason: "DataEqual", message });
   }
-  const message = `${UNDECIDED}: ${gap ?? "the Cluster's role or size has changed"}`;
+  const message = `The comparison is undecided: ${gap ?? "the Cluster's role or size has changed"}`;
   return end("Undecided", { type: "Warning", reason: "VerificationUndecided", message });
 }
 

@@ -113,6 +113,12 @@ export function decideChoice(
   if (current === undefined || current.tie === undefined && listed.length === 0) {
     return "no difference between the members is known. Run kubectl mysql verify first";
   }
+  // A restored Cluster can bring an old choice, and its volumes may be from other moments.
+  const createdAt = parseTime(cluster.metadata.creationTimestamp) ?? 0;
+  if ((parseTime(current.completedAt) ?? 0) < createdAt) {
+    return "the last comparison is older than this Cluster object, which was recreated or " +
+      "restored. Run kubectl mysql verify, and choose again";
+  }
   if (completedAt !== (current.completedAt ?? "")) {
     return "the choice does not name the last comparison. Read its result, and choose again " +
       `with the value ${kept}@${current.completedAt ?? ""}`;

@@ -243,8 +243,14 @@ t.test("a schedule starts a comparison when it is due, or says why it has no res
   t.ok(plan(undefined, { ...REQUESTED, ...every("weekly") }).create, "the spec stays valid");
 
   const warned = { scheduleWarning: "The comparison is undecided: lags" };
-  const cleared = { scheduleWarning: undefined };
+  const cleared = { scheduleWarning: undefined, isWarningUndecided: undefined };
   t.equal(plan(ended(61, warned), hourly).notices, undefined, "it stays during the next run");
   t.strictSame(plan({ ...running({ equal: MEMBERS }), ...warned }, hourly).notices, cleared);
   t.strictSame(plan(ended(0, warned)).notices, cleared);
+
+  const undecided = plan(ended(0, { state: "Undecided", message: "reworded" }), hourly).notices;
+  t.match(undecided, { scheduleWarning: /^reworded/, isWarningUndecided: true });
+  t.equal(plan(ended(61, { ...undecided }), hourly).notices, undefined, "the field decides");
+  const other = { ...warned, isWarningUndecided: false };
+  t.strictSame(plan(ended(61, other), hourly).notices, cleared);
 });

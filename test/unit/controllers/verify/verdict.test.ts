@@ -8,10 +8,15 @@ import { findRefusal, trustEvidenceOf } from "../../../../src/api/agent/fitness.
 import { listKnownDifferences } from "../../../../src/api/cluster/known-differences.ts";
 import { keptMemberOf, type Verification } from "../../../../src/api/cluster/verification.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../src/api/kinds.ts";
-import { VERIFY_ANNOTATION, VERIFY_KEEP_ANNOTATION } from "../../../../src/api/labels.ts";
+import {
+  TIE_ANNOTATION,
+  VERIFY_ANNOTATION,
+  VERIFY_KEEP_ANNOTATION,
+} from "../../../../src/api/labels.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import {
   deriveInheritedResult,
+  mayInheritResult,
   planClaimRecords,
 } from "../../../../src/controllers/verify/claim-record.ts";
 import { planVerification } from "../../../../src/controllers/verify/plan.ts";
@@ -33,6 +38,7 @@ class Model {
   diverged = -1;
   now = NOW;
   status: object = {};
+  metadata: object = {};
   result: Verification | undefined;
 
   constructor(data: string) {
@@ -82,7 +88,11 @@ class Model {
       verification: this.result,
       ...this.status,
     };
-    const cluster = { ...BASE, metadata: { ...BASE.metadata, annotations }, status };
+    const cluster = {
+      ...BASE,
+      metadata: { ...BASE.metadata, ...this.metadata, annotations },
+      status,
+    };
     const plan = planVerification({ cluster, statefulSet, jobs: [], pods: [] }, this.now += 1000);
     this.result = plan.next;
     return plan;
@@ -278,4 +288,28 @@ t.test("after any sequence of commands, the user can give all members any member
   }
   t.strictSame(failures, []);
   t.strictSame([...seen].sort(), ["", "differing", "tie"]);
+});
+
+t.test("a restored Cluster repeats no request, and applies no choice that it brings", async (t) => {
+  const model = new Model("aaa bbb").verify();
+  const { request = "", tie } = model.result!;
+  const annotations = { [TIE_ANNOTATION]: JSON.stringify(tie) };
+  const claim = {
+    metadata: { name: "data-main-0", annotations },
+  } as unknown as PersistentVolumeClaim;
+
+  // The Cluster comes back before its claims, without a status.
+  const metadata = { creationTimestamp: formatTime(model.now += 60_000) };
+  Object.assign(model, { metadata, result: undefined, status: { onlineMembers: 0 } });
+  model.reconcile({ [VERIFY_ANNOTATION]: request });
+  t.equal(model.result?.state, "Undecided");
+  t.ok(mayInheritResult({ ...BASE, status: { verification: model.result } }));
+
+  Object.assign(model, { result: deriveInheritedResult([claim], request), status: {} });
+  t.notOk(mayInheritResult({ ...BASE, status: { verification: model.result } }));
+  t.equal(model.reconcile({ [VERIFY_ANNOTATION]: request }).create, undefined);
+  t.match(model.keep(1), /older than this Cluster object.*Run kubectl mysql verify/);
+  t.equal(model.verdict, "tie 0 1");
+  t.equal(model.verify().keep(1), undefined);
+  t.equal(model.verdict, "differing 0");
 });
