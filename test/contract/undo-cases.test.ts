@@ -84,6 +84,7 @@ await t.test(safety("a repeated run keeps later writes to its rows"), { timeout 
   t.match(await runUndo({ ...await stage.prepare(gtids), logs }), {
     outcome: "Refused",
     message: /the archive has no transaction \S+ of an earlier undo yet/,
+    isBeyondArchive: true,
   });
   t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 4, applied: 0 }] });
   t.strictSame(await read(), right);

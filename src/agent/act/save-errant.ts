@@ -121,12 +121,12 @@ async function intersectGtids(session: Session, a: string, b: string): Promise<s
 
 async function listTransactions(
   { name, set }: Log,
-  { session }: SaveErrantTransactionsOptions,
+  { dataDirectory, session }: SaveErrantTransactionsOptions,
 ): Promise<string[]> {
   const wanted = parseGtidSet(set) ?? [];
   const lines = [`\n# ${name}`];
   let keep = false;
-  for await (const { type, info } of readBinaryLogEvents(session, name)) {
+  for await (const { type, info } of readBinaryLogEvents(session, name, { dataDirectory })) {
     const gtid = gtidOfEvent(info);
     const [one] = gtid === undefined ? [] : parseGtidSet(gtid) ?? [];
     if (gtid !== undefined) {
@@ -140,10 +140,11 @@ async function listTransactions(
   return lines;
 }
 
-// Do not change this text. It is written to the file "transactions.txt", whose content is hashed to
-// name the directory of the saved transactions.
+// This text is part of the hash that names the directory. If a release changes it, a repair that
+// spans the upgrade saves its transactions twice.
 const MYSQLBINLOG_HINT = `\
-# mysqlbinlog comes with MySQL's packages for servers; the official images lack it. A log gets to where it is by
+# mysqlbinlog comes with MySQL's server packages. In the official images, the MySQL Shell package
+# installs it as /usr/libexec/mysqlsh/mysqlbinlog. To copy a log to another machine:
 #   kubectl exec POD -c mysql -- cat FOLDER/LOG > LOG
 `;
 

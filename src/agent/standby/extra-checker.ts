@@ -13,6 +13,7 @@ import type { ExtraTransactions } from "./decide/facts.ts";
 
 export class ExtraTransactionChecker {
   readonly #local: Pick<LocalServerObserver, "withSession">;
+  readonly #dataDirectory: string;
   readonly #internal = new GtidSet();
   readonly #errant = new GtidSet();
   #suspects = new GtidSet();
@@ -21,7 +22,8 @@ export class ExtraTransactionChecker {
   #isScanning = false;
   #failure: Error | undefined;
 
-  constructor(local: Pick<LocalServerObserver, "withSession">) {
+  constructor(local: Pick<LocalServerObserver, "withSession">, dataDirectory: string) {
+    this.#dataDirectory = dataDirectory;
     this.#local = local;
   }
 
@@ -51,7 +53,10 @@ export class ExtraTransactionChecker {
     this.#isScanning = true;
     try {
       const internal = await this.#local.withSession((session) =>
-        findInternalTransactions(session, gtids, this.#starts[0])
+        findInternalTransactions(session, gtids, {
+          dataDirectory: this.#dataDirectory,
+          hint: this.#starts[0],
+        })
       );
       this.#internal.addAll(internal);
       this.#errant.addAll(gtids.minus(internal));

@@ -108,7 +108,7 @@ export class SiteReconciler {
     this.#source = new SourceObserver(options);
     this.#history = new SourceHistoryObserver(this.#source, session);
     this.#comparer = new SourceComparer(options, this.#source);
-    this.#extra = new ExtraTransactionChecker(options.local);
+    this.#extra = new ExtraTransactionChecker(options.local, options.dataDirectory);
   }
 
   close(): void {

@@ -95,7 +95,7 @@ export class SourceWriteWatcher {
     if (added.size === 0) return;
     const internal = added.size > MAX_TRANSACTIONS_TO_READ
       ? new GtidSet()
-      : await findInternalTransactions(session, added, watch.starts[0]).catch(
+      : await findInternalTransactions(session, added, { hint: watch.starts[0] }).catch(
         ifRefused(new GtidSet()),
       );
     const start = await readScanStart(session).catch(ifRefused(undefined));

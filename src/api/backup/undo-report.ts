@@ -17,6 +17,8 @@ const reportSchema = z.object({
   /** Only Applied and Stopped follow a write. A run that has Stopped can be repeated. */
   outcome: z.enum(["Planned", "Applied", "Conflicts", "Refused", "Stopped"]),
   message: z.string(),
+  /** True if the archive's next upload may end the refusal. */
+  isBeyondArchive: z.boolean().optional(),
   /** The rows to write. `done` counts those that are already as they were before the mistake. */
   tables: z.array(z.object({
     table: z.string(),

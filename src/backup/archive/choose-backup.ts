@@ -21,7 +21,11 @@ import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../man
 import { describeWhyServerCannotOpenBackup, type RestoreTargetServer } from "../preflight.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
 import { checkRecoveryTarget, type RecoveryTargetOptions } from "./open-recovery.ts";
-import { type ParsedRecoveryTarget, parseRecoveryTargetText } from "./target.ts";
+import {
+  BeyondArchiveError,
+  type ParsedRecoveryTarget,
+  parseRecoveryTargetText,
+} from "./target.ts";
 
 type ChoiceOptions = RecoveryTargetOptions & { readonly target?: RestoreTargetServer | undefined };
 
@@ -39,13 +43,15 @@ export function listCandidates(
   until: ParsedRecoveryTarget,
   owners: readonly string[],
 ): StoredBackupEntry[] {
-  if ("gtid" in until && owners.length !== 1) {
+  if ("gtid" in until && owners.length === 0) {
+    throw new BeyondArchiveError(
+      `the archive has no transaction ${until.gtid}: it is too recent, or older than the archive`,
+    );
+  }
+  if ("gtid" in until && owners.length > 1) {
+    const histories = owners.join(" and ");
     throw new TerminalError(
-      owners.length === 0
-        ? `the archive has no transaction ${until.gtid}: it is too recent, or older than the archive`
-        : `the histories ${
-          owners.join(" and ")
-        } each have a transaction ${until.gtid}: give a time, or name a backup`,
+      `the histories ${histories} each have a transaction ${until.gtid}: give a time, or name a backup`,
     );
   }
   const byAge = backups.toSorted((a, b) => Date.parse(b.until) - Date.parse(a.until));

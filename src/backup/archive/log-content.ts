@@ -34,7 +34,7 @@ export class BinaryLogTransactionCollector {
   neededBytes = 0;
   /** The time of the last commit up to the recovery target, in milliseconds since 1970. */
   lastCommit = -Infinity;
-  /** The earliest commit among the transactions that are left out. */
+  /** The earliest commit among the omitted transactions that may have been acknowledged in time. */
   firstOmitted = Infinity;
   readBytes = 0;
   /** Why the log could not be read or used to its end. */
@@ -42,6 +42,8 @@ export class BinaryLogTransactionCollector {
 
   readonly #scanner = new BinlogScanner((transaction) => this.#take(transaction));
   readonly #recovered: GtidSet;
+  /** The servers that have a transaction after the target time. */
+  readonly #originsPastTarget = new Set<number>();
   readonly #until: ParsedRecoveryTarget;
 
   constructor(recovered: GtidSet, until: ParsedRecoveryTarget) {
@@ -60,16 +62,20 @@ export class BinaryLogTransactionCollector {
   }
 
   #take(transaction: BinlogTransaction): void {
-    const { at, bytes, committedAt, gtid, statement } = transaction;
+    const { at, bytes, committedAt, gtid, origin, statement } = transaction;
     this.first ??= gtid;
     this.all.add(gtid);
     if (this.damage !== undefined) return;
     const isNew = !this.#recovered.has(gtid);
-    this.isCut ||= isNew && isPastRecoveryTarget(this.#until, transaction);
-    // A transaction from MySQL 5.7 has no time.
-    if (this.isCut && isNew && committedAt > 0) {
+    const isPast = isNew && isPastRecoveryTarget(this.#until, transaction);
+    this.isCut ||= isPast;
+    // A server takes the commit time before flow control and certification, so its times are out of
+    // order. But it acknowledges in log order: whatever follows its first transaction after the
+    // target was acknowledged after the target too. A transaction from MySQL 5.7 has no time.
+    if (this.isCut && isNew && committedAt > 0 && !this.#originsPastTarget.has(origin)) {
       this.firstOmitted = Math.min(this.firstOmitted, committedAt);
     }
+    if (isPast && "time" in this.#until) this.#originsPastTarget.add(origin);
     if (this.isCut) return;
     // The applier would report no error, so the recovery must end here. It reports other obstacles.
     if (isNew && findReplayObstacle(transaction) === "filtered") {

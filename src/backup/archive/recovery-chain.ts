@@ -22,7 +22,7 @@ import { describeGtidSet, type Gtid, GtidSet } from "../../mysql/replication/gti
 import type { ScheduledEventChange } from "../../mysql/archive/logged-statements.ts";
 import { BinaryLogTransactionCollector } from "./log-content.ts";
 import { backupRecoveryPointTime, type Manifest, STANDBY_WARNING } from "../manifest.ts";
-import type { ParsedRecoveryTarget } from "./target.ts";
+import { BeyondArchiveError, type ParsedRecoveryTarget } from "./target.ts";
 
 export type RecoveryBaseBackup = Pick<
   Manifest,
@@ -112,7 +112,10 @@ export class PointInTimeRecoveryPlanner {
     const reached = this.#provenTime(obstacle === undefined);
     const refusal = this.#isCut ? undefined : this.#findRefusal(reached, obstacle);
     if (refusal !== undefined) {
-      throw new TerminalError(`${refusal}. ${this.#describeLimit(reached)}`);
+      const message = `${refusal}. ${this.#describeLimit(reached)}`;
+      const mayArrive = obstacle === undefined && !this.#index.isSuperseded &&
+        !this.#index.isClosed;
+      throw mayArrive ? new BeyondArchiveError(message) : new TerminalError(message);
     }
     const backupTime = Date.parse(backupRecoveryPointTime(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;

@@ -12,6 +12,9 @@ import { formatGtid } from "../../mysql/replication/gtid.ts";
  */
 export type ParsedRecoveryTarget = { readonly time: number } | { readonly gtid: string };
 
+/** A refusal that the archive's next upload may end. */
+export class BeyondArchiveError extends TerminalError {}
+
 const GTID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
 
 /** @throws when the text is neither a time nor a GTID */

@@ -30,6 +30,7 @@ import { findChanges } from "../../backup/archive/changes.ts";
 import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/archive/replay.ts";
+import { BeyondArchiveError } from "../../backup/archive/target.ts";
 import { runUndoJob } from "../../backup/archive/undo/job.ts";
 import { removeBackup } from "../../backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
@@ -114,6 +115,12 @@ export async function writeJobResult(
     const error = await readTemporaryServerError(options) ?? thrown;
     if (error !== thrown) {
       options.log.warn("the temporary mysqld exited", { err: describeError(thrown) });
+    }
+    if (error instanceof TerminalError) {
+      // `kubectl mysql undo` reads this field.
+      options.log.info("the request is refused", {
+        isBeyondArchive: error instanceof BeyondArchiveError,
+      });
     }
     await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
     throw error;

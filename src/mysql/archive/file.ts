@@ -19,10 +19,14 @@ export const BINLOG_MAGIC_NUMBER = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
 
 /** The scanner keeps at most this many bytes of an event, so a longer SQL statement is cut off. */
 const MAX_EVENT_BYTES = 128 * 1024;
+/** In an event's header. */
+const SERVER_ID_OFFSET = 5;
 
 export type BinlogTransaction = GtidEvent & {
   /** The offset of the transaction's first byte in the binary log. */
   readonly at: number;
+  /** The server_id of the server that first committed the transaction. */
+  readonly origin: number;
   /**
    * The transaction's first statement, which is DDL or BEGIN. Absent if the transaction is
    * compressed. MySQL never compresses DDL.
@@ -128,7 +132,8 @@ export class BinlogScanner {
       if (this.#transaction) {
         throw new Error(`the transaction at byte ${this.#transaction.at} is incomplete`);
       }
-      this.#transaction = { ...readGtidEvent(this.#buffered), at: this.#at };
+      const origin = this.#buffered.readUInt32LE(SERVER_ID_OFFSET);
+      this.#transaction = { ...readGtidEvent(this.#buffered), at: this.#at, origin };
       this.#hasSystemRows = false;
     } else if (type === BINLOG_EVENT_TYPES.query && this.#transaction !== undefined) {
       this.#transaction.statement ??= decodeQueryEvent(

@@ -34,8 +34,10 @@ export async function findProbeTransactionGtid(
   let events = 0;
   let gtidEvent = "";
   for (const number of numbers.filter((one) => one >= start.number)) {
-    const from = number === start.number ? start.position : undefined;
-    for await (const { info, type } of readBinaryLogEvents(session, binlogFileName(number), from)) {
+    const place = { start: number === start.number ? start.position : undefined };
+    for await (
+      const { info, type } of readBinaryLogEvents(session, binlogFileName(number), place)
+    ) {
       if (type.startsWith("Gtid")) gtidEvent = info;
       if (type === "Query" && info === probeStatement(id)) return parseGtidEvent(gtidEvent);
       if (++events === MAX_EVENTS) return undefined;

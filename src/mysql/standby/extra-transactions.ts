@@ -3,7 +3,7 @@
 // Any other one means that the data differs.
 
 import { readExecutedGtids } from "../binlog/binary-logs.ts";
-import { readBinaryLogEvents } from "../binlog/listing.ts";
+import { readBinaryLogEvents, UNLISTED_EVENT } from "../binlog/listing.ts";
 import { maskSql } from "../dump/lexer.ts";
 import { gtidOfEvent, GtidSet, normaliseGtidSet } from "../replication/gtid.ts";
 import type { Session } from "../session.ts";
@@ -24,6 +24,7 @@ const HEARTBEAT_STATEMENT = /^(INSERT|REPLACE) INTO mysql\.rds_\w+\s*\([\w, ]*\)
 
 /** Whether a row of SHOW BINLOG EVENTS may change application data or schemas. */
 export function changesApplicationData({ info, type }: { type: string; info: string }): boolean {
+  if (type === UNLISTED_EVENT) return true;
   if (type === "Table_map") return !INTERNAL_TABLE.test(info);
   if (type !== "Query") return false;
   const statement = maskSql(info).replace(STATEMENT_PREFIX, "");
@@ -39,13 +40,16 @@ export async function readScanStart(session: Session): Promise<ScanStart> {
 
 /**
  * Returns those of `gtids` that the binary logs prove to be internal. `hint` spares the server from
- * reading a whole log.
+ * reading a whole log. The local server's `dataDirectory` lets the scan pass very large events.
  * @throws SqlError
  */
 export async function findInternalTransactions(
   session: Session,
   gtids: GtidSet,
-  hint: ScanStart | undefined,
+  { dataDirectory, hint }: {
+    readonly dataDirectory?: string;
+    readonly hint: ScanStart | undefined;
+  },
 ): Promise<GtidSet> {
   const files = (await session.query("SHOW BINARY LOGS")).map((row) => String(row.Log_name));
   const [row] = await session.query("SELECT @@global.gtid_purged purged");
@@ -60,7 +64,8 @@ export async function findInternalTransactions(
   ];
   for (const { file, position } of starts) {
     if (unseen.size === 0) break;
-    const { changing, seen } = await scanLog(session, unseen, file, position);
+    const events = readBinaryLogEvents(session, file, { dataDirectory, start: position });
+    const { changing, seen } = await scanLog(events, unseen);
     internal.addAll(seen.minus(changing));
     unseen = unseen.minus(seen);
   }
@@ -68,16 +73,14 @@ export async function findInternalTransactions(
 }
 
 async function scanLog(
-  session: Session,
+  events: ReturnType<typeof readBinaryLogEvents>,
   gtids: GtidSet,
-  file: string,
-  position: number | undefined,
 ): Promise<{ seen: GtidSet; changing: GtidSet }> {
   const seen = new GtidSet();
   const changing = new GtidSet();
   let unseen = gtids.size;
   let current: GtidSet | undefined;
-  for await (const event of readBinaryLogEvents(session, file, position)) {
+  for await (const event of events) {
     if (event.type.startsWith("Gtid")) {
       if (unseen === 0) break;
       const gtid = new GtidSet(gtidOfEvent(event.info));

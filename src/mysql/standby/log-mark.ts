@@ -2,6 +2,7 @@
 // the standby keeps a hash of the latest events that it has seen, the "mark", and reads them again.
 
 import { shortHash } from "../../base/hash.ts";
+import { ER_ERROR_WHEN_EXECUTING_COMMAND, FIRST_EVENT } from "../binlog/listing.ts";
 import { normaliseGtidSet } from "../replication/gtid.ts";
 import { type Row, type Session, sqlErrno } from "../session.ts";
 import type { LogMark } from "./site-record.ts";
@@ -11,11 +12,9 @@ export type MarkCheck =
   /** `kept` has the GTIDs that the mark vouches for. It is empty while the marked log still grows. */
   | { readonly state: "intact"; readonly kept: string };
 
-const FIRST_EVENT = 4;
 const MAX_EVENTS = 30;
 /** A log starts with its format, the previous GTIDs and the first GTID. */
 const HEAD = { from: FIRST_EVENT, events: 3 };
-const ER_ERROR_WHEN_EXECUTING_COMMAND = 1220;
 
 const isGtidEvent = ({ Event_type: type }: Row): boolean => String(type).startsWith("Gtid");
 

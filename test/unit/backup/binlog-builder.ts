@@ -2,7 +2,14 @@
 
 export const UUID = "0a1b2c3d-0000-1111-2222-333344445555";
 
-export type Written = { number: number; time: number; tag?: string; sql?: string; rows?: number };
+export type Written = {
+  number: number;
+  time: number;
+  tag?: string;
+  sql?: string;
+  rows?: number;
+  origin?: number;
+};
 
 /** MySQL's variable-length integer. */
 function varlen(value: number | bigint): Buffer {
@@ -37,10 +44,11 @@ function gtidBody({ number, tag, time }: Written, bytes: number): Buffer {
 export function buildLog(transactions: readonly Written[]): { bytes: Buffer; ends: number[] } {
   const parts = [Buffer.from([254, 98, 105, 110])];
   let size = 4;
-  const add = (type: number, body: Buffer) => {
+  const add = (type: number, body: Buffer, origin = 0) => {
     const header = Buffer.alloc(19);
     size += 19 + body.length;
     header.writeUInt8(type, 4);
+    header.writeUInt32LE(origin, 5);
     header.writeUInt32LE(19 + body.length, 9);
     header.writeUInt32LE(size, 13);
     parts.push(header, Buffer.from(body));
@@ -50,7 +58,7 @@ export function buildLog(transactions: readonly Written[]): { bytes: Buffer; end
     const statement = Buffer.concat([Buffer.alloc(14), Buffer.from(one.sql ?? "BEGIN")]);
     const rows = Buffer.alloc(one.rows ?? 0);
     const bytes = 3 * 19 + gtidBody(one, 0).length + statement.length + rows.length;
-    add(one.tag === undefined ? 33 : 42, gtidBody(one, bytes));
+    add(one.tag === undefined ? 33 : 42, gtidBody(one, bytes), one.origin);
     add(2, statement);
     add(30, rows);
     return size;

@@ -25,6 +25,7 @@ import { openBackupStore } from "../../storage.ts";
 import type { LogBatch } from "../download-logs.ts";
 import { prepareRecovery } from "../open-recovery.ts";
 import { readChosenFolder, type ReplayOptions, verifyGtids, verifySystemZone } from "../replay.ts";
+import { BeyondArchiveError } from "../target.ts";
 import { undoTransactions } from "./undo.ts";
 
 export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & {
@@ -71,6 +72,7 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
     if (report.outcome === "Applied") warnings.push(...await confirmOnMembers(options, signal));
     await print(report);
     if (report.outcome === "Applied" || report.outcome === "Planned") return report.message;
+    if (report.isBeyondArchive) throw new BeyondArchiveError(report.message);
     throw new TerminalError(report.message);
   } finally {
     await stopTemporaryServer(session, options, signal).catch((err: unknown) =>

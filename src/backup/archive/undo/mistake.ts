@@ -16,13 +16,14 @@ import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../../mysql/archive/logged-statements.ts";
-import { listBinaryLogs, readBinaryLogEvents } from "../../../mysql/binlog/listing.ts";
-import { formatGtid, type Gtid, gtidOfEvent, GtidSet } from "../../../mysql/replication/gtid.ts";
+import { formatGtid, type Gtid, GtidSet } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { TableName } from "../../../mysql/verify/tables.ts";
 import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
+import { BeyondArchiveError } from "../target.ts";
 import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
 import { LaterWrites } from "./later-writes.ts";
+import { readUnarchivedStatements } from "./live-logs.ts";
 import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
 import { isStagingTable } from "./staging.ts";
 import { parseListedStatement, parseTableStatement } from "./statements.ts";
@@ -73,6 +74,7 @@ export class Mistake {
   readonly #gone = new Set<TrackedTable>();
   readonly #report: (done: number) => void;
   readonly #total: number;
+  #lastRead: BinlogTransaction | undefined;
   #found = 0;
   #steps = 0;
   #foreignKeys: ForeignKey[] | undefined;
@@ -111,6 +113,7 @@ export class Mistake {
     for await (const transaction of readTransactions(file)) {
       const { at, bytes, gtid } = transaction;
       headBytes ??= at;
+      this.#lastRead = transaction;
       if (this.seen.has(gtid)) continue;
       this.seen.add(gtid);
       const isNamed = this.#named.has(gtid);
@@ -166,26 +169,14 @@ export class Mistake {
 
   /** Searches the transactions that the archive does not have yet. @throws TerminalError */
   async readLiveLogs(live: Session): Promise<void> {
-    const logs = await listBinaryLogs(live);
-    const start = logs.findLastIndex(({ before }) => this.seen.contains(new GtidSet(before)));
-    if (start < 0) {
-      throw new TerminalError(
-        "the primary has purged binary logs that were not searched; try again",
-      );
-    }
-    for (const { name } of logs.slice(start)) {
-      let gtid = "";
-      for await (const { info, type } of readBinaryLogEvents(live, name)) {
-        if (type.startsWith("Gtid")) gtid = gtidOfEvent(info) ?? "";
-        else if (type === "Query" && info !== "BEGIN" && !this.seen.contains(new GtidSet(gtid))) {
-          if (isBatchMark(info)) {
-            throw new TerminalError(
-              `the archive has no transaction ${gtid} of an earlier undo yet`,
-            );
-          }
-          this.#assertUnaffected(parseListedStatement(info), gtid);
-        }
+    const archived = { seen: this.seen, last: this.#lastRead };
+    for await (const { gtid, text } of readUnarchivedStatements(live, archived)) {
+      if (isBatchMark(text)) {
+        throw new BeyondArchiveError(
+          `the archive has no transaction ${gtid} of an earlier undo yet`,
+        );
       }
+      this.#assertUnaffected(parseListedStatement(text), gtid);
     }
   }
 

@@ -15,6 +15,7 @@ import { keyOf, readTarget, type Target } from "../../../mysql/dump/target.ts";
 import { quoteIdentifier } from "../../../mysql/quote.ts";
 import { describeGtidSet, GtidSet } from "../../../mysql/replication/gtid.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import { BeyondArchiveError } from "../target.ts";
 import { removeReverted } from "./earlier-runs.ts";
 import { Mistake } from "./mistake.ts";
 import {
@@ -86,6 +87,7 @@ export async function undoTransactions(
       signal,
     );
   } catch (error) {
+    if (error instanceof BeyondArchiveError) report.isBeyondArchive = true;
     failure = signal.aborted ? "the Job was stopped" : describeFailure(error);
   }
   return { ...report, ...deriveEnd(report, failure) };
@@ -216,7 +218,12 @@ async function readMistake(options: UndoOptions, work: Workspace, live: Session)
   });
   log.info("finding the changed rows");
   await options.readLogs((file) => mistake.readLog(file));
-  refuseAny(named.minus(mistake.seen), "the archive has no transaction");
+  const unseen = named.minus(mistake.seen);
+  if (unseen.size > 0) {
+    throw new BeyondArchiveError(
+      `the archive has no transaction ${describeGtidSet(String(unseen))}`,
+    );
+  }
   return mistake;
 }
 

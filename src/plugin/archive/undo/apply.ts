@@ -44,13 +44,17 @@ const REPEAT = "Repeat the command to finish; rows that are already undone are s
 
 /** @throws KubectlError, but only while nothing is written */
 export async function applyUndo(io: UndoIo, request: Request): Promise<PluginCommandResult> {
-  const result = await runJob(io, request);
-  if (result.code !== EXIT_CODES.Refused || !isBeyondArchive(result.text)) return result;
+  const ending = { isBeyondArchive: false };
+  const result = await runJob(io, request, ending);
+  if (result.code !== EXIT_CODES.Refused || !ending.isBeyondArchive) return result;
   await waitForNextUpload(io, request.cluster);
-  return await runJob(io, request);
+  return await runJob(io, request, ending);
 }
 
-async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult> {
+/** Is set when the Job ends before it has a plan. */
+type Ending = { isBeyondArchive: boolean };
+
+async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<PluginCommandResult> {
   const job = startJob(io, request);
   const { name, namespace } = job.metadata;
   let mayHaveWritten = isConfirmed(job);
@@ -69,7 +73,7 @@ async function runJob(io: UndoIo, request: Request): Promise<PluginCommandResult
   };
   io.onInterrupt(() => io.progress(leave("Interrupted.").text.trimEnd()));
   try {
-    let { pod = "", report } = await waitForReport(io, job, { acceptsPlan: true });
+    let { pod = "", report } = await waitForReport(io, job, { acceptsPlan: true, ending });
     const plan = report.outcome === "Planned" ? report : undefined;
     if (plan !== undefined) {
       io.print(renderUndoPlan(plan));
@@ -196,7 +200,7 @@ async function sendAnswer(io: UndoIo, job: Job, pod: string): Promise<void> {
 async function waitForReport(
   io: UndoIo,
   job: Job,
-  { acceptsPlan }: { readonly acceptsPlan: boolean },
+  { acceptsPlan, ending }: { readonly acceptsPlan: boolean; readonly ending?: Ending },
 ): Promise<{ readonly report: UndoReport; readonly pod: string | undefined }> {
   const { clock, progress } = io;
   const { name } = job.metadata;
@@ -204,6 +208,9 @@ async function waitForReport(
   const result = await poll(io, () => {
     const { container, exitCode, failure, log, obstacle, pod, state } = observeJob(io, job);
     const report = log.split("\n").map(parseUndoReport).findLast(Boolean);
+    if (ending && state === "failed") {
+      ending.isBeyondArchive = isBeyondArchive(log, report?.message ?? failure);
+    }
     const isFinal = report?.outcome !== "Planned";
     // The Job still removes its hold on the backup after it has printed its result.
     if (report && (state === "running" ? !isFinal && acceptsPlan : isFinal)) return { report, pod };

@@ -1,10 +1,12 @@
 // What `kubectl mysql changes` and `undo` share: their inputs and outputs, and polling.
 
 import process from "node:process";
+import { z } from "zod";
 import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../../api/kinds.ts";
 import { type Clock, systemClock } from "../../../base/clock.ts";
+import { parseJson } from "../../../base/json.ts";
 import { GtidSet } from "../../../mysql/replication/gtid.ts";
 import { terminalConfirm } from "../../cli/terminal.ts";
 import { wrap } from "../../cli/wrap.ts";
@@ -164,11 +166,16 @@ export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
   return new GtidSet(text.replaceAll("\\n", ""));
 }
 
-/** True if a Job's error may only mean that the target is newer than the last upload. */
-export const isBeyondArchive = (failure: string): boolean =>
-  /the archive (has no (such )?transaction|ends before that time\.)/.test(
-    failure.replaceAll("\n", " "),
-  );
+const refusalLineSchema = z.object({ isBeyondArchive: z.boolean() });
+
+/** True if a Job's refusal may only mean that the target is newer than the last upload. */
+export function isBeyondArchive(log: string, failure = ""): boolean {
+  const refusal = log.split("\n").map((line) => refusalLineSchema.safeParse(parseJson(line)).data)
+    .findLast(Boolean);
+  if (refusal !== undefined) return refusal.isBeyondArchive;
+  // Running Pods up to 0.5.0: those Jobs log no such field.
+  return /the archive (has no (such )?transaction|ends before that time\.)/.test(failure);
+}
 
 export async function waitForNextUpload(
   { clock, progress }: UndoIo,

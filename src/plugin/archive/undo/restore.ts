@@ -147,6 +147,15 @@ function describeLaterWrites(
   ];
 }
 
+class Refusal extends KubectlError {
+  readonly isBeyondArchive: boolean;
+
+  constructor(log: string, failure: string | undefined) {
+    super(`The target cannot be restored: ${failure}.\nNothing was created.`);
+    this.isBeyondArchive = isBeyondArchive(log, failure);
+  }
+}
+
 /** @throws KubectlError if the archive cannot reach the target, or a named transaction precedes it */
 async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint | undefined> {
   const { cluster, target: { gtids, until: { gtid } } } = request;
@@ -154,13 +163,11 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
     gtid === undefined ||
     optional(() => readExecutedGtids(io, cluster).contains(new GtidSet(gtid))) !== false;
   let result = await runCheck(io, request);
-  if (typeof result === "string" && isBeyondArchive(result) && mayArrive()) {
+  if (result instanceof Refusal && result.isBeyondArchive && mayArrive()) {
     await waitForNextUpload(io, cluster);
     result = await runCheck(io, request);
   }
-  if (typeof result === "string") {
-    throw new KubectlError(`The target cannot be restored: ${result}.\nNothing was created.`);
-  }
+  if (result instanceof Refusal) throw result;
   if (gtids === undefined || gtids.size === 1) return result;
   // A primary can commit concurrent transactions out of GTID order.
   if (result?.gtidExecuted === undefined) {
@@ -187,7 +194,7 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
 async function runCheck(
   io: UndoIo,
   { cluster, target }: Request,
-): Promise<RecoveryPoint | string | undefined> {
+): Promise<RecoveryPoint | Refusal | undefined> {
   const { clock, jobs, kubectl, progress } = io;
   const skip = (cause: string): undefined =>
     void progress(`The target is not checked until the restore starts: ${cause}`);
@@ -207,7 +214,7 @@ async function runCheck(
       const seen = observeJob(io, job);
       return seen.state !== "running" || clock.monotonic() > deadline ? seen : undefined;
     });
-    if (exitCode === PERMANENT_FAILURE_EXIT_CODE) return failure;
+    if (exitCode === PERMANENT_FAILURE_EXIT_CODE) return new Refusal(log, failure);
     if (state !== "succeeded") return skip(failure ?? obstacle ?? "the check takes over a minute");
     return parseRecoveryPoint(
       log.split("\n").map((line) => pointLineSchema.safeParse(parseJson(line)).data?.point)

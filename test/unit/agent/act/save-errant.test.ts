@@ -87,7 +87,7 @@ t.test("saveErrantTransactions() saves and lists only the errant transactions' l
   const list = readFileSync(join(folder, "transactions.txt"), "utf8");
   t.match(list, `--include-gtids='${OWN}:1'`);
   t.match(list, /CREATE mine\n.*COMMIT/);
-  t.match(list, /mysqlbinlog comes with .* the official images lack it/);
+  t.match(list, /official images, [^]* as \/usr\/libexec\/mysqlsh\/mysqlbinlog/);
   for (const other of ["CREATE a", "CREATE b", "CREATE c", "CREATE d"]) t.notMatch(list, other);
   const { ino } = statSync(join(folder, "transactions.txt"));
   t.equal(await saveErrantTransactions({ ...options, errant: `${OWN}:1` }), folder);

@@ -26,15 +26,22 @@ type Case = {
   isClosed?: boolean;
   /** The commit seconds of transactions from other writers. */
   late?: Record<number, number>;
+  /** The commit seconds of the primary's own transactions that flow control has delayed. */
+  delayed?: Record<number, number>;
   completeUntil?: number;
 };
 
 function recover(
-  { alive, completeUntil, late, isClosed = false, isSuperseded = false, logs, until }: Case,
+  { alive, completeUntil, delayed, late, isClosed = false, isSuperseded = false, logs, until }:
+    Case,
 ): string {
   const built = logs.map(({ closed = false, from, old, stored, to }, number) => {
     const written = Array.from({ length: to - from + 1 }, (_, index) => (
-      { number: from + index, time: (late?.[from + index] ?? from + index) * 1000 }
+      {
+        number: from + index,
+        time: ({ ...late, ...delayed }[from + index] ?? from + index) * 1000,
+        origin: late?.[from + index] === undefined ? 1 : 2,
+      }
     ));
     const { bytes, ends } = buildLog(written);
     const id = `e/${number}`;
@@ -140,6 +147,16 @@ const CASES: [string, Case, string | RegExp][] = [
     late: { 18: 14 },
     until: 15,
   }, "1-15 at 13.999, short"],
+  [
+    "a single primary's commit times are out of order",
+    { logs: [{ from: 1, to: 20 }], alive: 40, delayed: { 17: 14.5 }, until: 15 },
+    "1-15 at 15",
+  ],
+  [
+    "another server's late write, although no checkpoint shows several writers",
+    { logs: [{ from: 1, to: 20 }], alive: 40, delayed: { 17: 13 }, late: { 18: 14 }, until: 15 },
+    "1-15 at 13.999, short",
+  ],
   ["several primaries, all in order", {
     logs: [{ from: 1, to: 20 }],
     alive: 40,

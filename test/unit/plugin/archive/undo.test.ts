@@ -269,6 +269,24 @@ t.test("a fresh GTID is awaited, and a mistyped one is refused", async (t) => {
   t.strictSame([fresh.kinds, mistyped.kinds, mistyped.job], [["Job", "Job"], ["Job"], undefined]);
 });
 
+t.test("the Job's field decides whether a refusal is retried, whatever its wording", async (t) => {
+  for (const isBeyondArchive of [true, false]) {
+    const message = isBeyondArchive ? "not uploaded" : "the archive has no transaction";
+    const line = JSON.stringify({ isBeyondArchive });
+    const runs = [[APPLY, line], [APPLY, report("Refused", { message }) + line], [
+      {},
+      line,
+    ]] as const;
+    for (const [flags, log] of runs) {
+      const world = new World();
+      world.steps = [{ exitCode: 3, message, log }, { exitCode: 3, message, log }];
+      const text = await world.undo(flags).then((result) => result.text, String);
+      t.match(text, message);
+      t.strictSame(world.kinds, isBeyondArchive ? ["Job", "Job"] : ["Job"]);
+    }
+  }
+});
+
 t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
   const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:1-4` });
   for (const answer of [false, true]) {
