@@ -14,7 +14,7 @@ type RootLogin = Pick<RootPasswordRotation, "openSession">;
 
 const CHECK_INTERVAL_MS = 30_000;
 const TIMEOUT_FINDING: Finding = {
-  reason: "ActionFailing",
+  reason: "CheckTimedOut",
   message: "listing the definers of replicated objects timed out, so it is unknown whether all " +
     "exist. The agent tries again after a pause. Check the primary's CPU and disk load",
 };

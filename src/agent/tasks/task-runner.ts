@@ -43,7 +43,7 @@ function describeUnreadableSpec({ invalidSpec }: ClusterFacts): readonly Finding
   const fields = invalidSpec.unreadable.map((field) => `spec.${field}`).join(", ");
   const message = `the agent's release does not accept a value in ${fields}, so changes wait. ` +
     "Failover and recovery continue. Wait for the agent's upgrade, or revert the value";
-  return [{ reason: "ActionFailing", message }];
+  return [{ reason: "SpecUnreadable", message }];
 }
 
 export class TaskRunner {

@@ -16,6 +16,8 @@ export const FINDING_REASONS = {
   MetadataVersionDiffers:
     "the InnoDB Cluster metadata has a version that the agents' MySQL Shell may refuse",
   ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
+  SpecUnreadable: "an agent does not accept a value in the spec, although the operator does",
+  CheckTimedOut: "a check of schemas or definers timed out, so its result is unknown",
   DefinersMissing: "replicated objects need an account that this Cluster lacks",
   SourceDiffers:
     "a standby's schemas, accounts, events or settings differ from its source's, which holds a cut-over",
@@ -79,6 +81,8 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   MetadataDamaged: "unready",
   MetadataVersionDiffers: "warning",
   ActionFailing: "degraded",
+  SpecUnreadable: "degraded",
+  CheckTimedOut: "degraded",
   DefinersMissing: "degraded",
   SourceDiffers: "warning",
   SourceUnverified: "warning",

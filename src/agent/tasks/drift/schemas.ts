@@ -63,7 +63,7 @@ const LONG_COMPARE_INTERVAL_MS = 300_000;
 const SHORT_COMPARE_INTERVAL_MS = 30_000;
 const AVERAGE_REREAD_DELAY_MS = 100;
 const TIMEOUT_FINDING: Finding = {
-  reason: "ActionFailing",
+  reason: "CheckTimedOut",
   message: "comparing the members' schemas timed out, so it is unknown whether they differ. The " +
     "agent tries again after a pause. Check the members' CPU and disk load",
 };

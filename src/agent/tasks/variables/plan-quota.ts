@@ -27,7 +27,7 @@ export function planRequestedQuota(
   const numberOf = (name: string): number => Number(variables.get(PREFIX + name)?.value ?? 0);
   const refuse = (cause: string, remedy: string): QuotaPlan => ({
     findings: [{
-      reason: "ActionFailing",
+      reason: "SettingOverridden",
       message: `writes cannot be limited for ${pod} to catch up, because ${cause}. ` +
         `Run on this member: SET PERSIST ${remedy}`,
     }],

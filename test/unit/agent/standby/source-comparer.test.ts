@@ -55,6 +55,6 @@ t.test("definers that cannot be listed in time are reported as unknown", async (
   const task = new MissingDefinerObserver({ root: { openSession }, clock });
   const input = { actsForGroup: true, cluster: { spec: { replica: { enabled: true } } } };
   await repeat(215, () => pollTask(task, input, clock));
-  t.match(task.findings, [{ reason: "ActionFailing", message: /unknown whether all exist/ }]);
+  t.match(task.findings, [{ reason: "CheckTimedOut", message: /unknown whether all exist/ }]);
   t.equal(scans.length, 1);
 });

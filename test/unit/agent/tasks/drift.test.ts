@@ -163,10 +163,10 @@ t.test("a comparison that times out is reported as unknown, and followed by a lo
   const own: Server = { hangsMs: 20_000 };
   const { after, parts } = world(own, {});
   const task = new SchemaDriftDetector(parts);
-  t.strictSame(await after(25, task), ["ActionFailing"]);
+  t.strictSame(await after(25, task), ["CheckTimedOut"]);
   t.match(task.findings[0]?.message, "unknown whether they differ");
   delete own.hangsMs;
-  t.strictSame(await after(190, task), ["ActionFailing"], "ten times its duration");
+  t.strictSame(await after(190, task), ["CheckTimedOut"], "ten times its duration");
   t.strictSame(await after(10, task), []);
 });
 

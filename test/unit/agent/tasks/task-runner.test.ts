@@ -154,7 +154,10 @@ t.test("tasks never get a default in place of a setting that the agent cannot re
   const invalidSpec = { unreadable: ["groupReplication"], isValidForOperator: true };
   await tick(1, { cluster: { spec: "with a default", invalidSpec } });
   t.equal(seen, undefined);
-  t.match(runner.findings, [{ message: /a value in spec.groupReplication/ }]);
+  t.match(runner.findings, [{
+    reason: "SpecUnreadable",
+    message: /a value in spec.groupReplication/,
+  }]);
   await tick(1, { cluster: { spec: "recorded", invalidSpec: { unreadable: [] } } });
   t.strictSame([seen, runner.findings], ["recorded", []]);
   await tick(1, { cluster: { spec: "with a default", invalidSpec } });

@@ -35,8 +35,8 @@ const rows: [name: string, Partial<VariableFacts>, Server, outcome: string][] = 
   ["the request ends", ENDED, { max_quota: own(300) }, "0 spec.groupReplication"],
   ["outside the group", { group: undefined }, { max_quota: own(300, "900") }, "900 catch-up"],
   ["a lower manual quota", {}, { max_quota: manual(7) }, ""],
-  ["a higher manual quota", {}, { max_quota: manual(900) }, "ActionFailing"],
-  ["flow control is disabled", {}, { mode: manual("DISABLED") }, "ActionFailing"],
+  ["a higher manual quota", {}, { max_quota: manual(900) }, "SettingOverridden"],
+  ["flow control is disabled", {}, { mode: manual("DISABLED") }, "SettingOverridden"],
   ["a longer period", {}, { period: manual(2) }, "600 catch-up"],
   ["a higher minimum", {}, { min_quota: manual(450) }, "450 catch-up"],
 ];
