@@ -66,6 +66,8 @@ export const agentRoleBindingName = (clusterName: string): string => `${clusterN
 export const agentLeaseName = (clusterName: string): string => `${clusterName}-agent`;
 /** The ConfigMap that lists a Cluster's Databases and Users, and the agents' Role for them. */
 export const applicationsName = (clusterName: string): string => `${clusterName}-applications`;
+/** The longest name of a User that leaves room for the suffix of its connection Secret. */
+export const MAX_USER_NAME_LENGTH = 242;
 export const connectionSecretName = (userName: string): string => `${userName}-connection`;
 export const disruptionBudgetName = (clusterName: string): string => clusterName;
 export const networkPolicyName = (clusterName: string): string => `${clusterName}-members`;
@@ -125,9 +127,12 @@ function jobName({ name, uid = "" }: Named, end: string): string {
 /**
  * The name of the Job that takes a Backup. `number` counts the Backup's Jobs from 0. A Backup gets
  * a further Job only if the previous Job's Pod was deleted before the operator read its result.
+ * A long name is cut at the same place for every Job, because the Jobs are ordered by name length.
  */
-export const backupJobName = (backup: Named, number: number): string =>
-  jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
+export function backupJobName(backup: Named, number: number): string {
+  const first = jobName(backup, "-backup-999").slice(0, -"-999".length);
+  return number === 0 ? first : `${first}-${number}`;
+}
 /** The name of the Job that carries out a Restore. */
 export const jobNameForRestore = (restore: Named): string => jobName(restore, "-load");
 /** The Job that chooses the backup for a Restore that names none. */

@@ -141,6 +141,7 @@ export class FolderStore implements ObjectStore {
 }
 
 const REMEDIES: Readonly<Record<string, string>> = {
+  ENAMETOOLONG: "the file name is too long for the volume, so give the Backup a shorter name",
   ENOSPC: "the volume is full: expand it or delete old backups",
   EDQUOT: "the volume's quota is used up: raise the quota or delete old backups",
   EROFS: "the volume is mounted read-only: use a writable PersistentVolumeClaim",

@@ -10,6 +10,7 @@ import {
   agentSecretName,
   caSecretName,
   exporterSecretName,
+  MAX_USER_NAME_LENGTH,
   rootPasswordSecretName,
 } from "../../api/names.ts";
 import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
@@ -66,7 +67,7 @@ const DATABASE_RULES: KindRules<DatabaseSpec> = {
 };
 const USER_RULES: KindRules<UserSpec> = {
   validate: memoizeByIdentity((object) =>
-    refuseReservedSecret(validate(object, {
+    refuseSecretName(validate(object, {
       resource: "mysqluser",
       specSchema: userSpecSchema,
       nameSchema: accountNameSchema,
@@ -149,9 +150,14 @@ function validate<S extends { name?: string | undefined }>(
   return { reason: "InvalidSpec", message };
 }
 
-function refuseReservedSecret(user: Accepted<UserSpec> | Verdict): Accepted<UserSpec> | Verdict {
+function refuseSecretName(user: Accepted<UserSpec> | Verdict): Accepted<UserSpec> | Verdict {
   if ("reason" in user || isDeleting(user.object)) return user;
   const { cluster, secret } = user.spec;
+  if (secret?.name === undefined && user.object.metadata.name.length > MAX_USER_NAME_LENGTH) {
+    const message = `metadata.name has more than ${MAX_USER_NAME_LENGTH} characters, so the name ` +
+      "of the connection Secret would be too long. Create the User again, with spec.secret.name";
+    return { reason: "InvalidSpec", message };
+  }
   const reserved = [agentSecretName, caSecretName, exporterSecretName, rootPasswordSecretName];
   if (!reserved.some((nameOf) => nameOf(cluster.name) === secret?.name)) return user;
   const message = `The Cluster needs the name ${secret?.name} for a Secret of its own. ` +

@@ -128,3 +128,12 @@ t.test("the selector has no label that an upgrade would change", async (t) => {
   for (const key of Object.keys(selectorLabels("main"))) t.equal(before[key], after[key]);
   t.equal(formatSelector({ b: "2", a: "1" }), "a=1,b=2");
 });
+
+t.test("a Backup's later Job has a longer name, whatever the Backup's name", async (t) => {
+  for (const name of ["nightly", "b".repeat(55), "b".repeat(56), `${"b.".repeat(126)}b`]) {
+    const [first = 0, second = 0, tenth = 0] = [0, 1, 10].map((number) =>
+      names.backupJobName({ name, uid: "0123456789" }, number).length
+    );
+    t.ok(first < second && second < tenth && tenth <= 63, `${name.length} characters`);
+  }
+});

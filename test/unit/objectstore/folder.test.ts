@@ -52,3 +52,11 @@ t.test("a file system error names the remedy", async (t) => {
   });
   t.strictSame(readdirSync(root), ["a"]);
 });
+
+t.test("a dump whose name is too long for a file is refused with the cause", async (t) => {
+  const store = new FolderStore(t.testdir());
+  await t.rejects(
+    store.putParts(`main-${"b".repeat(253)}.sql.gz`, [], new AbortController().signal),
+    { message: /file name is too long for the volume, so give the Backup a shorter name/ },
+  );
+});
