@@ -63,11 +63,15 @@ export function planClaimRecords(
 
 /**
  * True until a new Cluster has a group or knows a difference. Its claims may be restored after it, so
- * a request that was answered meanwhile does not count.
+ * a request that was answered meanwhile does not count. The agents may also adopt a group while no
+ * operator runs, so such a Cluster inherits until it has a result of its own.
  */
 export function mayInheritResult({ status }: Cluster): boolean {
-  const { differing = [], job, tie } = verificationOf(status) ?? {};
-  return status?.bootstrap?.at === undefined && differing.length === 0 && !tie && !job;
+  const { differing = [], job, state = "Undecided", tie } = verificationOf(status) ?? {};
+  if (differing.length > 0 || tie || job) return false;
+  const { at, intentAt } = status?.bootstrap ?? {};
+  const isAdopted = intentAt === undefined;
+  return at === undefined || isAdopted && state === "Undecided";
 }
 
 /**

@@ -2,7 +2,7 @@
 // into `status.verification`.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { noticesOf, verificationOf } from "../../api/cluster/verification.ts";
+import { noticesOf, type Verification, verificationOf } from "../../api/cluster/verification.ts";
 import { clusters } from "../../api/group.ts";
 import { jobs } from "../../api/kinds.ts";
 import { VERIFY_ANNOTATION, VERIFY_KEEP_ANNOTATION } from "../../api/labels.ts";
@@ -36,6 +36,7 @@ export function createVerificationController(options: ControllerOptions): Contro
     recent: new WriteResponseCache(clock),
     overruled: new WebhookMutationCache(clock),
   };
+  const withoutInheritance = new Set<string | undefined>();
   const owner = `${clusters.kind} `;
   return new Controller({
     ...options,
@@ -50,25 +51,32 @@ export function createVerificationController(options: ControllerOptions): Contro
     async reconcile(key, { log }, signal) {
       const stored = stores.of(clusters).get(key);
       if (stored === undefined || stored.metadata.deletionTimestamp !== undefined) return {};
-      return await reconcile({ ...options, ...caches, log }, caches.recent.latest(stored), signal);
+      const context = { ...options, ...caches, log, withoutInheritance };
+      return await reconcile(context, caches.recent.latest(stored), signal);
     },
   });
 }
 
 /** A new Cluster may inherit a result from its claims. */
-function mayHaveWork({ metadata, spec, status }: Cluster): boolean {
-  return status?.bootstrap?.at === undefined || status.verification !== undefined ||
+function mayHaveWork(cluster: Cluster): boolean {
+  const { metadata, spec, status } = cluster;
+  return mayInheritResult(cluster) || status?.verification !== undefined ||
     spec?.verifySchedule !== undefined ||
     [VERIFY_ANNOTATION, VERIFY_KEEP_ANNOTATION].some((key) => key in (metadata.annotations ?? {}));
 }
 
+type Context = JobReconcileContext & {
+  /** The UIDs of the Clusters with a group whose claims recorded no difference. */
+  readonly withoutInheritance: Set<string | undefined>;
+};
+
 async function reconcile(
-  context: JobReconcileContext,
+  context: Context,
   cluster: Cluster,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { client, clock, recorder } = context;
-  const { name, namespace } = cluster.metadata;
+  const { client, clock, recorder, withoutInheritance } = context;
+  const { annotations, name, namespace, uid } = cluster.metadata;
   const stored = verificationOf(cluster.status);
   // The cache may not have a new Job yet, which would then count as deleted.
   const job = stored?.state === "Running" && stored.job !== undefined
@@ -77,9 +85,11 @@ async function reconcile(
   const own = job === undefined ? [] : [job];
   const readClaims = () =>
     fetchNamedClaims(client, { namespace, names: namesOfDataClaims(cluster) }, signal);
-  const inherited = mayInheritResult(cluster)
-    ? deriveInheritedResult(await readClaims(), cluster.metadata.annotations?.[VERIFY_ANNOTATION])
-    : undefined;
+  let inherited: Verification | undefined;
+  if (mayInheritResult(cluster) && !withoutInheritance.has(uid)) {
+    inherited = deriveInheritedResult(await readClaims(), annotations?.[VERIFY_ANNOTATION]);
+    if (!inherited && cluster.status?.bootstrap?.at) withoutInheritance.add(uid);
+  }
   const planned = inherited ? { next: inherited } : planVerification({
     ...lookUpClusterAndStatefulSet(context, cluster, name),
     cluster,

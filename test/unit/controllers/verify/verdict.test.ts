@@ -313,3 +313,12 @@ t.test("a restored Cluster repeats no request, and applies no choice that it bri
   t.equal(model.verify().keep(1), undefined);
   t.equal(model.verdict, "differing 0");
 });
+
+t.test("a Cluster whose agents adopted the group before the operator ran still inherits", async (t) => {
+  const mayInherit = (bootstrap: object, verification: Record<string, unknown> = {}) =>
+    mayInheritResult({ ...BASE, status: { bootstrap, verification } });
+  const at = "2026-01-01T00:00:00Z";
+  t.equal(mayInherit({ at }), true);
+  t.equal(mayInherit({ at, intentAt: at }), false, "a created group has new data");
+  t.equal(mayInherit({ at }, { state: "Equal", differing: [] }), false, "its own result counts");
+});
