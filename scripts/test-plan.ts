@@ -240,6 +240,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "verify-tie",
         "lag",
         "memory",
+        "quota",
       ),
     }],
   },

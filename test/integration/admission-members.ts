@@ -44,14 +44,16 @@ export class Members {
   readonly #world: World;
   readonly #namespace: string;
   readonly #running = new Map<string, Running>();
+  readonly #count: number;
   #primary = "main-0";
 
-  constructor(world: World, namespace: string) {
+  constructor(world: World, namespace: string, count = 3) {
+    this.#count = count;
     this.#world = world;
     this.#namespace = namespace;
   }
 
-  /** Plays until the fact holds for the three Pods and the Cluster is Ready and Applied. */
+  /** Plays until the fact holds for all Pods and the Cluster is Ready and Applied. */
   async until(fact: string, holds: (pod: Pod) => boolean): Promise<Pod[]> {
     let found: Pod[] = [];
     await waitFor(`${this.#namespace}: ${fact}`, 120_000, async () => {
@@ -59,7 +61,7 @@ export class Members {
       const { metadata, status } = await this.#world.cluster(this.#namespace);
       const open = (status?.conditions ?? [])
         .filter(({ type, status }) => ["Ready", "Applied"].includes(type) && status !== "True");
-      const isDone = found.length === 3 && found.every(holds) && open.length === 0 &&
+      const isDone = found.length === this.#count && found.every(holds) && open.length === 0 &&
         status?.observedGeneration === metadata.generation &&
         metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] === undefined;
       return isDone || `${this.restarts}; ${open.map(({ message }) => message).join("; ")}`;

@@ -19,6 +19,11 @@ import {
 } from "./operations/in-place/expand-volumes.ts";
 import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
 import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
+import {
+  applyPlatformRefusals,
+  describeRefusedReplacement,
+  pendingAgentUpgrade,
+} from "./operations/platform-refusals.ts";
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
 import { planRestartPreflightCheck } from "./operations/preflight.ts";
 import {
@@ -34,6 +39,7 @@ import {
   planRollingRestart,
   type Rollout,
 } from "./operations/rolling-restart.ts";
+import { pendingScaleUp } from "./operations/scale-up.ts";
 import {
   planSwitchoverCheckRequest,
   planSwitchoverRequestRemoval,
@@ -160,6 +166,9 @@ const OPERATIONS: readonly Operation[] = [
     name: "resize CPU and memory in place",
     isDisruptive: true,
     plan: ({ snapshot, instances }) => {
+      if (snapshot.platformRefusals?.replacement !== undefined) {
+        return { actions: [], isInProgress: true, needsPolling: true };
+      }
       const template = ownedStatefulSet(snapshot)?.spec.template;
       const actions = template === undefined
         ? []
@@ -170,7 +179,9 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "upgrade agents in place",
     isDisruptive: true,
-    plan: ({ snapshot, instances }) => ({ actions: planAgentUpgrade(snapshot, instances) }),
+    plan: ({ snapshot, instances }) => ({
+      actions: snapshot.platformRefusals?.agentImage ? [] : planAgentUpgrade(snapshot, instances),
+    }),
   },
   {
     name: "expand volumes",
@@ -235,6 +246,8 @@ function planSteps(input: OperationInput): OperationStep[] {
 
 type OperationsPlan = Pick<ClusterPlan, "actions" | "outdated" | "rollout" | "trial" | "waits"> & {
   readonly needsPolling: boolean;
+  /** Why a resize is refused. A rolling restart has its own blocker. */
+  readonly refusals: readonly string[];
 };
 
 export function planClusterOperations(
@@ -250,7 +263,12 @@ export function planClusterOperations(
       instances,
     )
     : undefined;
-  const { actions: preflightActions, blocker, trial } = planRestartPreflightCheck(snapshot, needed);
+  const { actions: preflightActions, blocker, trial } = applyPlatformRefusals(
+    snapshot,
+    needed,
+    planRestartPreflightCheck(snapshot, needed),
+  );
+  const refusedResize = needed === undefined ? snapshot.platformRefusals?.replacement : undefined;
   const rollout = needed && blocker !== undefined ? { ...needed, blocker } : needed;
   const outdated = findStuckOutdatedPods(snapshot);
   const steps = planSteps({
@@ -264,9 +282,15 @@ export function planClusterOperations(
     rollout,
   });
   const waits = findPendingOperations(snapshot, instances);
+  if (refusedResize?.isTransient) {
+    waits.push({ reason: "ResizePending", message: describeRefusedReplacement(refusedResize) });
+  }
   return {
     actions: steps.flatMap(({ actions }) => actions),
     outdated,
+    refusals: refusedResize?.isTransient === false
+      ? [describeRefusedReplacement(refusedResize)]
+      : [],
     ...(waits.length > 0 && { waits }),
     ...(rollout !== undefined && { rollout }),
     ...(trial !== undefined && { trial }),
@@ -294,6 +318,8 @@ function findPendingOperations(
   if (template === undefined) return [];
   return [
     ...pendingResizes(instances, template, snapshot.now),
+    ...pendingScaleUp(snapshot),
+    ...pendingAgentUpgrade(snapshot),
     ...pendingVolumeExpansions(snapshot),
     ...unreadySidecarWarnings(instances),
   ];

@@ -91,7 +91,7 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
           recheckAfterMs: POLL_INTERVAL_MS,
         };
       }
-      const { needsPolling, ...operations } = planClusterOperations(
+      const { needsPolling, refusals, ...operations } = planClusterOperations(
         snapshot,
         effective,
         prerequisites,
@@ -99,7 +99,12 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
       const recheckAfterMs = needsPolling ? POLL_INTERVAL_MS : options.resyncMs;
       return options.featureSteps.reduce<FullPlan>(
         (plan, { amendPlan }) => amendPlan?.(snapshot, plan) ?? plan,
-        { ...operations, verdict, effective, recheckAfterMs },
+        {
+          ...operations,
+          verdict,
+          effective: { ...effective, refusals: [...effective.refusals, ...refusals] },
+          recheckAfterMs,
+        },
       );
     }
   }

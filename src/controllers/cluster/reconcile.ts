@@ -13,6 +13,7 @@ import { generateAuthority } from "../../pki/certificates.ts";
 import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { type KubeWriteResults, performWrites } from "../write/apply.ts";
+import { describeWayPastRefusal } from "../write/refusal.ts";
 import { writeStatus } from "../write/status.ts";
 import { withFeatureFacts } from "./feature-steps.ts";
 import type { SettledClusters } from "./settled.ts";
@@ -20,6 +21,7 @@ import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
 import { type ClusterSnapshotSources, readClusterSnapshot } from "./observe/observe.ts";
 import { fetchAgentImageAfterAdmissionControl } from "./observe/admission.ts";
+import { fetchPlatformRefusals } from "./observe/replacement.ts";
 import { isSpecRefused, planRecreation } from "./healing.ts";
 import { generatePassword } from "./passwords.ts";
 import { type ClusterPlanOptions, planCluster } from "./plan.ts";
@@ -72,7 +74,13 @@ export async function reconcileCluster(
     const statefulSet = ownedStatefulSet(snapshot);
     const replacesAgent = plan.actions.some(({ event }) => event === "AgentReplaced");
     const isFresh = !snapshot.usedSecretCache;
-    if (!replacesAgent || !isFresh || statefulSet === undefined) return { snapshot, plan };
+    if (!isFresh || statefulSet === undefined) return { snapshot, plan };
+    const refusals = await fetchPlatformRefusals(reconciler.client, { plan, snapshot }, signal);
+    if (refusals !== undefined) {
+      const refused = { ...snapshot, platformRefusals: refusals };
+      return { snapshot: refused, plan: planCluster(refused, { ...options, passwords }) };
+    }
+    if (!replacesAgent) return { snapshot, plan };
     const image = await fetchAgentImageAfterAdmissionControl(
       reconciler.client,
       statefulSet,
@@ -145,7 +153,9 @@ function describeFailure({ failure }: KubeWriteResults): string | undefined {
   if (failure === undefined || isConflict(failure.error) || isAlreadyExists(failure.error)) {
     return undefined;
   }
-  const { action: { remedy }, error } = failure;
+  const { action, error } = failure;
+  const way = action.undo && describeWayPastRefusal(error);
+  const remedy = way ? `${way}, or ${action.undo}` : action.remedy;
   return remedy === undefined ? describeError(error) : `${describeError(error)}; ${remedy}`;
 }
 

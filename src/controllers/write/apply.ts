@@ -17,6 +17,7 @@ import { planPortCorrections } from "./edited-ports.ts";
 import { APPLIED_HASH_ANNOTATION } from "./fingerprint.ts";
 import type { WebhookMutationCache } from "./overruled.ts";
 import type { WriteResponseCache } from "./recent-writes.ts";
+import { parseExceededQuota } from "./refusal.ts";
 
 export const FIELD_MANAGER = "mysql-operator";
 
@@ -61,6 +62,8 @@ export type KubeWrite = {
   readonly live?: KubeObject;
   /** Advice for the user if the action fails. */
   readonly remedy?: string;
+  /** How to take the request back. If it is refused, this follows the advice for that refusal. */
+  readonly undo?: string;
   /** Skips this action if an earlier one failed. */
   readonly skipAfterFailure?: boolean;
 };
@@ -160,7 +163,8 @@ async function patch(
     await send(body, subresource === undefined ? {} : { subresource });
   } catch (error) {
     const isRefused = error instanceof ApiError && REJECTION_STATUSES.includes(error.httpStatus);
-    if (refused === undefined || !isRefused) throw error;
+    // A quota would refuse the result of the fallback too.
+    if (refused === undefined || !isRefused || parseExceededQuota(error)) throw error;
     log.info("refused", { name: object.metadata.name, reason, err: describeError(error) });
     await send(refused);
   }

@@ -64,6 +64,17 @@ export type FeatureFacts = {
  */
 export type PendingOperation = { readonly reason: ConditionReason; readonly message: string };
 
+/** The API server's answer to a dry run. A webhook that is down causes a transient refusal. */
+export type PlatformRefusal = { readonly words: string; readonly isTransient: boolean };
+
+export type PlatformRefusals = {
+  /** For the Pod that would replace the next member to be restarted or resized. */
+  readonly replacement?: PlatformRefusal;
+  readonly preflight?: PlatformRefusal;
+  /** For the Pod that shows how admission rewrites the agent's new image. */
+  readonly agentImage?: PlatformRefusal;
+};
+
 export type ClusterSnapshot = FeatureFacts & {
   /** The `renderInputs` of the previous plan, if that plan had no writes. */
   readonly settledInputs?: string | undefined;
@@ -95,6 +106,8 @@ export type ClusterSnapshot = FeatureFacts & {
    * agent image of an existing Pod.
    */
   readonly admittedAgentImage?: string | undefined;
+  /** Set only if a first plan would have restarted or resized a member, and a dry run failed. */
+  readonly platformRefusals?: PlatformRefusals | undefined;
   /** One message for each referenced Secret or ConfigMap that is missing or lacks a key. */
   readonly missingReferences: readonly string[];
   /**

@@ -8,6 +8,7 @@ import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import { preflightPodName } from "../../../api/names.ts";
 import { ApiError, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
+import type { KubeObject } from "../../../kube/object.ts";
 import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
 import { containerInTemplate, emptyDirsForClaimTemplates } from "../../member-template.ts";
@@ -22,17 +23,8 @@ export async function fetchAgentImageAfterAdmissionControl(
   statefulSet: StatefulSet,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { namespace } = statefulSet.metadata;
-  const request: KubeRequest = {
-    what: `create a Pod in ${namespace} as a dry run`,
-    method: "POST",
-    path: resourcePath(pods, { namespace }),
-    query: { dryRun: "All" },
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify(renderDryRunPod(statefulSet)),
-  };
   try {
-    const { spec } = await client.raw<Pod>(request, signal);
+    const { spec } = await createPodAsDryRun(client, renderDryRunPod(statefulSet), signal);
     return spec.initContainers?.find(({ name }) => name === "agent")?.image;
   } catch (error) {
     if (error instanceof ApiError && error.httpStatus < 500 && !isTooManyRequests(error)) {
@@ -42,19 +34,38 @@ export async function fetchAgentImageAfterAdmissionControl(
   }
 }
 
+export function createPodAsDryRun(
+  client: KubeClient,
+  pod: KubeObject,
+  signal: AbortSignal,
+): Promise<Pod> {
+  const { namespace } = pod.metadata;
+  const request: KubeRequest = {
+    what: `create a Pod in ${namespace} as a dry run`,
+    method: "POST",
+    path: resourcePath(pods, { namespace }),
+    query: { dryRun: "All" },
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(pod),
+  };
+  return client.raw<Pod>(request, signal);
+}
+
 /**
  * Renders a member Pod for the dry run. Every container gets the agent's small resource requests,
  * so that the Pod is unlikely to exceed a quota.
  */
-function renderDryRunPod(statefulSet: StatefulSet): object {
+export function renderDryRunPod(statefulSet: StatefulSet): Pod {
   const { template } = statefulSet.spec;
   const { containers, initContainers = [], volumes = [] } = template.spec;
-  const { resources } = containerInTemplate(template, "agent");
-  const generateName = `${preflightPodName(statefulSet.metadata.name)}-`;
+  const { resources = {} } = containerInTemplate(template, "agent");
+  // A generated name would change the message of a refusal with every attempt.
+  const name = `${preflightPodName(statefulSet.metadata.name)}-image`;
+  const { namespace = "" } = statefulSet.metadata;
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { ...template.metadata, generateName },
+    metadata: { ...template.metadata, name, namespace },
     spec: {
       ...template.spec,
       initContainers: initContainers.map((container) => ({ ...container, resources })),

@@ -15,6 +15,7 @@ import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
 import { claimTemplatesWithLiveSizeAndLabels } from "./in-place/expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
+import { findMemberBlockingScaleUp } from "./scale-up.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
@@ -78,7 +79,7 @@ export function computeEffectiveSpec(
   const isStopped = bootstrap?.at !== undefined && (stop !== undefined || stopped !== undefined);
   const { members, message: scaleDown } = planScaleDown(
     snapshot,
-    spec.members,
+    findMemberBlockingScaleUp(snapshot) === undefined ? spec.members : replicas,
     isStopped ? Math.max(replicas, knownMembers) : replicas,
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;

@@ -52,7 +52,12 @@ export function planRestartPreflightCheck(
   if (rollout === undefined || statefulSet === undefined) {
     return { actions: evictPreflightPod(preflightPod) };
   }
-  if (rollout.blocker !== undefined) return { actions: [], ...(known && { trial: known }) };
+  if (rollout.blocker !== undefined) {
+    // A member without a Pod may need the preflight Pod's room in a quota.
+    const lacksPod = snapshot.pods.length < (statefulSet.spec.replicas ?? 0);
+    const actions = lacksPod ? evictPreflightPod(preflightPod) : [];
+    return { actions, ...(known && { trial: known }) };
+  }
   const of = preflightHash(snapshot, statefulSet);
   if (known?.of === of && known.state !== "Running") {
     const failed = known.state === "Failed" &&

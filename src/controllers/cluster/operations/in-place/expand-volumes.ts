@@ -114,9 +114,7 @@ export function planClaimPatch(
   if (claim.status?.phase === "Pending") return []; // an unbound claim cannot be resized
   const body = { spec: { resources: { requests: { storage } } } };
   const reason = `storage ${sizeOf(claim)} → ${storage}`;
-  const remedy = "volume expansion requires allowVolumeExpansion in the StorageClass: " +
-    `enable it, or ${undo}`;
-  return [{ type: "patch", resource: persistentVolumeClaims, object: claim, body, reason, remedy }];
+  return [{ type: "patch", resource: persistentVolumeClaims, object: claim, body, reason, undo }];
 }
 
 /** Reports the claims whose capacity is still below their requested size. */

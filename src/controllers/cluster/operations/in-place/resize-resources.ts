@@ -1,8 +1,8 @@
 // Resizes CPU and memory in place, without restarting mysqld.
 //
 // A Pod is resized only if nothing else in its spec has changed: one member at a time, the primary
-// last. If Kubernetes refuses the resize or the node lacks capacity, a rolling restart applies the
-// change instead (rolling-restart.ts).
+// last. If Kubernetes cannot resize the Pod or the node lacks capacity, a rolling restart applies
+// the change instead (rolling-restart.ts), unless a new Pod would be refused (platform-refusals.ts).
 
 import {
   type Container,
@@ -97,6 +97,7 @@ export function planNextPodResize(
   const change = { type: "patch", resource: pods, object: pod } as const;
   const { name } = pod.metadata;
   if (needsResizeRequest(pod)) {
+    if (findMemberWithoutPod(instances) && needsMoreRoom(pod, template)) return [];
     const step = decideShrinkStep(pod, instance, template);
     if (step === "wait") return [];
     if (step === "announce") {
@@ -138,6 +139,23 @@ export function planNextPodResize(
   return [{ ...change, body, reason: `${name} has the desired resources` }];
 }
 
+/** No Pod may grow while there is such a member, because it could take that member's quota. */
+function findMemberWithoutPod(instances: readonly Instance[]): Instance | undefined {
+  return instances.find(({ pod }) => !pod || pod.metadata.deletionTimestamp !== undefined);
+}
+
+function needsMoreRoom(pod: Pod, template: Template): boolean {
+  return compareResources(pod, template).some(({ current, desired }) =>
+    exceeds(desired.requests, current.requests) || exceeds(desired.limits, current.limits)
+  );
+}
+
+function exceeds(amounts: Resources["limits"], others: Resources["limits"]): boolean {
+  return Object.entries(amounts ?? {}).some(([name, amount]) =>
+    (quantityValue(amount) ?? 0) > (quantityValue(others?.[name] ?? 0) ?? 0)
+  );
+}
+
 /** Removes the announcement of a lower memory once that resize is complete or no longer wanted. */
 function planTargetWithdrawal(pod: Pod, template: Template): KubeWrite[] {
   const target = pod.metadata.annotations?.[MEMORY_TARGET_ANNOTATION];
@@ -149,13 +167,21 @@ function planTargetWithdrawal(pod: Pod, template: Template): KubeWrite[] {
   return [{ type: "patch", resource: pods, object: pod, body, reason }];
 }
 
-/** The resizes that a kubelet has deferred or has failed to carry out. */
+/** The resizes that wait for a missing Pod, or that a kubelet has deferred or failed. */
 export function pendingResizes(
   instances: readonly Instance[],
   template: Template,
   now: number,
 ): PendingOperation[] {
+  const absent = findMemberWithoutPod(instances);
   return instances.flatMap(({ name, pod }): PendingOperation[] => {
+    const mustGrow = pod !== undefined && hasOutdatedHash(pod, template) &&
+      canBeResizedInPlace(pod, template) && needsMoreRoom(pod, template);
+    if (mustGrow && absent !== undefined && absent.name !== name) {
+      const message = `${name} is resized once ${absent.name} has a Pod, ` +
+        "so that it cannot take that member's room in a quota";
+      return [{ reason: "ResizePending", message }];
+    }
     const { lastTransitionTime, message: cause, reason } = pod && findPodResizeCondition(pod) || {};
     if (pod === undefined || reason !== "Deferred" && reason !== "Error") return [];
     // The kubelet quotes the current memory use, and each changed message would emit an Event.
