@@ -102,13 +102,13 @@ await t.test("a reclone completes although the operator exits after every write"
     await operator.ended;
     writes.push(...operator.lines.filter(({ msg }) => msg === "applied").map(({ kind }) => kind));
   };
-  while (!writes.includes("Job")) await writeOnce();
+  while (!writes.includes("Pod")) await writeOnce();
   t.equal(await findPod(namespace, false), undefined, "no member runs beside the Job");
   t.equal((await statusOf(namespace)).bootstrap?.groupName, "g", "the old group is still recorded");
   await endJobPod(namespace, 0, JSON.stringify(POINT));
   await writeOnce();
   await writeOnce();
-  t.strictSame(writes, ["Cluster", "StatefulSet", "Job", "Cluster", "StatefulSet"]);
+  t.strictSame(writes, ["Cluster", "StatefulSet", "Job", "Pod", "Cluster", "StatefulSet"]);
   t.equal(await restoreUidOfMember(namespace), hash, "the member starts on the copy");
   const { bootstrap, reclone, restoredTo } = await statusOf(namespace);
   const restore = { uid: hash, previousData: "Keep", isStandby: true, endedGroup: "g" };

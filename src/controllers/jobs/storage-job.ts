@@ -177,6 +177,8 @@ export async function listPodsOfJobs(
   const found = await Promise.all(jobs.map(async ({ metadata: { name, namespace, uid } }) => {
     const labelSelector = `${JOB_LABEL}=${name}`;
     const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
+    // Without a UID, the caller also asks for the Pods of a deleted Job.
+    if (uid === undefined) return items;
     // A recreated Pod has the labels of an earlier Job of this name.
     return items.filter(({ metadata }) => (metadata.labels?.[JOB_UID_LABEL] ?? uid) === uid);
   }));
