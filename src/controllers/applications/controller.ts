@@ -8,13 +8,13 @@ import {
   parseWantedApplications,
   type WantedApplications,
 } from "../../api/agent/applications.ts";
-import { parseInstanceReport } from "../../api/agent/instance-report.ts";
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { clusters, databases, users } from "../../api/group.ts";
 import { configMaps, pods, roleBindings, roles } from "../../api/kinds.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
-import { AGENT_REPORT_ANNOTATION, DROP_FINALIZER, RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { DROP_FINALIZER, RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { applicationsName } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
@@ -146,7 +146,7 @@ function findPrimaryReport(
   if (!isConditionTrue(status?.conditions, "Available")) return undefined;
   return status?.instances?.filter(({ role }) => role === "primary").flatMap(({ name }) => {
     const pod = stores.of(pods).get(`${metadata.namespace}/${name}`);
-    const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+    const report = readInstanceReport(pod);
     return report?.applications ?? [];
   })[0];
 }

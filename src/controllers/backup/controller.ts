@@ -1,13 +1,13 @@
 // The Backup controller. This file defines what it watches, which objects a reconcile reads, and
 // which condition becomes True for each status reason.
 
-import { parseInstanceReport } from "../../api/agent/instance-report.ts";
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs, pods, type StatefulSet, statefulSets } from "../../api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION, SCHEDULE_LABEL } from "../../api/labels.ts";
+import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
@@ -77,8 +77,7 @@ export function createBackupController(options: ControllerOptions): Controller {
       const { namespace } = backup.metadata;
       const found = lookUpClusterAndStatefulSet(reconciler, backup, clusterName);
       const reports = (found.cluster?.status?.instances ?? []).map(({ name }) => {
-        const { annotations } = stores.of(pods).get(`${namespace}/${name}`)?.metadata ?? {};
-        return [name, parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])] as const;
+        return [name, readInstanceReport(stores.of(pods).get(`${namespace}/${name}`))] as const;
       });
       return {
         ...found,
