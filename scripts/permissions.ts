@@ -225,6 +225,13 @@ export const PERMISSIONS: readonly Permission[] = [
     purpose: "generate passwords; update connection Secrets and CAs; check referenced keys; for " +
       "agents",
   },
+  {
+    group: "",
+    resources: ["resourcequotas"],
+    verbs: ["list"],
+    features: [],
+    purpose: "check that a member's new Pod fits every quota, before the old one is stopped",
+  },
 ];
 
 /** The permissions of the core and the selected features. */

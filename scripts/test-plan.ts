@@ -217,7 +217,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
       // These assert time limits, which other files' load would break.
       { ...SERIAL_E2E, files: e2e("certificates", "backup") },
       // `rbac` reads the audit log, so the files before it must use every permission.
-      { ...SERIAL_E2E, files: e2e("changes", "rbac") },
+      { ...SERIAL_E2E, files: e2e("changes", "quota", "rbac") },
     ],
   },
   {
@@ -240,7 +240,6 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "verify-tie",
         "lag",
         "memory",
-        "quota",
       ),
     }],
   },

@@ -82,6 +82,9 @@ patches:
         - apiGroups: [""]
           resources: [secrets]
           verbs: [get, create, patch]
+        - apiGroups: [""]
+          resources: [resourcequotas]
+          verbs: [list]
   - target: { kind: ClusterRole, name: mysql-operator-view }
     patch: |
       apiVersion: rbac.authorization.k8s.io/v1

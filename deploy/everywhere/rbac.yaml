@@ -85,6 +85,9 @@ rules: # generated from scripts/permissions.ts
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
 ---
 # A separate ClusterRole, so that access to Secrets can be bound in selected namespaces only. That does
 # not protect the other Secrets from the holder of the role above, who can create a Pod that mounts them.

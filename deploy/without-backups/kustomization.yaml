@@ -100,6 +100,9 @@ patches:
         - apiGroups: [""]
           resources: [nodes]
           verbs: [get]
+        - apiGroups: [""]
+          resources: [resourcequotas]
+          verbs: [list]
   - target: { kind: ClusterRole, name: mysql-operator-view }
     patch: |
       apiVersion: rbac.authorization.k8s.io/v1

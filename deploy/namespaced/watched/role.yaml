@@ -82,6 +82,9 @@ rules: # generated from scripts/permissions.ts
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, patch]
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
