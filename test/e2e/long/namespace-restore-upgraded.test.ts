@@ -22,7 +22,7 @@ import {
   SEEDS,
 } from "../restored-namespace.ts";
 import { restoreNamespace, startVelero, VELERO_BUCKET } from "../velero.ts";
-import { haveAgentsOf, install, releasedVersion, TODAY } from "../versions.ts";
+import { hasTakenOver, install, releasedVersion, TODAY } from "../versions.ts";
 import { waitFor } from "../wait.ts";
 
 /** The original's agent keeps rewriting these records of its archive. */
@@ -95,7 +95,7 @@ t.test("objects of 0.5.0 are as safe after the operator's upgrade", async (t) =>
   const scene = await populate(t, database, server);
 
   await install(TODAY);
-  await haveAgentsOf(TODAY, database);
+  await hasTakenOver(TODAY, database);
   await waitUntilRight(database, 1);
   await waitFor("the records of the finished work", 60_000, async () => {
     const { items } = await getObject<{ items: KubeObject[] }>(database, "mysqlrestores");
