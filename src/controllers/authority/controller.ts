@@ -65,10 +65,12 @@ async function reconcile(
   const { metadata, spec, status } = cluster;
   const ref = { namespace: metadata.namespace, name: caSecretName(metadata.name) };
   const found = status?.caSecret ? await client.of(secrets).get(ref, signal) : undefined;
+  const isOwned = found !== undefined && isControlledBy(found, cluster);
   const plan = planReplacement({
     request: metadata.annotations?.[REPLACE_CA_ANNOTATION],
     isPaused: spec?.paused === true,
-    secret: found && isControlledBy(found, cluster) ? decodeSecret(found) : {},
+    secret: isOwned ? decodeSecret(found) : {},
+    unowned: isOwned ? undefined : found?.metadata.name,
     members: findLoadedAuthorities(cluster, stores),
     users: findUserAuthorities?.(cluster, stores) ?? new Map(),
     whyUsersUnmanaged: hasPublished(["users"], cluster, stores.of(configMaps))

@@ -21,6 +21,8 @@ export type ReplacementFacts = {
   readonly isPaused: boolean;
   /** Empty if the Cluster has no generated CA. */
   readonly secret: SecretTexts;
+  /** The name of that Secret, if it exists and the Cluster does not own it. */
+  readonly unowned?: string | undefined;
   /** By name, the hash of the ca.crt that each member and each User has. */
   readonly members: ReadonlyMap<string, string | undefined>;
   readonly users: ReadonlyMap<string, string | undefined>;
@@ -58,6 +60,12 @@ export function planReplacement(
   generate: () => Authority,
 ): ReplacementPlan {
   const { isPaused, request = "none", secret } = facts;
+  if (facts.unowned !== undefined && request !== "none") {
+    return waitingBecause(
+      `the Cluster does not own Secret ${facts.unowned}, as after a namespace restore, so the ` +
+        "operator may not change it. Add the owner reference that the Cluster's StatefulSet has",
+    );
+  }
   const bundle = secret["ca.crt"];
   if (bundle === undefined) {
     return request === "none"

@@ -32,6 +32,7 @@ const ROWS: [State, string | undefined, Partial<ReplacementFacts>, State | RegEx
   ["old", "prepare", { isPaused: true }, /^Waiting.*paused/],
   ["old", "switch", {}, /^Waiting.*must first be/],
   ["absent", "prepare", {}, /^Waiting.*no generated CA/],
+  ["absent", "prepare", { unowned: "ca" }, /^Waiting.*does not own Secret ca.*owner reference/],
   ["prepared", "prepare", USER_LAGS, /^Waiting.*: shop/],
   ["prepared", "prepare", {}, /^Prepared/],
   ["prepared", "swicth", {}, /^Waiting.*must first be/],
