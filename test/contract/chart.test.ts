@@ -73,12 +73,27 @@ t.test("the chart is what kustomize makes", (t) => {
 const ofKinds = (objects: Objects, kinds: RegExp): Objects =>
   Object.fromEntries(Object.entries(objects).filter(([, { kind }]) => kinds.test(kind)));
 
-t.test("every released entry point has the roles and bindings of release 0.4.0", (t) => {
+/** Takes away what the operator has gained since: patching Backups and Restores, and listing quotas. */
+function withoutNewRights(objects: Objects): Objects {
+  for (const role of Object.values(objects)) {
+    if (!role.rules) continue;
+    role.rules = role.rules.filter((
+      { resources, verbs }: { resources: string[]; verbs: string[] },
+    ) => `${resources} ${verbs}` !== "resourcequotas list");
+    for (const rule of role.rules) {
+      if (!["mysqlbackups", "mysqlrestores"].includes(String(rule.resources))) continue;
+      rule.verbs = rule.verbs.filter((verb: string) => verb !== "patch");
+    }
+  }
+  return objects;
+}
+
+t.test("every released entry point has the roles and bindings of 0.4.0, and three more rights", (t) => {
   const released = earlierRelease(t, "0.4.0");
   const compare = (name: string, render: (root: string) => Objects) => {
     const expected = ofKinds(render(released), /Role/);
     t.not(Object.keys(expected).length, 0);
-    t.strictSame(ofKinds(render(ROOT), /Role/), expected, name);
+    t.strictSame(withoutNewRights(ofKinds(render(ROOT), /Role/)), expected, name);
   };
   const kustomize = (folder: string) => objectsOf(text(kubectl, "kustomize", folder));
   const variants = ["namespaced", "openshift", "without-backups"];
