@@ -2,12 +2,13 @@
 // and StatefulSet controllers. The test writes what the kubelets and agents would report.
 
 import t from "tap";
-import { clusters } from "../../src/api/group.ts";
-import { type Pod, pods, statefulSets } from "../../src/api/kinds.ts";
+import { clusters, restores } from "../../src/api/group.ts";
+import { jobs, type Pod, pods, statefulSets } from "../../src/api/kinds.ts";
 import { quantityValue } from "../../src/api/quantity.ts";
 import { usageOf } from "../../src/controllers/cluster/model/quota.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import { containerIn, Members } from "./admission-members.ts";
+import { cluster, replica, stagingOf, STANDBY } from "./operator-staging.ts";
 import { applyAll, LIMIT, waitFor, World } from "./operator-world.ts";
 
 const WAIT_MS = 60_000;
@@ -229,4 +230,44 @@ for (const { change, isInPlace, name, obstacle, refusal, sizes = [1, 3] } of ROW
       t.equal(played.restarts.length, isInPlace ? 0 : members, "the number of restarts");
     });
   }
+}
+
+const staging = stagingOf(world);
+const STOPS = {
+  restore: {
+    reporter: restores,
+    prepare: async (namespace: string) => {
+      await staging.startCluster(namespace);
+      await staging.storeBackup(namespace);
+    },
+    start: (namespace: string) =>
+      staging.create(restores, namespace, { cluster, backup: { name: "shop" } }),
+  },
+  reclone: {
+    reporter: clusters,
+    prepare: (namespace: string) =>
+      staging.startCluster(namespace, { replica }, {
+        replica: { ...STANDBY, state: "SourceLogsPurged" },
+      }),
+    start: staging.approveReclone,
+  },
+};
+
+for (const [namespace, { prepare, reporter, start }] of Object.entries(STOPS)) {
+  t.test(`a ${namespace} stops no member that could not start again`, async (t) => {
+    await prepare(namespace);
+    const member = { namespace, name: "main-0" };
+    const before = await world.client.of(pods).get(member, LIMIT);
+    await deadWebhook({ namespace, members: 1, podBytes: 0 });
+    await start(namespace);
+    await staging.until<KubeObject>(
+      reporter,
+      namespace,
+      /running, because Kubernetes would refuse their new Pods: .*failed calling webhook/,
+    );
+    t.equal((await world.list(statefulSets, namespace))[0]?.spec.replicas, 1);
+    t.equal((await world.client.of(pods).get(member, LIMIT))?.metadata.uid, before?.metadata.uid);
+    await hooks.delete({ name: namespace }, {}, LIMIT);
+    await staging.until(jobs, namespace, /"name":"restore"/);
+  });
 }

@@ -3,8 +3,9 @@
 
 import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters, restores } from "../../api/group.ts";
-import { parseBackupSpec } from "../../api/backup/backup.ts";
+import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs } from "../../api/kinds.ts";
+import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { backupChoiceJobName, jobNameForRestore } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
@@ -12,6 +13,7 @@ import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
 import { describeUnmarkedBackups } from "../backup/distrust.ts";
+import { fetchRestartObstacle } from "../cluster/observe/replacement.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import {
   createBackupOrRestoreController,
@@ -94,7 +96,12 @@ export function createRestoreController(options: ControllerOptions): Controller 
         restore,
         backup?.spec?.cluster.name ?? "",
       );
+      const mayStopMembers = own.length === 0 && !(stored && isLogicalDump(stored)) &&
+        cluster?.metadata.annotations?.[RESTORE_ANNOTATION] === undefined;
       return {
+        restartObstacle: mayStopMembers
+          ? await fetchRestartObstacle(client, { members, statefulSet }, signal)
+          : undefined,
         areBackupsDisabled,
         disabledFeatures: listDisabledFeatures(options.features),
         sourceCluster: source.cluster,

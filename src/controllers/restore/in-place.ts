@@ -228,6 +228,8 @@ export function planPhysicalRestoreStart(
   const { name, uid = "" } = restore.metadata;
   const holder = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (holder === undefined) {
+    const { restartObstacle } = snapshot;
+    if (restartObstacle) return wait(`keeps its members running, because ${restartObstacle}`);
     const patch: KubeWrite = {
       type: "patch",
       resource: clusters,

@@ -24,6 +24,8 @@ export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly missing: readonly string[];
   /** The Pods of the Cluster's members, read from the API server. */
   readonly members: readonly Pod[];
+  /** Why the members could not start again. Read only until a physical Restore stops them. */
+  readonly restartObstacle?: string | undefined;
 };
 
 export type RestorePlan = JobPlan<RestoreConditionReason> & {

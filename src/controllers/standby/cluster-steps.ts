@@ -5,8 +5,10 @@ import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { clusters } from "../../api/group.ts";
 import { type Job, jobs } from "../../api/kinds.ts";
+import { APPROVE_PLAN_ANNOTATION } from "../../api/labels.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { FeatureSteps } from "../cluster/feature-steps.ts";
+import { fetchRestartObstacle } from "../cluster/observe/replacement.ts";
 import { fetchInitialDataJob } from "../jobs/initial-data/observe.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { listMemberPods } from "../jobs/member-pods.ts";
@@ -14,6 +16,7 @@ import { describeMissingReferences } from "../references.ts";
 import {
   awaitsInitialData,
   type InitFromBackupObjects,
+  ownedStatefulSet,
   type RecloneObjects,
 } from "../cluster/model/snapshot.ts";
 import {
@@ -27,9 +30,14 @@ import { buildRecloneRequest, recloneJobName, withReclone } from "./reclone.ts";
 export const STANDBY_STEPS: FeatureSteps = {
   async observe({ client }, { snapshot, spec }, signal) {
     const reclone = await fetchObjectsForReclone(client, snapshot.cluster, spec, signal);
-    return awaitsInitialData(snapshot) && startsFromServer(spec)
-      ? { reclone, restore: await fetchObjectsForCopy(client, snapshot.cluster, spec, signal) }
-      : { reclone };
+    if (awaitsInitialData(snapshot) && startsFromServer(spec)) {
+      const restore = await fetchObjectsForCopy(client, snapshot.cluster, spec, signal);
+      return { reclone, restore };
+    }
+    const approval = snapshot.cluster.metadata.annotations?.[APPROVE_PLAN_ANNOTATION];
+    if (reclone || !approval || !spec.replica?.enabled) return { reclone };
+    const subject = { members: snapshot.pods, statefulSet: ownedStatefulSet(snapshot) };
+    return { restartObstacle: await fetchRestartObstacle(client, subject, signal) };
   },
   planInitialData: planInitFromServer,
   amendPlan: withReclone,

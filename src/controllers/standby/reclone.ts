@@ -65,6 +65,11 @@ export function withReclone(snapshot: ClusterSnapshot, plan: FullPlan): FullPlan
   const offer = deriveRecloneOffer(snapshot, effective);
   const step = planReclone(snapshot, effective, offer);
   if (step === undefined) return offer === undefined ? plan : { ...plan, reclone: offer };
+  if (offer !== undefined && snapshot.restartObstacle !== undefined) {
+    const message = "The reclone is approved, but the members keep running, because " +
+      snapshot.restartObstacle;
+    return { ...plan, reclone: { ...offer, message }, recheckAfterMs: POLL_INTERVAL_MS };
+  }
   if ("transition" in step) {
     return { ...plan, actions: [step.transition], recheckAfterMs: POLL_INTERVAL_MS };
   }

@@ -51,6 +51,8 @@ export type RecloneObjects = Pick<InitFromBackupObjects, "job" | "pods" | "missi
 
 /** What the selected features add to the snapshot (../feature-steps.ts). */
 export type FeatureFacts = {
+  /** Why the members could not start again. Read only while a standby has an approval. */
+  readonly restartObstacle?: string | undefined;
   /** The objects for restoring `spec.initFrom`. Set only while the Cluster has no members yet. */
   readonly restore?: InitFromBackupObjects | undefined;
   /** True if the Restore in the Cluster's annotation no longer needs the members to be stopped. */

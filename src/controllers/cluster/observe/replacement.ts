@@ -70,6 +70,21 @@ export async function fetchPlatformRefusals(
   return error && { preflight: quote(error) };
 }
 
+/** For an operation that stops all members. Returns why they could not start again, with the remedy. */
+export async function fetchRestartObstacle(
+  client: KubeClient,
+  { members: [old], statefulSet }: {
+    readonly members: readonly Pod[];
+    readonly statefulSet: StatefulSet | undefined;
+  },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (old === undefined || statefulSet === undefined) return undefined;
+  const refusal = await fetchReplacementRefusal(client, { old, statefulSet }, signal);
+  if (refusal === undefined) return undefined;
+  return `Kubernetes would refuse their new Pods: ${refusal.words}. Remove that obstacle`;
+}
+
 /** Such a Pod's node may be unable to pull the new image under its original name. */
 function runsRewrittenAgent(pod: Pod): boolean {
   const image = pod.spec.initContainers?.find(({ name }) => name === "agent")?.image;
