@@ -15,6 +15,7 @@ import {
 const groupRecordSchema = z.object({
   clusterUid: z.string(),
   groupName: z.string(),
+  caSecret: z.string().optional(),
   restoredTo: recoveryPointSchema.optional(), // only while it has a warning
 });
 

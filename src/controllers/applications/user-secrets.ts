@@ -4,6 +4,7 @@
 // values. Of a Secret in spec.passwordSecret, it requests only the metadata.
 
 import type { WantedUser } from "../../api/agent/applications.ts";
+import { findEarlierGroup } from "../../api/agent/recreation.ts";
 import type { UserSpec } from "../../api/application/user.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { type Secret, secrets } from "../../api/kinds.ts";
@@ -106,7 +107,7 @@ function classifyMissingSecret(user: Accepted<UserSpec>): Verdict | undefined {
   if (writtenFor === metadata.uid || user.spec.passwordSecret) return undefined;
   const message =
     `The Secret ${connectionSecretNameOf(user)} with this User's password is missing. ` +
-    "Restore it, or get a new password: " +
+    "If the User was deleted or replaced, its account is locked meanwhile. Restore the Secret, or get a new password: " +
     `kubectl annotate mysqluser ${metadata.name} ${SECRET_WRITTEN_ANNOTATION}-`;
   return { reason: "ReferenceMissing", message };
 }
@@ -170,7 +171,7 @@ export class UserSecretTracker {
     const name = spec?.sslSecret?.name ?? (status?.caSecret && caSecretName(metadata.name));
     if (!name) return { ca: undefined };
     let found = await client.of(secrets).get({ namespace: metadata.namespace, name }, signal);
-    if (found === undefined && spec?.sslSecret === undefined) {
+    if (found === undefined && spec?.sslSecret === undefined && !findEarlierGroup(cluster)) {
       // The Cluster's controller would notice the loss only at its next resync.
       const created = renderAuthoritySecret({ cluster, settings }, generateAuthority(clock.now()));
       found = await client.of(secrets).create(created, signal).catch((error: unknown) => {

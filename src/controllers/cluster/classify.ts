@@ -6,7 +6,7 @@
 //   invalid: those in healing.ts. The name or the spec is invalid (an older CRD may have accepted it).
 //   paused: none. `spec.paused` is set.
 //   blocked: none. An object that the Cluster does not own has a name that the Cluster needs,
-//     or a recreated Cluster's password Secrets are not back yet.
+//     or a recreated Cluster's generated Secrets are not back yet.
 //   waiting: everything except the StatefulSet. A Secret, ConfigMap or volume that the Pods mount
 //     is missing, mysqld would not start with the configuration, or the members' data needs a
 //     feature that is off.
@@ -15,13 +15,14 @@
 // A name conflict stops every write, not only the conflicting one: a foreign Service or Secret
 // could send members to the wrong servers or lock the agents out.
 
-import { findEarlierGroup } from "../../api/agent/recreation.ts";
+import { findEarlierGroup, findInheritedRecord } from "../../api/agent/recreation.ts";
 import { clusterNameIssues } from "../../api/cluster/cluster.ts";
 import type { Secret } from "../../api/kinds.ts";
 import { CLUSTER_LABEL, GROUP_ANNOTATION } from "../../api/labels.ts";
-import { PASSWORD_KEY } from "../../api/names.ts";
+import { caSecretName, PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
+import { hasCertificateAuthority } from "./model/certificate-authority.ts";
 import { describeWaitsForFeatures } from "./model/disabled-features.ts";
 import { describeIgnoredMysqldSettings } from "./model/server-settings.ts";
 import { generatedSecretNames, kindAndNameKey } from "./model/owned-objects.ts";
@@ -99,13 +100,18 @@ function describeObject({ kind, metadata }: KubeObject): string {
   return `${kind} ${metadata.namespace}/${metadata.name}${user ? ` of the User ${user.name}` : ""}`;
 }
 
-/** A backup tool skips a Secret that exists, so a generated password would replace the old one. */
+/** A backup tool skips a Secret that exists, so a generated password or CA would replace the old one. */
 function checkInheritedSecrets(snapshot: ClusterSnapshot): ClusterClassification | undefined {
-  if (findEarlierGroup(snapshot.cluster) === undefined) return undefined;
+  const { cluster, live, parsed } = snapshot;
+  if (!parsed.ok || findEarlierGroup(cluster) === undefined) return undefined;
   const missing = listMissingSecrets(snapshot);
+  const authority = caSecretName(cluster.metadata.name);
+  const keepsAuthority = findInheritedRecord(cluster)?.caSecret === authority &&
+    hasCertificateAuthority(cluster, parsed.spec, ownedStatefulSet(snapshot));
+  if (keepsAuthority && !live.has(kindAndNameKey("Secret", authority))) missing.push(authority);
   if (missing.length === 0) return undefined;
   const message = `This Cluster was recreated without the Secrets ${missing.join(", ")}. ` +
-    `Restore them. To get new passwords instead, remove the annotation ${GROUP_ANNOTATION}`;
+    `Restore them. To get new ones instead, remove the annotation ${GROUP_ANNOTATION}`;
   return { state: "blocked", reason: "ReferenceMissing", message };
 }
 

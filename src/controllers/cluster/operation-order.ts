@@ -155,8 +155,8 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "rolling restart",
     isDisruptive: true,
-    plan: ({ rollout, hashBackfill }) => ({
-      actions: planNextMemberRestart(rollout),
+    plan: ({ rollout, hashBackfill, snapshot }) => ({
+      actions: planNextMemberRestart(rollout, snapshot.platformRefusals?.preflight),
       // The rolling restart also counts as in progress while a Pod lacks the Pod spec hash
       // annotation. Without that hash, the operator cannot tell whether the Pod needs a restart.
       isInProgress: rollout !== undefined || hashBackfill.length > 0,

@@ -39,7 +39,9 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
       : { ...resources, requests: { ...resources.requests, storage: grown } },
     ...(storageClassName !== undefined && { storageClassName }),
   };
-  return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];
+  // A restored copy of the claim would have no owner, and nothing would remove it.
+  const metadata = { labels: { "velero.io/exclude-from-backup": "true" } };
+  return [{ name, ephemeral: { volumeClaimTemplate: { metadata, spec } } } as Volume];
 }
 
 /**

@@ -20,7 +20,7 @@ export function planRecreationWrites(cluster: Cluster): KubeWrite[] {
 }
 
 function planGroupRecord(cluster: Cluster): KubeWrite[] {
-  const { metadata, spec, status: { bootstrap, restoredTo } = {} } = cluster;
+  const { metadata, spec, status: { bootstrap, caSecret, restoredTo } = {} } = cluster;
   const groupName = bootstrap?.groupName;
   // Without volumes, no data outlives the Pods.
   if (groupName === undefined || spec?.volumeClaimTemplate === undefined) return [];
@@ -40,6 +40,7 @@ function planGroupRecord(cluster: Cluster): KubeWrite[] {
   const record: GroupRecord = {
     clusterUid: metadata.uid ?? "",
     groupName,
+    caSecret,
     ...(restoredTo?.warning !== undefined && { restoredTo }),
   };
   const value = JSON.stringify(record);

@@ -25,7 +25,7 @@ import {
   describeIgnoredMysqldSettings,
   isAppliedByRestart,
 } from "../model/server-settings.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet, type PlatformRefusal } from "../model/snapshot.ts";
 
 /** Why a rolling restart cannot restart its next member now. */
 export type RestartBlocker = {
@@ -56,14 +56,20 @@ export function waitingRestartBlocker(message: string): RestartBlocker {
 }
 
 /** Evicts the Pod of the first member in the restart order, unless the restart is blocked. */
-export function planNextMemberRestart(rollout: Rollout | undefined): KubeWrite[] {
+export function planNextMemberRestart(
+  rollout: Rollout | undefined,
+  refusedPreflight?: PlatformRefusal,
+): KubeWrite[] {
   const next = rollout?.members[0];
   if (rollout?.blocker !== undefined || rollout?.isLive || next === undefined) return [];
+  const caution = refusedPreflight === undefined
+    ? ""
+    : `. The change is untested, because Kubernetes refuses the preflight Pod: ${refusedPreflight.words}`;
   return [{
     type: "evict",
     resource: pods,
     object: next.pod,
-    reason: `${next.pod.metadata.name} is restarted: ${next.why}`,
+    reason: `${next.pod.metadata.name} is restarted: ${next.why}${caution}`,
     event: "MemberRestarted",
     anyVersion: true,
     skipAfterFailure: true,

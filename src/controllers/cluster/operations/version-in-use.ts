@@ -7,12 +7,13 @@ import {
   ACCEPTED_SETTINGS_KEY,
   parseAcceptedSettings,
 } from "../../../api/agent/accepted-settings.ts";
-import { isSupportedVersion } from "../../../api/cluster/version.ts";
+import { compareVersions, isSupportedVersion, parseVersion } from "../../../api/cluster/version.ts";
 import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION, SERVER_VERSION_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, dataClaimName, serverImage } from "../../../api/names.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { isBeingDeleted } from "../model/claims.ts";
+import type { Instance } from "../model/instances.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
 import { serverImageOfStatefulSet } from "../model/repository.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
@@ -104,6 +105,21 @@ export function planVersionRecords(
       body: { metadata: { annotations: { [SERVER_VERSION_ANNOTATION]: version } } },
       reason: "it does not record the MySQL version of its data",
     }];
+  });
+}
+
+/** A mirror can have an earlier build under the tag of a security update. */
+export function describeMissingUpdates(instances: readonly Instance[]): string[] {
+  return instances.flatMap(({ name, pod, report }) => {
+    const image = pod?.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] ?? "";
+    const wanted = parseVersion(tagOf(image));
+    const [version = ""] = reportedServerVersions(report ? [report] : []);
+    const running = parseVersion(version);
+    if (!wanted?.update || running === undefined || compareVersions(running, wanted) >= 0) {
+      return [];
+    }
+    return `${name} runs MySQL ${version}, so the image ${image} lacks the update that its tag ` +
+      "names. Use a repository that has the right build, or correct spec.version";
   });
 }
 

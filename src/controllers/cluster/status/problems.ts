@@ -18,6 +18,7 @@ import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Problem } from "../model/problem.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
+import { describeMissingUpdates } from "../operations/version-in-use.ts";
 import { describeAgentVersions } from "./agent-versions.ts";
 import { describeMembersThatNeedDns, findNetworkProblems } from "./network.ts";
 import { describeSharedFailureDomains } from "./spread.ts";
@@ -82,6 +83,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...backupsDisabled(plan),
     ...unserved,
     ...redundancyWarnings(observed),
+    ...describeMissingUpdates(instances).map((message) => warning("SettingIgnored", message)),
     ...describeAgentVersions(observed).map((message) => warning("AgentVersionDiffers", message)),
     ...describeSharedFailureDomains(observed).map((message) =>
       warning("MembersNotSpread", message)

@@ -89,7 +89,11 @@ function withGroupRecord(cluster: Cluster): Cluster {
   const { metadata, spec, status } = cluster;
   const groupName = spec?.volumeClaimTemplate && status?.bootstrap?.groupName;
   if (groupName === undefined) return cluster;
-  const record = JSON.stringify({ clusterUid: metadata.uid, groupName });
+  const record = JSON.stringify({
+    clusterUid: metadata.uid,
+    groupName,
+    caSecret: status?.caSecret,
+  });
   const annotations = { [GROUP_ANNOTATION]: record, ...metadata.annotations };
   return { ...cluster, metadata: { ...metadata, annotations } };
 }

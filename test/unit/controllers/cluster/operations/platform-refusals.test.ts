@@ -10,6 +10,7 @@ import {
   pendingResizes,
   planNextPodResize,
 } from "../../../../../src/controllers/cluster/operations/in-place/resize-resources.ts";
+import { planNextMemberRestart } from "../../../../../src/controllers/cluster/operations/rolling-restart.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import {
   aCluster,
@@ -97,4 +98,15 @@ t.test("an agent is not replaced while its image's new name is unknown", async (
   const { actions, waits } = planCluster({ ...snapshot, platformRefusals }, OPTIONS);
   t.strictSame(actions, []);
   t.match(waits, [{ reason: "ChangeRefused", message: /exceeded quota/ }]);
+});
+
+t.test("a restart without a preflight check says so in its Event", async (t) => {
+  const cluster = clusterWith({});
+  const members = podsOf(cluster, [2]).map((pod) => ({ pod, why: "the image has changed" }));
+  const refusal = { words: "exceeded quota: team", isTransient: false };
+  t.match(planNextMemberRestart({ members }, refusal)[0]?.reason, /untested.*exceeded quota: team/);
+  t.equal(
+    planNextMemberRestart({ members })[0]?.reason,
+    "main-2 is restarted: the image has changed",
+  );
 });

@@ -76,6 +76,21 @@ t.test("no password is generated while the Secrets may still come back", async (
   t.equal(planCluster(aSnapshot({ cluster, live }), OPTIONS).verdict.state, "free");
 });
 
+t.test("no CA is generated while the earlier one may still come back", async (t) => {
+  const caSecret = "main-operator-ca";
+  const recorded = planRecreationWrites(annotated({}, bootstrapped({ caSecret })));
+  t.strictSame(recorded.map(({ body }) => body), annotating(record("uid-of-main", { caSecret })));
+  const all = liveObjects(annotated({}));
+  const live = all.filter(({ metadata }) => metadata.name !== caSecret);
+  const cluster = annotated(record("old", { caSecret }));
+  const { actions, verdict } = planCluster(aSnapshot({ cluster, live }), OPTIONS);
+  t.strictSame(actions, []);
+  t.match(verdict, { reason: "ReferenceMissing", message: /Secrets main-operator-ca\./ });
+  t.equal(planCluster(aSnapshot({ cluster, live: all }), OPTIONS).verdict.state, "free");
+  const withoutCa = aSnapshot({ cluster: annotated(record("old")), live });
+  t.equal(planCluster(withoutCa, OPTIONS).verdict.state, "free", "the original had none");
+});
+
 t.test("a report counts only on the Pod that it was written to", async (t) => {
   for (const [podUid, count] of [["new", 1], ["old", 0], [undefined, 1]] as const) {
     const pod = anOnlinePod(0, 1, { podUid });

@@ -1,6 +1,7 @@
 // Findings, warnings and progress in the status of a Cluster, and their Events.
 
 import t from "tap";
+import { SERVER_IMAGE_ANNOTATION } from "../../../../../src/api/labels.ts";
 import { findCondition } from "../../../../../src/api/conditions.ts";
 import { CONDITION_IMPACT_BY_REASON } from "../../../../../src/api/agent/findings.ts";
 import type { Pod } from "../../../../../src/api/kinds.ts";
@@ -274,5 +275,22 @@ t.test("a Cluster is not Ready while its primary may serve wrong rows", async (t
       ready,
       "True DataDiffers",
     ]);
+  }
+});
+
+t.test("an image that lacks the security update of its tag is a warning", async (t) => {
+  const rows = [
+    ["9.7.4.1", "9.7.4-2", 0, 1],
+    ["9.7.4.2", "9.7.4", 1, 1],
+    ["9.7.4.1", "9.7.4-2", 1, 0],
+    ["9.7.4", "9.7.4", 0, 0],
+    ["9.7", "9.7.4", 0, 0],
+  ] as const;
+  for (const [tag, serverVersion, serverUpdate, count] of rows) {
+    const pod = anOnlinePod(0, 1, { serverVersion, serverUpdate });
+    const image = { [SERVER_IMAGE_ANNOTATION]: `mirror:5000/mysql:${tag}` };
+    pod.metadata.annotations = { ...pod.metadata.annotations, ...image };
+    const { warnings = [] } = statusOf([pod]);
+    t.equal(warnings.filter(({ message }) => /lacks the update/.test(message)).length, count, tag);
   }
 });
