@@ -1,4 +1,4 @@
-// The longest name of every kind, in a namespace with the longest name, on a real API server. An
+// The longest name of every kind, in the longest namespace that suits it, on a real API server. An
 // object either gets its Jobs, Pods, Secrets and Events, or stalls and says why.
 
 import t from "tap";
@@ -18,6 +18,7 @@ import {
   jobs,
   pods,
   secrets,
+  services,
   statefulSets,
 } from "../../src/api/kinds.ts";
 import { VERIFY_ANNOTATION } from "../../src/api/labels.ts";
@@ -50,7 +51,7 @@ const namesOf = (letter: string, length: number): string[] => [
 t.setTimeout(600_000);
 const world = await World.start(t);
 const { client } = world;
-const namespace = await world.namespace("n".repeat(63));
+const namespace = await world.namespace("n".repeat(60));
 const operator = world.operator(t);
 
 function create<T extends KubeObject>(
@@ -271,4 +272,17 @@ await t.test("Restore", async (t) => {
 await t.test("the API server has refused no write", async (t) => {
   const refusals = operator.lines.map((line) => JSON.stringify(line));
   t.strictSame(refusals.filter((line) => /is invalid|event refused/.test(line)), []);
+});
+
+await t.test("a new Cluster is refused if its Services would stop kube-proxy", async (t) => {
+  const longer = await world.namespace("n".repeat(61));
+  const metadata = { namespace: longer, ...cluster };
+  const object = { apiVersion: "mysql.oracle.com/v1alpha1", kind: "Cluster", metadata, spec: {} };
+  await client.of(clusters).create(object, LIMIT);
+  await waitFor("the refusal", TIMEOUT_MS, async () => {
+    const { conditions } = (await client.of(clusters).get(metadata, LIMIT))?.status ?? {};
+    const { message = "none" } = findCondition(conditions, "Stalled") ?? {};
+    return /more than 112 characters/.test(message) || message;
+  });
+  t.strictSame(await world.list(services, longer), []);
 });

@@ -22,6 +22,7 @@ import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import type { BackupPlan, BackupReconcileInput } from "./snapshot.ts";
 import { storedLocationOf } from "./stored-data.ts";
+import { dumpNameOf } from "./render-job.ts";
 
 const CHECK_CONTAINER = "inspect";
 /** The operator may not delete Jobs, so the expiry of a failed Job starts the next attempt. */
@@ -90,7 +91,11 @@ export function planRecreatedBackup(
 function isPathForSpec(location: string, name: string, spec: BackupSpec): boolean {
   if (isDumpPath(location) !== isLogicalDump(spec)) return false;
   const prefix = storagePrefixOf(spec.storageProvider);
-  if (isDumpPath(location)) return location.startsWith(`${prefix}${spec.cluster.name}-${name}.`);
+  if (isDumpPath(location)) {
+    // Stored data up to 0.5.0: a long name was not shortened.
+    const names = [dumpNameOf(spec.cluster.name, name), `${spec.cluster.name}-${name}`];
+    return names.some((one) => location.startsWith(`${prefix}${one}.`));
+  }
   return location.startsWith(prefix) && originOf(location)?.subject === spec.cluster.name;
 }
 

@@ -8,6 +8,7 @@ import {
   ENCRYPTED_DUMP_SUFFIX,
   isLogicalDump,
 } from "../../api/backup/backup.ts";
+import { shortHash } from "../../base/hash.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { clusterStorageRoot, transactionHistoryId } from "../../api/backup/log-archive.ts";
@@ -111,8 +112,18 @@ export function backupStoragePath(
   if (isLogicalDump(spec)) {
     const unique = `${namespace}-${uid.slice(0, 8)}.${time.replace(/[TZ]/g, "")}`;
     const suffix = spec.encryptionKeySecret ? ENCRYPTED_DUMP_SUFFIX : DUMP_SUFFIX;
-    return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}${suffix}`;
+    return status?.path ?? `${prefix}${dumpNameOf(cluster.name, name)}.${unique}${suffix}`;
   }
   const root = clusterStorageRoot(prefix, cluster);
   return `${root}/backups/${time}-${uid.slice(0, 8)}`;
+}
+
+/** With the rest of a dump's name, this stays below the 255 bytes of a file name. */
+const MAX_DUMP_NAME_LENGTH = 130;
+
+export function dumpNameOf(clusterName: string, backupName: string): string {
+  const whole = `${clusterName}-${backupName}`;
+  if (whole.length <= MAX_DUMP_NAME_LENGTH) return whole;
+  const hash = `-${shortHash(whole)}`;
+  return whole.slice(0, MAX_DUMP_NAME_LENGTH - hash.length) + hash;
 }

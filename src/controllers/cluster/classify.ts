@@ -20,7 +20,7 @@ import { clusterNameIssues } from "../../api/cluster/cluster.ts";
 import type { Secret } from "../../api/kinds.ts";
 import { CLUSTER_LABEL, GROUP_ANNOTATION } from "../../api/labels.ts";
 import { caSecretName, PASSWORD_KEY } from "../../api/names.ts";
-import { describeIssues } from "../../api/parse-spec.ts";
+import { describeIssues, type SpecIssue } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { hasCertificateAuthority } from "./model/certificate-authority.ts";
 import { describeWaitsForFeatures } from "./model/disabled-features.ts";
@@ -35,7 +35,11 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterClassificatio
   if (cluster.metadata.deletionTimestamp !== undefined) {
     return { state: "deleting", reason: "Deleting", message: "The Cluster is being deleted" };
   }
-  const issues = [...clusterNameIssues(cluster.metadata.name), ...specIssues];
+  const issues = [
+    ...clusterNameIssues(cluster.metadata.name),
+    ...checkNameAndNamespace(snapshot),
+    ...specIssues,
+  ];
   if (!parsed.ok || issues.length > 0) {
     const message = [describeIssues(issues), ...describeHealing(snapshot)].join(". ");
     return { state: "invalid", reason: "InvalidSpec", message };
@@ -50,6 +54,25 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterClassificatio
 export function classifyObjects(snapshot: ClusterSnapshot): ClusterClassification {
   return checkNameConflicts(snapshot) ?? checkInheritedSecrets(snapshot) ??
     checkPrerequisites(snapshot) ?? { state: "free" };
+}
+
+/** In nftables mode, kube-proxy puts `NAMESPACE/NAME-replicas:mysql` into a comment of 128 bytes. */
+const MAX_NAME_AND_NAMESPACE_LENGTH = 112;
+
+/** A Cluster that has run under its name keeps it. */
+function checkNameAndNamespace(snapshot: ClusterSnapshot): SpecIssue[] {
+  const { metadata: { name, namespace = "" }, status } = snapshot.cluster;
+  if (name.length + namespace.length <= MAX_NAME_AND_NAMESPACE_LENGTH) return [];
+  if (status?.bootstrap || ownedStatefulSet(snapshot) || findEarlierGroup(snapshot.cluster)) {
+    return [];
+  }
+  return [{
+    path: "metadata.name",
+    message:
+      `the name and the namespace together have more than ${MAX_NAME_AND_NAMESPACE_LENGTH} ` +
+      "characters, and such a Service can stop kube-proxy from updating any Service",
+    remedy: "choose a shorter name",
+  }];
 }
 
 function describeHealing(snapshot: ClusterSnapshot): string[] {
