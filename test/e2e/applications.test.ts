@@ -172,6 +172,19 @@ await t.test("the connection Secret follows the spec and an edited password", as
   await run("delete", "mysqluser/typo");
 });
 
+await t.test("a User that is replaced with --cascade=orphan keeps its password", async (t) => {
+  const user = userManifest(main, "replaced", grant("shop_db", "ReadOnly"));
+  await apply(user);
+  await untilReason(main, "mysqlusers/replaced");
+  const before = await credentialsOf(main, "replaced");
+  await run("delete", "mysqlusers", "replaced", "--cascade=orphan");
+  await apply(user);
+  await untilReason(main, "mysqlusers/replaced");
+  t.ok((await credentialsOf(main, "replaced")).password === before.password, "the same password");
+  await untilEveryMember(main, before, COUNT, /^1$/);
+  await run("delete", "mysqlusers", "replaced");
+});
+
 await t.test("a dropped database is reported until the user acknowledges it", async (t) => {
   await apply(databaseManifest(main, "lost"));
   await untilReason(main, "mysqldatabases/lost");
