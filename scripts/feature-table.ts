@@ -12,7 +12,7 @@ import { type Permission, PERMISSIONS, permissionsFor } from "./permissions.ts";
 export const AUDIT_GUIDE = "deploy/docs/audit.md";
 
 const ROOT = `${import.meta.dirname}/..`;
-const PARTS: readonly Part[] = ["core", ...FEATURE_NAMES, "shared"];
+const PARTS: readonly Part[] = ["core", ...FEATURE_NAMES, "undo", "shared"];
 const LINE_TOLERANCE = 0.1;
 
 const read = (path: string): string => readFileSync(`${ROOT}/${path}`, "utf8");

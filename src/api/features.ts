@@ -53,10 +53,18 @@ export const FEATURES: Readonly<Record<Feature, FeatureDefinition>> = {
   },
 };
 
-/** Code that several features share. It is outside the core, and cannot be selected by itself. */
-export const SHARED_BY_FEATURES: OptionalCode = {
-  description: "Jobs and object storage",
-  folders: ["jobs", "objectstore"],
+export type IncludedPart = "undo" | "shared";
+
+/** Code outside the core that comes with features, and cannot be selected by itself. */
+export const INCLUDED_PARTS: Readonly<Record<IncludedPart, OptionalCode>> = {
+  undo: {
+    description: "kubectl mysql undo, which is on exactly when archive is",
+    folders: ["undo"],
+  },
+  shared: {
+    description: "Jobs and object storage, which several features use",
+    folders: ["jobs", "objectstore"],
+  },
 };
 
 export const FEATURE_NAMES = Object.keys(FEATURES) as readonly Feature[];

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { DumpError } from "../mysql/dump/error.ts";
-import type { UndoJobs } from "../plugin/archive/undo/io.ts";
+import type { UndoJobs } from "../plugin/archive/io.ts";
 import { CommandLineError } from "../plugin/cli/command.ts";
 import { parseCommandLine } from "../plugin/cli/parse.ts";
 import { formatResult, print } from "../plugin/cli/terminal.ts";
@@ -10,7 +10,7 @@ import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
 import { complete, COMPLETE_ARGUMENT } from "../plugin/completion.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
 
-const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/archive/undo-jobs.ts");
+const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/undo/jobs.ts");
 
 /** The code of other layers that commands receive with their flags. */
 const WIRING = { loadUndoJobs };

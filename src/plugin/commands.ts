@@ -4,7 +4,7 @@ import process from "node:process";
 import { systemClock } from "../base/clock.ts";
 import { approvePlan } from "./approve.ts";
 import { CHANGES_COMMAND } from "./archive/changes-definition.ts";
-import { UNDO_COMMAND } from "./archive/undo-definition.ts";
+import { UNDO_COMMAND } from "./undo/definition.ts";
 import { backUp } from "./backup.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
 import { askInTerminal, terminalConfirm } from "./cli/terminal.ts";

@@ -6,7 +6,7 @@ import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { saveErrantTransactions } from "../../src/agent/act/save-errant.ts";
 import { BeyondArchiveError } from "../../src/backup/archive/target.ts";
-import { readUnarchivedStatements } from "../../src/backup/archive/undo/live-logs.ts";
+import { readUnarchivedStatements } from "../../src/backup/undo/live-logs.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/archive/file.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";

@@ -9,7 +9,7 @@ import { ROOT_PASSWORD } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import type { UndoReport } from "../../src/api/backup/undo-report.ts";
 import { findChanges } from "../../src/backup/archive/changes.ts";
-import { runUndoJob } from "../../src/backup/archive/undo/job.ts";
+import { runUndoJob } from "../../src/backup/undo/job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";

@@ -27,7 +27,7 @@ import {
   renderSearchJob,
   renderTargetCheckJob,
   renderUndoJob,
-} from "../../src/controllers/archive/undo-jobs.ts";
+} from "../../src/controllers/undo/jobs.ts";
 import { recloneJobName } from "../../src/controllers/standby/reclone.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";

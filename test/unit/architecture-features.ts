@@ -1,10 +1,15 @@
 // The rule that the core imports no feature. src/api/features.ts says which files belong to a
 // feature. Type imports and dynamic imports count. Paths in the lists are relative to src.
 
-import { type Feature, FEATURES, SHARED_BY_FEATURES } from "../../src/api/features.ts";
+import {
+  type Feature,
+  FEATURES,
+  INCLUDED_PARTS,
+  type IncludedPart,
+} from "../../src/api/features.ts";
 import { importGraph, type Source } from "./architecture-rules.ts";
 
-export type Part = Feature | "shared" | "core";
+export type Part = Feature | IncludedPart | "core";
 
 export type CoreBoundary = {
   /** The files of the core that may import features, because they only assemble a command. */
@@ -42,7 +47,7 @@ export const CORE_BOUNDARY: CoreBoundary = {
 const MAX_EXCEPTIONS = 5;
 
 const PART_BY_FOLDER = new Map(
-  Object.entries({ ...FEATURES, shared: SHARED_BY_FEATURES }).flatMap(([part, { folders }]) =>
+  Object.entries({ ...FEATURES, ...INCLUDED_PARTS }).flatMap(([part, { folders }]) =>
     folders.map((folder) => [folder, part as Part])
   ),
 );

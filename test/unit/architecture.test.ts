@@ -158,6 +158,7 @@ t.test("a file belongs to the innermost folder that is named after a feature", a
   const rows = {
     "src/backup/create/clone.ts": { part: "backups", root: "backup" },
     "src/backup/archive/replay.ts": { part: "archive", root: "backup/archive" },
+    "src/backup/undo/revert.ts": { part: "undo", root: "backup/undo" },
     "src/plugin/verify.ts": { part: "verify", root: "plugin/verify.ts" },
     "src/controllers/verify/schedule.ts": { part: "verify", root: "controllers/verify" },
     "src/objectstore/s3.ts": { part: "shared", root: "objectstore" },

@@ -31,7 +31,7 @@ import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/archive/replay.ts";
 import { BeyondArchiveError } from "../../backup/archive/target.ts";
-import { runUndoJob } from "../../backup/archive/undo/job.ts";
+import { runUndoJob } from "../../backup/undo/job.ts";
 import { removeBackup } from "../../backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
 import type { TemporaryServer } from "../../backup/scratch-server.ts";

@@ -3,7 +3,7 @@
 import { defineCommand, OUTPUT_FLAG } from "../cli/command.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { listChanges } from "./changes.ts";
-import { createIo } from "./undo/io.ts";
+import { createIo } from "./io.ts";
 
 export const CHANGES_COMMAND = defineCommand({
   args: ["CLUSTER"],

@@ -14,7 +14,7 @@ import {
   poll,
   type UndoIo,
   USAGE_EXIT_CODE,
-} from "./undo/io.ts";
+} from "./io.ts";
 
 export type SearchFlags = {
   readonly since?: string | undefined;

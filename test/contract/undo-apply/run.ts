@@ -1,7 +1,7 @@
 // Runs one undo, and can interrupt it after any statement that writes to the live server.
 
 import type { UndoReport } from "../../../src/api/backup/undo-report.ts";
-import { undoTransactions } from "../../../src/backup/archive/undo/undo.ts";
+import { undoTransactions } from "../../../src/backup/undo/undo.ts";
 import { dumpSessionsOn } from "../../../src/backup/group.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";

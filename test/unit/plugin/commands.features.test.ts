@@ -4,7 +4,7 @@ import t from "tap";
 import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
 import { type Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
 
-const loadUndoJobs = () => import("../../../src/controllers/archive/undo-jobs.ts");
+const loadUndoJobs = () => import("../../../src/controllers/undo/jobs.ts");
 const metadata = { name: "main" };
 const backupTemplate = { cluster: metadata, executor: { mysqldump: {} } };
 

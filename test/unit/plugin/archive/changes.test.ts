@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Job } from "../../../../src/api/kinds.ts";
 import type { Clock } from "../../../../src/base/clock.ts";
-import * as jobs from "../../../../src/controllers/archive/undo-jobs.ts";
+import * as jobs from "../../../../src/controllers/undo/jobs.ts";
 import { readFlags } from "../../../../src/commands/flags.ts";
 import { backupFlagDefinitions } from "../../../../src/commands/jobs/flags.ts";
 import {

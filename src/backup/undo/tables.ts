@@ -1,17 +1,12 @@
 // Describes the tables that a mistake may have changed, and creates their copies in the work schema.
 
-import { TerminalError } from "../../../base/errors.ts";
-import { isSystemDatabase } from "../../../mysql/dump/target.ts";
-import { type Definition, readDefinition } from "../../../mysql/dump/write/definitions.ts";
-import { quoteIdentifier } from "../../../mysql/quote.ts";
-import { type Row, type Session, sqlErrno } from "../../../mysql/session.ts";
-import {
-  encodeSql,
-  type KeyPart,
-  rowHashSql,
-  type Table,
-} from "../../../mysql/verify/table-sql.ts";
-import { readColumns, readTable, type TableName } from "../../../mysql/verify/tables.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { isSystemDatabase } from "../../mysql/dump/target.ts";
+import { type Definition, readDefinition } from "../../mysql/dump/write/definitions.ts";
+import { quoteIdentifier } from "../../mysql/quote.ts";
+import { type Row, type Session, sqlErrno } from "../../mysql/session.ts";
+import { encodeSql, type KeyPart, rowHashSql, type Table } from "../../mysql/verify/table-sql.ts";
+import { readColumns, readTable, type TableName } from "../../mysql/verify/tables.ts";
 import { WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
 /** A column, or an indexed expression. `sql` names columns without their table. */

@@ -1,15 +1,15 @@
 // Pure: the arguments of `kubectl mysql undo`, and the refusals that the Cluster object justifies.
 
-import { listDistrust, trustEvidenceOf } from "../../../api/agent/fitness.ts";
-import { describeStandbyRefusal } from "../../../api/backup/standby.ts";
-import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { describeDisabledFeature } from "../../../api/disabled-features.ts";
-import { RESTORE_ANNOTATION } from "../../../api/labels.ts";
-import { formatExactTime, parseTime } from "../../../base/clock.ts";
-import { parseTypedTime } from "../../../base/typed-time.ts";
-import { recoveryTargetSchema } from "../../../api/backup/recovery-target.ts";
-import { GtidSet, parseGtidSet } from "../../../mysql/replication/gtid.ts";
-import { KubectlError } from "../../kubectl.ts";
+import { listDistrust, trustEvidenceOf } from "../../api/agent/fitness.ts";
+import { describeStandbyRefusal } from "../../api/backup/standby.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { describeDisabledFeature } from "../../api/disabled-features.ts";
+import { RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { formatExactTime, parseTime } from "../../base/clock.ts";
+import { parseTypedTime } from "../../base/typed-time.ts";
+import { recoveryTargetSchema } from "../../api/backup/recovery-target.ts";
+import { GtidSet, parseGtidSet } from "../../mysql/replication/gtid.ts";
+import { KubectlError } from "../kubectl.ts";
 
 export type UndoFlags = {
   readonly apply?: boolean | undefined;

@@ -1,8 +1,8 @@
 // Finds the archived writes that a comparison of values cannot see: those that have brought a row
 // back to what the mistake left, and those that may have given a parent's key to another row.
 
-import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
-import { readColumns, type TableName } from "../../../mysql/verify/tables.ts";
+import { copyWholeRows } from "../../mysql/archive/row-events.ts";
+import { readColumns, type TableName } from "../../mysql/verify/tables.ts";
 import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import { type ForeignKey, labelOf, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";

@@ -3,11 +3,11 @@
 // their descendants. These rows are copied before and after the step, and the copies are compared.
 
 import { createReadStream } from "node:fs";
-import { TerminalError } from "../../../base/errors.ts";
-import { quoteSql } from "../../../mysql/accounts/accounts.ts";
-import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
-import { quoteIdentifier } from "../../../mysql/quote.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { quoteSql } from "../../mysql/accounts/accounts.ts";
+import { copyWholeRows } from "../../mysql/archive/row-events.ts";
+import { quoteIdentifier } from "../../mysql/quote.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
 import {
   columnsOf,

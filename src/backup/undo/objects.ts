@@ -1,12 +1,12 @@
 // Reads the objects that a DROP is about to remove, and creates them again. Each one takes a single
 // statement, so an interrupted run leaves an object either complete or missing.
 
-import { TerminalError } from "../../../base/errors.ts";
-import { quoteSql } from "../../../mysql/accounts/accounts.ts";
-import type { OriginalEventState } from "../../../mysql/archive/event-states.ts";
-import { withEventStatus } from "../../../mysql/dump/rewrite/programs.ts";
-import { type OpenSession, queryText, withDumpSession } from "../../../mysql/dump/session.ts";
-import { quoteName, SqlText } from "../../../mysql/dump/sql-text.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { quoteSql } from "../../mysql/accounts/accounts.ts";
+import type { OriginalEventState } from "../../mysql/archive/event-states.ts";
+import { withEventStatus } from "../../mysql/dump/rewrite/programs.ts";
+import { type OpenSession, queryText, withDumpSession } from "../../mysql/dump/session.ts";
+import { quoteName, SqlText } from "../../mysql/dump/sql-text.ts";
 import {
   comparableTextOf,
   type Definition,
@@ -15,10 +15,10 @@ import {
   readDefinition,
   readDefinitions,
   sortViews,
-} from "../../../mysql/dump/write/definitions.ts";
-import { repairProgram, repairTable } from "../../../mysql/dump/write/repair.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+} from "../../mysql/dump/write/definitions.ts";
+import { repairProgram, repairTable } from "../../mysql/dump/write/repair.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 import { type CreatableObject, stage } from "./staging.ts";
 import { labelOf } from "./tables.ts";
 import { prepareSession } from "./workspace.ts";

@@ -3,16 +3,16 @@
 // The Job prints its plan and waits for an answer, even with --yes. Its restore can take hours, so
 // the Cluster is checked again before the answer. A confirmed Job finishes without this process.
 
-import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
-import { parseUndoReport, type UndoReport } from "../../../api/backup/undo-report.ts";
-import type { Cluster } from "../../../api/cluster/cluster.ts";
-import type { Job } from "../../../api/kinds.ts";
-import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../../api/labels.ts";
-import { parseProgress } from "../../../base/progress.ts";
-import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
-import type { PluginCommandResult } from "../../cli/command.ts";
-import { getCluster } from "../../cluster-commands.ts";
-import { KubectlError } from "../../kubectl.ts";
+import { POD_PATHS } from "../../api/agent/pod-paths.ts";
+import { parseUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import type { Job } from "../../api/kinds.ts";
+import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../api/labels.ts";
+import { parseProgress } from "../../base/progress.ts";
+import { describeGtidSet } from "../../mysql/replication/gtid.ts";
+import type { PluginCommandResult } from "../cli/command.ts";
+import { getCluster } from "../cluster-commands.ts";
+import { KubectlError } from "../kubectl.ts";
 import {
   createJob,
   deleteJob,
@@ -25,7 +25,7 @@ import {
   type UndoIo,
   USAGE_EXIT_CODE,
   waitForNextUpload,
-} from "./io.ts";
+} from "../archive/io.ts";
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
 import { describeApplyRefusal, type GtidTarget, hasKnownStart, type UndoFlags } from "./request.ts";
 

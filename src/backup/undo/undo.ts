@@ -4,18 +4,18 @@
 //   2. plan.ts orders the rows.
 //   3. revert.ts checks all of them against the live data, and then writes them in batches.
 
-import type { UndoReport } from "../../../api/backup/undo-report.ts";
-import type { Clock } from "../../../base/clock.ts";
-import { describeError, TerminalError } from "../../../base/errors.ts";
-import type { Logger } from "../../../base/log.ts";
-import { readScheduledEventStates } from "../../../mysql/archive/event-states.ts";
-import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
-import { type OpenSession, withDumpSession } from "../../../mysql/dump/session.ts";
-import { keyOf, readTarget, type Target } from "../../../mysql/dump/target.ts";
-import { quoteIdentifier } from "../../../mysql/quote.ts";
-import { describeGtidSet, GtidSet } from "../../../mysql/replication/gtid.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import { BeyondArchiveError } from "../target.ts";
+import type { UndoReport } from "../../api/backup/undo-report.ts";
+import type { Clock } from "../../base/clock.ts";
+import { describeError, TerminalError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { readScheduledEventStates } from "../../mysql/archive/event-states.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { type OpenSession, withDumpSession } from "../../mysql/dump/session.ts";
+import { keyOf, readTarget, type Target } from "../../mysql/dump/target.ts";
+import { quoteIdentifier } from "../../mysql/quote.ts";
+import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
+import { BeyondArchiveError } from "../archive/target.ts";
 import { removeReverted } from "./earlier-runs.ts";
 import { Mistake } from "./mistake.ts";
 import {

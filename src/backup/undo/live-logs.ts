@@ -1,18 +1,18 @@
 // Lists the statements that the live primary has logged and the archive does not have yet.
 
-import { TerminalError } from "../../../base/errors.ts";
-import type { BinlogTransaction } from "../../../mysql/archive/file.ts";
-import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { TerminalError } from "../../base/errors.ts";
+import type { BinlogTransaction } from "../../mysql/archive/file.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import {
   ER_ERROR_WHEN_EXECUTING_COMMAND,
   listBinaryLogs,
   readBinaryLogEvents,
   UNLISTED_EVENT,
   UnlistedEventError,
-} from "../../../mysql/binlog/listing.ts";
-import { formatGtid, gtidOfEvent, GtidSet } from "../../../mysql/replication/gtid.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import { BeyondArchiveError } from "../target.ts";
+} from "../../mysql/binlog/listing.ts";
+import { formatGtid, gtidOfEvent, GtidSet } from "../../mysql/replication/gtid.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
+import { BeyondArchiveError } from "../archive/target.ts";
 
 export type ArchivedPart = {
   readonly seen: GtidSet;

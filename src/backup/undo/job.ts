@@ -1,31 +1,36 @@
 // `backup undo`: runs undo.ts on a restored backup, the archived logs and the Cluster's primary.
 
 import { readFile, rm } from "node:fs/promises";
-import { describeDistrust } from "../../../api/backup/distrust.ts";
-import { isClusterFolder } from "../../../api/backup/log-archive.ts";
-import { LATEST_RECOVERY_TARGET } from "../../../api/backup/recovery-target.ts";
-import type { UndoReport } from "../../../api/backup/undo-report.ts";
-import { admitBackup } from "../../../archive/distrust.ts";
-import { pollUntil } from "../../../base/clock.ts";
-import { TerminalError } from "../../../base/errors.ts";
-import type { ZoneRules } from "../../../mysql/backup/time-zones.ts";
-import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
-import { confirmLoad } from "../../../mysql/dump/load.ts";
-import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { Session } from "../../../mysql/session.ts";
-import { choosePrimary, podOf } from "../../create/donor.ts";
+import { describeDistrust } from "../../api/backup/distrust.ts";
+import { isClusterFolder } from "../../api/backup/log-archive.ts";
+import { LATEST_RECOVERY_TARGET } from "../../api/backup/recovery-target.ts";
+import type { UndoReport } from "../../api/backup/undo-report.ts";
+import { admitBackup } from "../../archive/distrust.ts";
+import { pollUntil } from "../../base/clock.ts";
+import { TerminalError } from "../../base/errors.ts";
+import type { ZoneRules } from "../../mysql/backup/time-zones.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { confirmLoad } from "../../mysql/dump/load.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
+import type { Session } from "../../mysql/session.ts";
+import { choosePrimary, podOf } from "../create/donor.ts";
 import {
   dumpSessionsOn,
   findMember,
   type GroupConnectionOptions,
   withMemberSession,
-} from "../../group.ts";
-import { stopTemporaryServer, waitForTemporaryServer } from "../../scratch-server.ts";
-import { openBackupStore } from "../../storage.ts";
-import type { LogBatch } from "../download-logs.ts";
-import { prepareRecovery } from "../open-recovery.ts";
-import { readChosenFolder, type ReplayOptions, verifyGtids, verifySystemZone } from "../replay.ts";
-import { BeyondArchiveError } from "../target.ts";
+} from "../group.ts";
+import { stopTemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
+import { openBackupStore } from "../storage.ts";
+import type { LogBatch } from "../archive/download-logs.ts";
+import { prepareRecovery } from "../archive/open-recovery.ts";
+import {
+  readChosenFolder,
+  type ReplayOptions,
+  verifyGtids,
+  verifySystemZone,
+} from "../archive/replay.ts";
+import { BeyondArchiveError } from "../archive/target.ts";
 import { undoTransactions } from "./undo.ts";
 
 export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & {

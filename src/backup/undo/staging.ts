@@ -1,10 +1,10 @@
 // Pure: the statements that create dropped objects. The applications write to a table as soon as it
 // exists, so a table gets its triggers under another name, and is then renamed.
 
-import { shortHash } from "../../../base/hash.ts";
-import { quoteName, type SqlText } from "../../../mysql/dump/sql-text.ts";
-import type { Definition } from "../../../mysql/dump/write/definitions.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+import { shortHash } from "../../base/hash.ts";
+import { quoteName, type SqlText } from "../../mysql/dump/sql-text.ts";
+import type { Definition } from "../../mysql/dump/write/definitions.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 
 /** Archives keep this text, so it must not change. */
 const PREFIX = "undo_of_mysql_operator_";

@@ -1,14 +1,14 @@
 // Checks the plan against the live Cluster, and writes it. A row or object that is already as it was
 // before the mistake is passed over.
 
-import type { UndoReport } from "../../../api/backup/undo-report.ts";
-import { TerminalError } from "../../../base/errors.ts";
-import { createProgressLogger } from "../../../base/progress.ts";
-import { UNDO_BARRIER_TABLE } from "../../../mysql/archive/replay-obstacles.ts";
-import { renderRowChange, type RowChange } from "../../../mysql/archive/row-events.ts";
-import type { OpenSession } from "../../../mysql/dump/session.ts";
-import type { Definition } from "../../../mysql/dump/write/definitions.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import type { UndoReport } from "../../api/backup/undo-report.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { createProgressLogger } from "../../base/progress.ts";
+import { UNDO_BARRIER_TABLE } from "../../mysql/archive/replay-obstacles.ts";
+import { renderRowChange, type RowChange } from "../../mysql/archive/row-events.ts";
+import type { OpenSession } from "../../mysql/dump/session.ts";
+import type { Definition } from "../../mysql/dump/write/definitions.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { GroupCheck } from "./conflicts.ts";
 import { BATCH_MARK } from "./earlier-runs.ts";
 import type { Mistake } from "./mistake.ts";

@@ -3,9 +3,9 @@
 // Rows return to parent tables first, and leave child tables first. A row that needs a unique value
 // back follows the row that holds it, or shares a batch with it.
 
-import type { UndoConflict } from "../../../api/backup/undo-report.ts";
-import { TerminalError } from "../../../base/errors.ts";
-import type { RowChange } from "../../../mysql/archive/row-events.ts";
+import type { UndoConflict } from "../../api/backup/undo-report.ts";
+import { TerminalError } from "../../base/errors.ts";
+import type { RowChange } from "../../mysql/archive/row-events.ts";
 import type { Mistake } from "./mistake.ts";
 import { columnsOf, type ForeignKey, HASH, ID, listSql, SEQ, type TrackedTable } from "./tables.ts";
 import { BLOCKED, CHANGES, PLAN, type Workspace } from "./workspace.ts";

@@ -1,10 +1,10 @@
 // Reads values from the images of planned rows, and finds the rows of any table that have them.
 // The servers compare all values, because only they know the collations.
 
-import { toBinaryText } from "../../../mysql/binary-text.ts";
-import { isNumberedType } from "../../../mysql/dump/exact-value.ts";
-import type { Session } from "../../../mysql/session.ts";
-import { type Key, keyColumnsSql, literalSql, parseKey } from "../../../mysql/verify/table-sql.ts";
+import { toBinaryText } from "../../mysql/binary-text.ts";
+import { isNumberedType } from "../../mysql/dump/exact-value.ts";
+import type { Session } from "../../mysql/session.ts";
+import { type Key, keyColumnsSql, literalSql, parseKey } from "../../mysql/verify/table-sql.ts";
 import type { Group, PlannedRow } from "./plan.ts";
 import { ID, type Part, SEQ, type TrackedTable } from "./tables.ts";
 import { ORPHANS, PLAN } from "./workspace.ts";

@@ -3,18 +3,18 @@
 
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { Clock } from "../../../base/clock.ts";
-import type { Logger } from "../../../base/log.ts";
-import { BINLOG_EVENT_TYPES, readEventHeader } from "../../../mysql/archive/events.ts";
-import { BINLOG_MAGIC_NUMBER } from "../../../mysql/archive/file.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import { BINLOG_EVENT_TYPES, readEventHeader } from "../../mysql/archive/events.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../mysql/archive/file.ts";
 import {
   copyLayout,
   copyWholeRows,
   renderBinlogStatement,
   type RowImages,
-} from "../../../mysql/archive/row-events.ts";
-import { rotateBinaryLog } from "../../../mysql/binlog/binary-logs.ts";
-import { type Session, setSessionVariables } from "../../../mysql/session.ts";
+} from "../../mysql/archive/row-events.ts";
+import { rotateBinaryLog } from "../../mysql/binlog/binary-logs.ts";
+import { type Session, setSessionVariables } from "../../mysql/session.ts";
 
 export type Workspace = {
   readonly scratch: Session;

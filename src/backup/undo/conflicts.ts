@@ -1,11 +1,11 @@
 // Compares a group of planned rows with the live data. Keys are judged by the state that the whole
 // plan leads to, so the rows that it has yet to revert count with their old images.
 
-import type { UndoConflict } from "../../../api/backup/undo-report.ts";
-import { quoteIdentifier } from "../../../mysql/quote.ts";
-import type { Session } from "../../../mysql/session.ts";
-import { describeKeyRange } from "../../../mysql/verify/table-sql.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+import type { UndoConflict } from "../../api/backup/undo-report.ts";
+import { quoteIdentifier } from "../../mysql/quote.ts";
+import type { Session } from "../../mysql/session.ts";
+import { describeKeyRange } from "../../mysql/verify/table-sql.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 import {
   findOrphans,
   findPlanned,

@@ -1,17 +1,17 @@
 // `kubectl mysql undo` without --apply: checks the target, and restores into a copy or in place.
 
 import { z } from "zod";
-import { PERMANENT_FAILURE_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
-import { parseRecoveryPoint, type RecoveryPoint } from "../../../api/backup/recovery-point.ts";
-import type { Restore } from "../../../api/backup/restore.ts";
-import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { SYSTEM_SCHEMAS } from "../../../api/cluster/source-scope.ts";
-import { formatExactTime } from "../../../base/clock.ts";
-import { parseJson } from "../../../base/json.ts";
-import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { PluginCommandResult } from "../../cli/command.ts";
-import { getCluster } from "../../cluster-commands.ts";
-import { KubectlError } from "../../kubectl.ts";
+import { PERMANENT_FAILURE_EXIT_CODE } from "../../api/agent/pod-paths.ts";
+import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
+import type { Restore } from "../../api/backup/restore.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
+import { formatExactTime } from "../../base/clock.ts";
+import { parseJson } from "../../base/json.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
+import type { PluginCommandResult } from "../cli/command.ts";
+import { getCluster } from "../cluster-commands.ts";
+import { KubectlError } from "../kubectl.ts";
 import {
   createJob,
   deleteJob,
@@ -23,7 +23,7 @@ import {
   readExecutedGtids,
   type UndoIo,
   waitForNextUpload,
-} from "./io.ts";
+} from "../archive/io.ts";
 import { renderCopy, renderInPlaceRestore } from "./plan.ts";
 import { isInRecoveryWindow, type UndoFlags, type UndoTarget } from "./request.ts";
 

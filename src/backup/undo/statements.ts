@@ -1,9 +1,9 @@
 // Pure: finds the tables and databases that a logged statement empties, drops or redefines.
 
-import type { QueryEvent } from "../../../mysql/archive/events.ts";
-import { consumeQualifiedName, consumeWords } from "../../../mysql/archive/logged-statements.ts";
-import { tokenize } from "../../../mysql/dump/lexer.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+import type { QueryEvent } from "../../mysql/archive/events.ts";
+import { consumeQualifiedName, consumeWords } from "../../mysql/archive/logged-statements.ts";
+import { tokenize } from "../../mysql/dump/lexer.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 
 export type TableStatement = {
   readonly verb: string;

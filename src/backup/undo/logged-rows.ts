@@ -1,19 +1,15 @@
 // Reads the row events of a binary log, and loads their rows into a table's `logged` copy.
 
-import { forEachEvent } from "../../../mysql/archive/event-stream.ts";
-import {
-  BINLOG_EVENT_TYPES,
-  decodeQueryEvent,
-  readTableId,
-} from "../../../mysql/archive/events.ts";
-import { copyLayout, renderRowChange, type RowImages } from "../../../mysql/archive/row-events.ts";
+import { forEachEvent } from "../../mysql/archive/event-stream.ts";
+import { BINLOG_EVENT_TYPES, decodeQueryEvent, readTableId } from "../../mysql/archive/events.ts";
+import { copyLayout, renderRowChange, type RowImages } from "../../mysql/archive/row-events.ts";
 import {
   decodeTableMap,
   type RowChange,
   rowChangeOf,
   type TableMap,
   walkRows,
-} from "../../../mysql/archive/rows.ts";
+} from "../../mysql/archive/rows.ts";
 import { loggedName, type TrackedTable } from "./tables.ts";
 import { WORK_SCHEMA, type Workspace } from "./workspace.ts";
 

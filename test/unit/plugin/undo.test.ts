@@ -1,16 +1,16 @@
 // `kubectl mysql undo` against a scripted kubectl, with the real renderers of its Jobs.
 
 import t from "tap";
-import { renderUndoReport, type UndoReport } from "../../../../src/api/backup/undo-report.ts";
-import type { Job } from "../../../../src/api/kinds.ts";
-import type { Clock } from "../../../../src/base/clock.ts";
-import { parseCommandLine } from "../../../../src/commands/config.ts";
-import * as jobs from "../../../../src/controllers/archive/undo-jobs.ts";
-import { undo } from "../../../../src/plugin/archive/undo-definition.ts";
-import { parseUndoTarget, type UndoFlags } from "../../../../src/plugin/archive/undo/request.ts";
-import { Kubectl, KubectlError } from "../../../../src/plugin/kubectl.ts";
-import { aCluster, bootstrapped, DATA_VOLUME } from "../../controllers/cluster/builders.ts";
-import { backupTemplate, NOW, statefulSet } from "../../controllers/schedule/builders.ts";
+import { renderUndoReport, type UndoReport } from "../../../src/api/backup/undo-report.ts";
+import type { Job } from "../../../src/api/kinds.ts";
+import type { Clock } from "../../../src/base/clock.ts";
+import { parseCommandLine } from "../../../src/commands/config.ts";
+import * as jobs from "../../../src/controllers/undo/jobs.ts";
+import { undo } from "../../../src/plugin/undo/definition.ts";
+import { parseUndoTarget, type UndoFlags } from "../../../src/plugin/undo/request.ts";
+import { Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
+import { aCluster, bootstrapped, DATA_VOLUME } from "../controllers/cluster/builders.ts";
+import { backupTemplate, NOW, statefulSet } from "../controllers/schedule/builders.ts";
 
 const UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
 const IN_WINDOW = "2026-01-10T10:00:00Z";

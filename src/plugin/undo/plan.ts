@@ -1,8 +1,8 @@
 // Pure: the Cluster or Restore that `kubectl mysql undo` creates without --apply.
 
-import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
-import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { canonicalVariableName } from "../../../mysql/config/enforced-settings.ts";
+import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { canonicalVariableName } from "../../mysql/config/enforced-settings.ts";
 
 /** The copy must neither act in the original's place nor receive its clients. */
 const OMITTED_FIELDS = [

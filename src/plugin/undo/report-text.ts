@@ -1,7 +1,7 @@
 // Pure: the text of an undo Job's report.
 
-import type { UndoConflict, UndoReport } from "../../../api/backup/undo-report.ts";
-import { wrap } from "../../cli/wrap.ts";
+import type { UndoConflict, UndoReport } from "../../api/backup/undo-report.ts";
+import { wrap } from "../cli/wrap.ts";
 
 const CONFLICTS: Record<UndoConflict["kind"], string> = {
   RowChanged: "the row has changed since",

@@ -10,15 +10,15 @@ import {
 } from "../cli/command.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { KubectlError } from "../kubectl.ts";
-import { applyUndo } from "./undo/apply.ts";
-import { createIo, type UndoIo } from "./undo/io.ts";
+import { applyUndo } from "./apply.ts";
+import { createIo, type UndoIo } from "../archive/io.ts";
 import {
   describeImpossibleTarget,
   hasKnownStart,
   parseUndoTarget,
   type UndoFlags,
-} from "./undo/request.ts";
-import { restoreCopy, restoreInPlace } from "./undo/restore.ts";
+} from "./request.ts";
+import { restoreCopy, restoreInPlace } from "./restore.ts";
 
 const GTIDS = "3e11fa47-71ca-11e1-9e33-c80aa9429562:4711";
 

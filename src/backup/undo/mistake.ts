@@ -3,24 +3,24 @@
 
 import { createReadStream } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { TerminalError } from "../../../base/errors.ts";
-import { silentLogger } from "../../../base/log.ts";
-import { createProgressLogger } from "../../../base/progress.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { silentLogger } from "../../base/log.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import {
   readOriginalEventStates,
   type ScheduledEventStates,
-} from "../../../mysql/archive/event-states.ts";
-import type { QueryEvent } from "../../../mysql/archive/events.ts";
-import { BinlogScanner, type BinlogTransaction } from "../../../mysql/archive/file.ts";
+} from "../../mysql/archive/event-states.ts";
+import type { QueryEvent } from "../../mysql/archive/events.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../mysql/archive/file.ts";
 import {
   classifyStatementForReplay,
   type ScheduledEventChange,
-} from "../../../mysql/archive/logged-statements.ts";
-import { formatGtid, type Gtid, GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { Session } from "../../../mysql/session.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
-import { applyBinaryLogs, relayLogName } from "../apply-logs.ts";
-import { BeyondArchiveError } from "../target.ts";
+} from "../../mysql/archive/logged-statements.ts";
+import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
+import type { Session } from "../../mysql/session.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
+import { applyBinaryLogs, relayLogName } from "../archive/apply-logs.ts";
+import { BeyondArchiveError } from "../archive/target.ts";
 import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
 import { LaterWrites } from "./later-writes.ts";
 import { readUnarchivedStatements } from "./live-logs.ts";

@@ -4,9 +4,9 @@ import t from "tap";
 import {
   parseListedStatement,
   parseTableStatement,
-} from "../../../../../src/backup/archive/undo/statements.ts";
-import { quoteIdentifier } from "../../../../../src/mysql/quote.ts";
-import { Chance } from "../../../../model/random.ts";
+} from "../../../../src/backup/undo/statements.ts";
+import { quoteIdentifier } from "../../../../src/mysql/quote.ts";
+import { Chance } from "../../../model/random.ts";
 
 const CASES = {
   "truncate t": "TRUNCATE app.t",

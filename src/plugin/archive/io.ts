@@ -2,16 +2,16 @@
 
 import process from "node:process";
 import { z } from "zod";
-import type { RecoveryTargetSpec } from "../../../api/backup/recovery-target.ts";
-import type { Cluster } from "../../../api/cluster/cluster.ts";
-import type { Job, Pod, StatefulSet } from "../../../api/kinds.ts";
-import { type Clock, systemClock } from "../../../base/clock.ts";
-import { parseJson } from "../../../base/json.ts";
-import { GtidSet } from "../../../mysql/replication/gtid.ts";
-import { terminalConfirm } from "../../cli/terminal.ts";
-import { wrap } from "../../cli/wrap.ts";
-import { type Kubectl, KubectlError } from "../../kubectl.ts";
-import { prepareMysqlClient } from "../../mysql-client.ts";
+import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
+import { type Clock, systemClock } from "../../base/clock.ts";
+import { parseJson } from "../../base/json.ts";
+import { GtidSet } from "../../mysql/replication/gtid.ts";
+import { terminalConfirm } from "../cli/terminal.ts";
+import { wrap } from "../cli/wrap.ts";
+import { type Kubectl, KubectlError } from "../kubectl.ts";
+import { prepareMysqlClient } from "../mysql-client.ts";
 
 /** The operator's code for Jobs, which the plugin's entry point supplies. */
 export type UndoJobs = {

@@ -1,12 +1,12 @@
 // MySQL computes the generated columns of a row event again, in the session's time zone. So a table
 // whose expressions depend on the zone is written in one that gives the stored values.
 
-import { TerminalError } from "../../../base/errors.ts";
-import { queryText } from "../../../mysql/dump/session.ts";
-import { SqlText } from "../../../mysql/dump/sql-text.ts";
-import { parseTable } from "../../../mysql/dump/syntax.ts";
-import { DEFAULT_ZONE_SQL, planZones } from "../../../mysql/dump/write/zones.ts";
-import type { Session } from "../../../mysql/session.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { queryText } from "../../mysql/dump/session.ts";
+import { SqlText } from "../../mysql/dump/sql-text.ts";
+import { parseTable } from "../../mysql/dump/syntax.ts";
+import { DEFAULT_ZONE_SQL, planZones } from "../../mysql/dump/write/zones.ts";
+import type { Session } from "../../mysql/session.ts";
 import { SEQ, type TrackedTable } from "./tables.ts";
 import { PLAN, type Workspace } from "./workspace.ts";
 

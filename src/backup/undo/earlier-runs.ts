@@ -3,17 +3,17 @@
 // savepoint, which every member logs as part of the transaction.
 
 import { createReadStream } from "node:fs";
-import { TerminalError } from "../../../base/errors.ts";
-import { forEachEvent } from "../../../mysql/archive/event-stream.ts";
+import { TerminalError } from "../../base/errors.ts";
+import { forEachEvent } from "../../mysql/archive/event-stream.ts";
 import {
   BINLOG_EVENT_TYPES,
   decodeQueryEvent,
   isGtidEvent,
   readGtidEvent,
-} from "../../../mysql/archive/events.ts";
-import { copyWholeRows } from "../../../mysql/archive/row-events.ts";
-import { type Gtid, GtidSet } from "../../../mysql/replication/gtid.ts";
-import type { TableName } from "../../../mysql/verify/tables.ts";
+} from "../../mysql/archive/events.ts";
+import { copyWholeRows } from "../../mysql/archive/row-events.ts";
+import { type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
+import type { TableName } from "../../mysql/verify/tables.ts";
 import { forEachRowEvent, loadRows, type RowEvent } from "./logged-rows.ts";
 import { SEQ, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";
