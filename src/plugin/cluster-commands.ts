@@ -5,7 +5,7 @@ import process from "node:process";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import type { KubeObject } from "../kube/object.ts";
-import type { PluginCommandResult } from "./cli/command.ts";
+import { CommandLineError, type PluginCommandResult } from "./cli/command.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 import { parseTop, renderTop, TOP_SQL } from "./top.ts";
@@ -17,6 +17,18 @@ export const CLUSTER_RESOURCE = "mysqlclusters.mysql.oracle.com";
 
 export const getCluster = (kubectl: Kubectl, name: string): Cluster =>
   kubectl.get<Cluster>(CLUSTER_RESOURCE, name);
+
+/** The given name, or else that of the namespace's only Cluster. @throws CommandLineError */
+export function resolveClusterName(kubectl: Kubectl, name: string | undefined): string {
+  if (name !== undefined) return name;
+  const { items } = kubectl.get<{ items: Cluster[] }>(CLUSTER_RESOURCE);
+  const [first, ...others] = items.map(({ metadata }) => metadata.name);
+  if (first === undefined) {
+    throw new CommandLineError("this namespace has no Cluster; select another with --namespace");
+  }
+  if (others.length === 0) return first;
+  throw new CommandLineError(`name one of the Clusters ${[first, ...others].join(", ")}`);
+}
 
 export function connect(
   kubectl: Kubectl,
