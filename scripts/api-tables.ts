@@ -24,6 +24,7 @@ import { clusterCrdDefinition, type CrdDefinition } from "../src/api/definition.
 import { operatorManagedVariables } from "../src/api/cluster/mysqld-field.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
+import type { Reason, Reasons } from "../src/api/reason.ts";
 import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
 import { whySettingIsForbidden } from "../src/mysql/config/my-cnf.ts";
 import { auditRows } from "./audit-table.ts";
@@ -198,9 +199,19 @@ function eventTable(): string {
   return table(["reason", "type", "when"], rows);
 }
 
-function reasonTable(reasons: Readonly<Record<string, string>>): string {
-  const rows = Object.entries(reasons).map(([reason, meaning]) => [code(reason), meaning]);
-  return table(["reason", "meaning"], rows);
+/** Lists the reasons to act on first. */
+function reasonTable(reasons: Reasons): string {
+  const rows = ["act", "wait", "information"].flatMap((level) =>
+    Object.entries(reasons).filter(([, reason]) => reason.level === level)
+      .map(([name, reason]) => [code(name), describeLevel(reason), reason.meaning])
+  );
+  return table(["reason", "level", "meaning"], rows);
+}
+
+function describeLevel(reason: Reason): string {
+  if (reason.level !== "wait") return reason.level;
+  const minutes = reason.limitMinutes;
+  return minutes < 60 ? `wait ${minutes} min` : `wait ${minutes / 60} h`;
 }
 
 /** Variables that are refused for the same reason share a row. */

@@ -9,6 +9,7 @@ import { formatTime } from "../base/clock.ts";
 import { FINDING_REASONS } from "./agent/findings.ts";
 import { REPLICA_STATES } from "./agent/replica.ts";
 import { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
+import { act, information, type Reasons, waitUpTo } from "./reason.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
@@ -107,66 +108,85 @@ export const conditionsSchema = (types: object) =>
  * from the status reports that the members' agents publish.
  */
 const OPERATOR_REASONS = {
-  AllMembersOnline: "every desired member is ONLINE",
-  PrimaryOnline: "a primary with quorum accepts writes",
-  StandbyOnline: "a standby's primary has quorum and serves reads",
-  CutoverPending: "the spec asks for writes, but the Cluster is still a standby",
-  Stable: "no operation is in progress",
-  AsExpected: "nothing to report",
-  Creating: "objects and Pods are being created; there is no group yet",
-  Joining: "new members are joining the group",
-  Rejoining: "a member is rejoining the group",
-  Updating: "a spec change is being tested in a temporary Pod, or is being rolled out",
-  Leaving: "scale-down: surplus members are removed one at a time",
-  MembersNotOnline: "fewer members are ONLINE than spec.members",
-  MemberDown: "a member that belongs to the group is not ONLINE",
-  MemberUnreachable: "a member cannot connect to another one that is running",
-  NoGroup: "the group has not been created yet",
-  NoPrimary: "the group has no writable ONLINE primary",
-  NoReport: "no agent has reported yet, or an agent cannot reach the API server or update its Pod",
-  PodPending: "a Pod cannot be scheduled or started",
-  PodOutdated: "a Pod with an outdated spec fails to start",
-  InvalidSpec: "the spec is invalid, so changes wait; failover and recovery continue",
-  ChangeRefused: "a running Cluster cannot take this change",
-  ResourceExists: "an unrelated object has a name that the Cluster needs",
-  ReferenceMissing: "a referenced Secret, ConfigMap or key does not exist",
-  InvalidConfig: "mysqld would not start with the my.cnf in spec.config",
-  SettingIgnored: "a server setting in the spec or my.cnf is ignored",
-  RestartNeeded: "a change takes effect only after a member restarts",
-  ResizePending: "an in-place CPU or memory resize is waiting for the node",
-  VolumeExpansionPending: "a volume has not reached its requested size",
-  SidecarNotReady: "a container other than mysqld and the agent keeps a member's Pod unready",
-  BackupsDisabled: "the spec needs a Backup, but the operator was installed without the Backup CRD",
-  FeatureDisabled: "the Cluster needs a feature that the operator runs without",
-  ReconcileFailed: "an API server request failed and is retried",
-  Paused: "spec.paused is set: the operator only updates the status",
-  Stopped: "spec.stopped is set: the members are stopping or stopped",
-  Deleting: "the Cluster is being deleted",
-  Restoring: "members are stopped while a backup or copy fills the first volume",
-  RestoreDoubtful: "the restored data may be wrong or incomplete; see status.restoredTo.warning",
-  RestoreFailed: "the restore or copy failed; the message says how to retry",
-  ReclonePending: "only a new copy repairs the standby; approve the plan in status.plans",
-  Archived: "point-in-time recovery is possible; status.recoveryWindow shows the time range",
-  NoArchive: "spec.archive is not set",
-  ArchiveUnconfirmed: "the primary's agent awaits a checkpoint of the archive, or is outdated",
-  NoBackup: "the archive's storage has no backup to replay the logs on",
-  ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
-  DataDiffers: "a comparison found that a member's data differs, or a standby's from its source",
-  VerificationUndecided:
+  AllMembersOnline: information("every desired member is ONLINE"),
+  PrimaryOnline: information("a primary with quorum accepts writes"),
+  StandbyOnline: information("a standby's primary has quorum and serves reads"),
+  CutoverPending: act("the spec asks for writes, but the Cluster is still a standby"),
+  Stable: information("no operation is in progress"),
+  AsExpected: information("nothing to report"),
+  Creating: waitUpTo(15, "objects and Pods are being created; there is no group yet"),
+  Joining: waitUpTo(60, "new members are joining the group"),
+  Rejoining: waitUpTo(60, "a member is rejoining the group"),
+  Updating: waitUpTo(
+    60,
+    "a spec change is being tested in a temporary Pod, or is being rolled out",
+  ),
+  Leaving: waitUpTo(60, "scale-down: surplus members are removed one at a time"),
+  MembersNotOnline: waitUpTo(15, "fewer members are ONLINE than spec.members"),
+  MemberDown: waitUpTo(15, "a member that belongs to the group is not ONLINE"),
+  MemberUnreachable: act("a member cannot connect to another one that is running"),
+  NoGroup: waitUpTo(60, "the group has not been created yet"),
+  NoPrimary: waitUpTo(5, "the group has no writable ONLINE primary"),
+  NoReport: act(
+    "no agent has reported yet, or an agent cannot reach the API server or update its Pod",
+  ),
+  PodPending: act("a Pod cannot be scheduled or started"),
+  PodOutdated: act("a Pod with an outdated spec fails to start"),
+  InvalidSpec: act("the spec is invalid, so changes wait; failover and recovery continue"),
+  ChangeRefused: act("a running Cluster cannot take this change"),
+  ResourceExists: act("an unrelated object has a name that the Cluster needs"),
+  ReferenceMissing: act("a referenced Secret, ConfigMap or key does not exist"),
+  InvalidConfig: act("mysqld would not start with the my.cnf in spec.config"),
+  SettingIgnored: act("a server setting in the spec or my.cnf is ignored"),
+  RestartNeeded: act("a change takes effect only after a member restarts"),
+  ResizePending: waitUpTo(15, "an in-place CPU or memory resize is waiting for the node"),
+  VolumeExpansionPending: waitUpTo(15, "a volume has not reached its requested size"),
+  SidecarNotReady: act("a container other than mysqld and the agent keeps a member's Pod unready"),
+  BackupsDisabled: act(
+    "the spec needs a Backup, but the operator was installed without the Backup CRD",
+  ),
+  FeatureDisabled: act("the Cluster needs a feature that the operator runs without"),
+  ReconcileFailed: waitUpTo(5, "an API server request failed and is retried"),
+  Paused: information("spec.paused is set: the operator only updates the status"),
+  Stopped: information("spec.stopped is set: the members are stopping or stopped"),
+  Deleting: waitUpTo(15, "the Cluster is being deleted"),
+  Restoring: waitUpTo(60, "members are stopped while a backup or copy fills the first volume"),
+  RestoreDoubtful: act(
+    "the restored data may be wrong or incomplete; see status.restoredTo.warning",
+  ),
+  RestoreFailed: act("the restore or copy failed; the message says how to retry"),
+  ReclonePending: act("only a new copy repairs the standby; approve the plan in status.plans"),
+  Archived: information(
+    "point-in-time recovery is possible; status.recoveryWindow shows the time range",
+  ),
+  NoArchive: information("spec.archive is not set"),
+  ArchiveUnconfirmed: waitUpTo(
+    15,
+    "the primary's agent awaits a checkpoint of the archive, or is outdated",
+  ),
+  NoBackup: act("the archive's storage has no backup to replay the logs on"),
+  ArchiveLate: act("archiving is lagging or failing, so recent writes cannot be restored"),
+  DataDiffers: act(
+    "a comparison found that a member's data differs, or a standby's from its source",
+  ),
+  VerificationUndecided: act(
     "spec.verifySchedule is invalid, or its comparison cannot start or is undecided",
-  RestartObstacle:
+  ),
+  RestartObstacle: act(
     "a join or a reboot of the group through MySQL Shell would fail, or the check for that fails",
-  UpgradeObstacle:
+  ),
+  UpgradeObstacle: information(
     "the next MySQL release series drops a feature that is in use, or the check for that is unfinished",
-  AgentVersionDiffers: "an agent runs another version than the operator",
-  EvenMembers: "one member fewer would tolerate as many failures",
-  SingleMember: "a single member tolerates no failure",
-  MembersNotSpread: "the failure of one zone or node would cost the group its quorum",
-  EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
-  SourceNotVerified: "without replica.source.caBundle, an impostor could obtain the password",
-  ReplacingCa: "the replacement of the CA is unfinished; the message names the next step",
-  MixedVersions: "the members run different versions",
-} as const;
+  ),
+  AgentVersionDiffers: waitUpTo(15, "an agent runs another version than the operator"),
+  EvenMembers: information("one member fewer would tolerate as many failures"),
+  SingleMember: information("a single member tolerates no failure"),
+  MembersNotSpread: information("the failure of one zone or node would cost the group its quorum"),
+  EphemeralStorage: information("without a volumeClaimTemplate the data is lost with the Pod"),
+  SourceNotVerified: act("without replica.source.caBundle, an impostor could obtain the password"),
+  ReplacingCa: act("the replacement of the CA is unfinished; the message names the next step"),
+  MixedVersions: waitUpTo(60, "the members run different versions"),
+} as const satisfies Reasons;
 
 /** Every reason that a condition of a Cluster can have, with its meaning. */
 export const CLUSTER_CONDITION_REASONS = {
@@ -174,71 +194,80 @@ export const CLUSTER_CONDITION_REASONS = {
   ...WAIT_REASONS,
   ...FINDING_REASONS,
   ...REPLICA_STATES,
-} as const;
+} as const satisfies Reasons;
 
 export type ConditionReason = keyof typeof CLUSTER_CONDITION_REASONS;
 
 /** Every reason that a condition of a Backup can have, with its meaning. */
 export const BACKUP_CONDITION_REASONS = {
-  ClusterNotReady: "the Cluster does not exist, or no member can be backed up yet",
-  BackupsDisabled: "the backup is a dump, and the feature dumps is off",
-  ReferenceMissing: "a referenced Secret, volume claim or key does not exist",
-  Running: "a Job is taking the backup",
-  Retrying: "an attempt failed, and the Job is retrying",
-  Stored: "the backup is complete",
-  Damaged: "the backup was complete, but has since lost objects, logs or a key",
-  MarkPending: "the backup is rejected or doubtful, and the storage lacks that mark so far",
-  Distrusted: "the backup is marked as rejected or doubtful in the storage",
-  InvalidSpec: "the spec is invalid",
-  Refused: "the Backup is a copy of another object, and names no usable backup",
-  JobFailed: "all attempts failed; the message gives the last error",
-  ReconcileFailed: "an API server request failed and is retried",
-} as const;
+  ClusterNotReady: waitUpTo(15, "the Cluster does not exist, or no member can be backed up yet"),
+  BackupsDisabled: act("the backup is a dump, and the feature dumps is off"),
+  ReferenceMissing: act("a referenced Secret, volume claim or key does not exist"),
+  Running: waitUpTo(360, "a Job is taking the backup"),
+  Retrying: waitUpTo(60, "an attempt failed, and the Job is retrying"),
+  Stored: information("the backup is complete"),
+  Damaged: act("the backup was complete, but has since lost objects, logs or a key"),
+  MarkPending: act("the backup is rejected or doubtful, and the storage lacks that mark so far"),
+  Distrusted: act("the backup is marked as rejected or doubtful in the storage"),
+  InvalidSpec: act("the spec is invalid"),
+  Refused: act("the Backup is a copy of another object, and names no usable backup"),
+  JobFailed: act("all attempts failed; the message gives the last error"),
+  ReconcileFailed: waitUpTo(5, "an API server request failed and is retried"),
+} as const satisfies Reasons;
 
 export type BackupConditionReason = keyof typeof BACKUP_CONDITION_REASONS;
 
 /** Every reason that a condition of a Restore can have, with its meaning. */
 export const RESTORE_CONDITION_REASONS = {
-  ClusterNotReady:
+  ClusterNotReady: act(
     "the Cluster is missing or paused; or no member is ONLINE to load a dump; or the members " +
-    "fail to start on the restored data",
-  BackupsDisabled: "the operator is installed without its Backup CRD",
-  BackupNotReady: "the Backup does not exist, or is not complete yet",
-  ReferenceMissing: "a Secret, volume claim or key that the Backup references does not exist",
-  Running: "the restore is in progress",
-  Loaded: "the dump is fully loaded",
-  Restored: "the Cluster runs on the restored data; the message says where the previous data is",
-  Refused: "the Restore was rejected, and nothing was changed",
-  JobFailed: "the restore failed, and a dump may be partly loaded; the message says whether the " +
-    "previous data is kept",
-  ReconcileFailed: "an API server request failed and is retried",
-} as const;
+      "fail to start on the restored data",
+  ),
+  BackupsDisabled: act("the operator is installed without its Backup CRD"),
+  BackupNotReady: act("the Backup does not exist, or is not complete yet"),
+  ReferenceMissing: act("a Secret, volume claim or key that the Backup references does not exist"),
+  Running: waitUpTo(360, "the restore is in progress"),
+  Loaded: information("the dump is fully loaded"),
+  Restored: information(
+    "the Cluster runs on the restored data; the message says where the previous data is",
+  ),
+  Refused: act("the Restore was rejected, and nothing was changed"),
+  JobFailed: act(
+    "the restore failed, and a dump may be partly loaded; the message says whether the " +
+      "previous data is kept",
+  ),
+  ReconcileFailed: waitUpTo(5, "an API server request failed and is retried"),
+} as const satisfies Reasons;
 
 export type RestoreConditionReason = keyof typeof RESTORE_CONDITION_REASONS;
 
 /** Every reason that a condition of a BackupSchedule can have, with its meaning. */
 export const SCHEDULE_CONDITION_REASONS = {
-  Stored: "the last backup is complete",
-  Running: "the first backup or a restore test is in progress",
-  BackupFailed: "the last backup failed, or is damaged or doubtful",
-  BackupLate: "a backup cannot start, or missed its starting deadline",
-  BackupsDisabled:
+  Stored: information("the last backup is complete"),
+  Running: information("the first backup or a restore test is in progress"),
+  BackupFailed: act("the last backup failed, or is damaged or doubtful"),
+  BackupLate: act("a backup cannot start, or missed its starting deadline"),
+  BackupsDisabled: act(
     "the operator is installed without its Backup CRD, or the backups are dumps and that feature is off",
-  Suspended: "spec.suspend is set",
-  InvalidSpec: "the spec is invalid",
-  DrillPassed: "the restore test passed; the message gives any point in time reached",
-  DrillFailed: "the restore test or its binary log replay failed",
-  NoDrill: "spec.drill is not set, or no restore test has been due yet",
-  AsExpected: "nothing to report",
-  HistoryKept: "expired backups of an earlier transaction history are kept for 30 days",
-  RemovalDeferred: "the deletion of expired backups is postponed",
-  RemovalFailed: "deleting an expired backup failed and is retried",
-  NoArchive: "the Cluster has no spec.archive, or the backups are dumps",
-  ArchiveElsewhere:
+  ),
+  Suspended: information("spec.suspend is set"),
+  InvalidSpec: act("the spec is invalid"),
+  DrillPassed: information("the restore test passed; the message gives any point in time reached"),
+  DrillFailed: act("the restore test or its binary log replay failed"),
+  NoDrill: information("spec.drill is not set, or no restore test has been due yet"),
+  AsExpected: information("nothing to report"),
+  HistoryKept: information(
+    "expired backups of an earlier transaction history are kept for 30 days",
+  ),
+  RemovalDeferred: information("the deletion of expired backups is postponed"),
+  RemovalFailed: act("deleting an expired backup failed and is retried"),
+  NoArchive: information("the Cluster has no spec.archive, or the backups are dumps"),
+  ArchiveElsewhere: information(
     "the binary log archive is in another storage, so point-in-time recovery cannot start " +
-    "from these backups",
-  ArchiveNotEncrypted: "the backups are encrypted, and the archived binary logs are not",
-} as const;
+      "from these backups",
+  ),
+  ArchiveNotEncrypted: act("the backups are encrypted, and the archived binary logs are not"),
+} as const satisfies Reasons;
 
 export type ScheduleConditionReason = keyof typeof SCHEDULE_CONDITION_REASONS;
 

@@ -171,3 +171,6 @@ export function serverImage(repository: string, version: string): string {
   const [name, digest] = repository.split("@");
   return digest === undefined ? `${name}:${version}` : `${name}:${version}@${digest}`;
 }
+
+/** The name of the operator's leader election Lease, and the source component of its Events. */
+export const OPERATOR_NAME = "mysql-operator";

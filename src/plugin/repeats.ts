@@ -4,22 +4,28 @@
 const MIN_LENGTH = 40;
 /** A Unicode noncharacter, which stands for a removed sentence. */
 const GAP = "\uFFFF";
+/** Such as `main-1: ` or `DiskFull: `, which a quote may leave out. */
+const LABELS = /^([\w-]+: )+/;
 
-/** Returns a function that removes the sentences of the messages that it was given before. */
-export function createRepeatFilter(): (message: string, pointer?: string) => string {
+/**
+ * Returns a function that removes the sentences of the messages that it was given before. It
+ * returns an empty string for a message that says nothing new.
+ */
+export function createRepeatFilter(): (message: string) => string {
   const seen: string[] = [];
-  return (message, pointer = "see above") => {
-    const marked = seen.reduce(
-      (text, sentence) =>
-        text.replaceAll(
-          sentence,
-          (_, at: number) =>
-            /^(\.?$|[.;] |\.?\))/.test(text.slice(at + sentence.length)) ? GAP : sentence,
-        ),
-      message,
-    );
-    seen.push(...marked.split(". ").filter(({ length }) => length >= MIN_LENGTH));
-    return marked.replace(/\uFFFF(\. \uFFFF)+/g, GAP).replaceAll(` (${GAP})`, "")
-      .replaceAll(`. ${GAP}`, ` (${pointer})`).replaceAll(GAP, pointer);
+  return (message) => {
+    let marked = message;
+    for (const sentence of seen.toSorted((a, b) => b.length - a.length)) {
+      marked = marked.replaceAll(sentence, (_, at: number, text: string) => {
+        const endsHere = /^(\.?$|[.;] |\.?\))/.test(text.slice(at + sentence.length));
+        return endsHere ? GAP : sentence;
+      });
+    }
+    const bare = message.replace(LABELS, "");
+    seen.push(...[bare, ...bare.split(". ")].filter(({ length }) => length >= MIN_LENGTH));
+    const rest = marked.replace(/\uFFFF(\. \uFFFF)+/g, GAP).replace(/ \((\w+: )?\uFFFF\)/g, "")
+      .replace(/^\uFFFF([.;] )?|[.:;]? ?\uFFFF/g, "");
+    const isOnlyLabel = rest !== message && !rest.includes(" ");
+    return isOnlyLabel ? "" : rest;
   };
 }

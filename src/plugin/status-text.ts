@@ -1,11 +1,8 @@
 // Renders the output of `kubectl mysql status`. No I/O.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
-import { isReadyIgnoringSidecars } from "../api/cluster/sidecars.ts";
 import type { ReplicaStatus } from "../api/cluster/status.ts";
 import { type Verification, verificationOf } from "../api/cluster/verification.ts";
-import type { ConditionType } from "../api/conditions.ts";
-import type { Pod } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import {
   describePlanCost,
@@ -15,106 +12,109 @@ import {
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
 import { LINE_WIDTH, wrap } from "./cli/wrap.ts";
 import { createRepeatFilter } from "./repeats.ts";
+import type { Assessment, EventSummary, Problem } from "./status-verdict.ts";
 
-export type EventSummary = {
-  readonly at: string;
-  readonly reason: string;
-  readonly message: string;
-};
-export type ClusterLagAndEvents = {
+export type StatusDetails = {
+  readonly assessment: Assessment;
   /** Replication lag in seconds, by Pod. A Pod whose agent was not queried has no entry. */
   readonly lag: ReadonlyMap<string, number>;
   /** The most recent Events, oldest first. */
   readonly events: readonly EventSummary[];
-  /** A warning that the Pods contradict the status. */
-  readonly outdated?: string | undefined;
   /** Error messages for the parts of the output (lag, Events) that could not be read. */
   readonly missing: readonly string[];
+  readonly isVerbose?: boolean | undefined;
 };
 
-/** The expected status of each condition when the Cluster is healthy. */
-const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
-  Ready: "True",
-  Available: "True",
-  Progressing: "False",
-  Degraded: "False",
-  Applied: "True",
-  Archiving: "True",
-};
+const GTIDS_OF_SERVER = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}(?::\w+(?:-\d+)?)+/.source;
+const GTID_SET = new RegExp(`${GTIDS_OF_SERVER}(?:,\\s*${GTIDS_OF_SERVER})*`, "g");
+const MAX_GTID_SET_LENGTH = 70;
 
 export function renderClusterStatus(
   { metadata, spec, status }: Cluster,
-  extras: ClusterLagAndEvents,
+  { assessment, events, isVerbose, lag, missing }: StatusDetails,
   width = LINE_WIDTH,
 ): string {
-  const { conditions = [], instances = [], plans = [], warnings = [] } = status ?? {};
-  const verification = verificationOf(status);
-  const ready = conditions.find(({ type }) => type === "Ready");
-  // The most specific place keeps a message, so the headline is shortened after the warnings.
+  const { instances = [], plans = [] } = status ?? {};
+  // The first call keeps a sentence. Conditions come late, because they quote all other messages.
   const once = createRepeatFilter();
-  const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
-    const lag = extras.lag.get(name);
-    return [
-      name,
-      state,
-      role,
-      version,
-      lag === undefined ? "" : `${lag.toFixed(0)} s`,
-      once(message),
-    ];
+  const specific = assessment.problems.filter(({ isSummary }) => !isSummary)
+    .map((problem) => ({ ...problem, text: once(problem.message) }));
+  const memberRows = instances.map((instance) => {
+    const { message = "", name, role = "", state, version = "", waiting = "" } = instance;
+    const seconds = lag.has(name) ? `${lag.get(name)?.toFixed(0)} s` : "";
+    return [name, state, role, version, seconds, once(message) || waiting];
   });
   const replica = status?.replica && { ...status.replica, message: once(status.replica.message) };
+  const verification = verificationOf(status);
   const comparison = verification &&
     describeVerification({ ...verification, message: once(verification.message ?? "") });
-  const warningRows = warnings.map(({ message, reason }) => ["Warning", reason, once(message)]);
-  const headline = once(ready?.message ?? "not reconciled yet", "see below");
-  const unhealthy = conditions.filter(({ reason, status, type }) =>
-    type !== "Ready" && reason !== "NoArchive" && reason !== "CutoverPending" &&
-    (HEALTHY_STATUS[type as ConditionType] ?? status) !== status
-  );
+  const summaries = assessment.problems.filter(({ isSummary }) => isSummary)
+    .map((problem) => ({ ...problem, text: once(problem.message) }));
+  const problems = Object.groupBy([...specific, ...summaries], ({ level }) => level);
+  const notes = problems.information ?? [];
+  const eventRows = events.filter(({ reason }) => isVerbose || reason !== "Synced")
+    .map(({ at, message, reason }) => [at, reason, once(message)]);
   const parts = [
-    extras.outdated ?? "",
-    `${metadata.namespace}/${metadata.name}: ${headline}`,
-    instances.length === 0
-      ? ""
-      : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...rows]),
-    renderReplica(replica, spec?.replica?.delaySeconds),
-    renderWindow(status?.recoveryWindow),
-    comparison ?? "",
-    status?.disabledFeatures?.length
-      ? `Features that are off: ${status.disabledFeatures.join(", ")}`
-      : "",
-    columns(warningRows),
-    columns(unhealthy.map(({ message, reason, type }) => [type, reason, once(message)])),
+    section("Act on:", problemRows(problems.act)),
     ...plans.map((plan) =>
       plan.hash === metadata.annotations?.[APPROVE_PLAN_ANNOTATION] &&
         listUnprovenMembers(plan).length === 0
         ? `A plan is approved, and has not finished: ${describeRecoveryPlan(plan)}`
         : renderRecoveryPlan(metadata.name, plan)
     ),
-    columns(extras.events.map(({ at, message, reason }) => [at, reason, once(message)])),
-    extras.missing.join("\n"),
+    section("Wait for:", problemRows(problems.wait)),
+    instances.length === 0
+      ? ""
+      : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...memberRows]),
+    renderReplica(replica, spec?.replica?.delaySeconds),
+    renderWindow(status?.recoveryWindow),
+    comparison ?? "",
+    status?.disabledFeatures?.length
+      ? `Features that are off: ${status.disabledFeatures.join(", ")}`
+      : "",
+    isVerbose
+      ? section("Information:", problemRows(notes))
+      : section("Information (--verbose for details):", oneLineRows(notes, width)),
+    section("Recent Events:", eventRows),
+    missing.join("\n"),
   ];
-  const lines = parts.filter((part) => part !== "").join("\n\n").split("\n");
-  return lines.map((line) => `${wrap(line, width, lastColumnOf(line, width))}\n`).join("");
+  const body = parts.filter((part) => part !== "").map((part) => `\n\n${part}`).join("");
+  const lines = (isVerbose ? body : body.replace(GTID_SET, shortenGtidSet)).split("\n");
+  const wrapped = lines.map((line) => `${wrap(line, width, lastColumnOf(line, width))}\n`);
+  return `${metadata.namespace}/${metadata.name}: ${assessment.summary}${wrapped.join("")}`;
 }
 
-/** An operator that has stopped, or whose writes are refused, leaves its last status behind. */
-export function describeOutdatedStatus(
-  { status }: Cluster,
-  pods: readonly Pod[],
-  now: number,
-): string | undefined {
-  const ready = pods.filter((pod) => isReadyIgnoringSidecars(pod, now)).map(({ metadata }) =>
-    metadata.name
-  );
-  const unready = (status?.instances ?? [])
-    .filter(({ name, state }) => state === "Online" && !ready.includes(name)).map(({ name }) =>
-      name
-    );
-  if (unready.length === 0) return undefined;
-  return `This status is outdated: the Pods ${unready.join(", ")} are not Ready. If that lasts, ` +
-    "check the Events, and that the operator is running";
+function section(title: string, rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? "" : `${title}\n${columns(rows.map((row) => ["", ...row]))}`;
+}
+
+/** Names each reason once, with the texts of all its problems. */
+function problemRows(problems: readonly (Problem & { text: string })[] = []): string[][] {
+  return [...Map.groupBy(problems, ({ reason }) => reason)].flatMap(([reason, alike]) => {
+    const texts = alike.map(({ text }) => text).filter((text) => text !== "");
+    if (texts.length === 0) texts.push(alike[0]?.meaning ?? "");
+    const limit = alike.find(({ exceededMinutes }) => exceededMinutes)?.exceededMinutes;
+    if (limit) {
+      texts.push(
+        `This has lasted over ${limit} minutes; see deploy/docs/troubleshooting.md`,
+      );
+    }
+    return texts.map((text, at) => [at === 0 ? reason : "", text]);
+  });
+}
+
+function oneLineRows(problems: readonly Problem[], width: number): string[][] {
+  const meanings = new Map(problems.map(({ meaning, reason }) => [reason, meaning]));
+  const room = width - 4 - Math.max(...problems.map(({ reason }) => reason.length));
+  return [...meanings].map(([reason, meaning]) => [
+    reason,
+    meaning.length <= room ? meaning : `${meaning.slice(0, room - 1)}…`,
+  ]);
+}
+
+function shortenGtidSet(gtids: string): string {
+  if (gtids.length <= MAX_GTID_SET_LENGTH) return gtids;
+  return `${gtids.slice(0, 8)}… (--verbose shows the GTID set)`;
 }
 
 /** Where a wrapped line continues: under its last column, if that leaves enough space. */
@@ -131,7 +131,7 @@ function renderReplica(replica: ReplicaStatus | undefined, delaySeconds = 0): st
   return columns([
     ["Role:", state === "Unknown" ? `${role} (last reported)` : role],
     ["Source:", source || "none"],
-    ["State:", `${state}: ${message}`],
+    ["State:", message === "" ? state : `${state}: ${message}`],
     ...(role === "Standby" ? [["Lag:", lag + delay]] : []),
     ...(cutover === undefined ? [] : [["Cut-over:", cutover]]),
   ]);

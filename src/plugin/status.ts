@@ -2,36 +2,52 @@
 
 import process from "node:process";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
-import type { Event, Pod } from "../api/kinds.ts";
+import type { Cluster } from "../api/cluster/cluster.ts";
 import { CLUSTER_LABEL } from "../api/labels.ts";
+import { OPERATOR_NAME } from "../api/names.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
-import { defineCommand, OUTPUT_FLAG, type PluginCommandResult } from "./cli/command.ts";
+import {
+  CommandLineError,
+  defineCommand,
+  type FlagValues,
+  OUTPUT_FLAG,
+  type PluginCommandResult,
+} from "./cli/command.ts";
 import { formatResult, print } from "./cli/terminal.ts";
 import { LINE_WIDTH } from "./cli/wrap.ts";
-import { getCluster } from "./cluster-commands.ts";
-import { createOptionalReader, isTransient, type Kubectl } from "./kubectl.ts";
-import { describeOutdatedStatus, renderClusterStatus } from "./status-text.ts";
+import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
+import { createOptionalReader, isTransient, type Kubectl, KubectlError } from "./kubectl.ts";
+import { columns, renderClusterStatus } from "./status-text.ts";
+import { assessCluster, type Evidence, listEventsOf } from "./status-verdict.ts";
 
 const MAX_EVENTS = 10;
 const POLL_INTERVAL_MS = 2_000;
 
+const FLAGS = {
+  "all-namespaces": { short: "A", help: "Print one line for each Cluster in any namespace" },
+  "verbose": { help: "Print whole GTID sets and information, and routine Events" },
+  "watch": { short: "w", help: "Print the status again whenever it changes" },
+  ...OUTPUT_FLAG,
+} as const;
+
+type StatusFlags = FlagValues<typeof FLAGS>;
+
 export const STATUS_COMMAND = defineCommand({
-  args: ["CLUSTER"],
-  summary: "Show the members, problems and recent Events",
-  description: "--output prints the Cluster with the added fields lagSeconds, events and notShown.",
-  flags: {
-    watch: { short: "w", help: "Print the status again whenever it changes" },
-    ...OUTPUT_FLAG,
-  },
+  args: ["[CLUSTER]"],
+  summary: "Show whether writes work, and what to act on",
+  description: "Without a name, it shows the namespace's only Cluster, or one line for each. " +
+    "--output adds the fields assessment, lagSeconds, events and notShown to the Cluster.",
+  flags: FLAGS,
   examples: {
     "Show the Cluster main in the namespace shop": "status main -n shop",
     "Follow a failover or a restart": "status main --watch",
     "Get the status for a script": "status main -o json",
   },
-  async run(kubectl, [name = ""], { output, watch }) {
-    if (!watch) return readStatus(kubectl, name);
+  async run(kubectl, [name], flags) {
+    const { output, watch } = flags;
+    if (!watch) return readStatus(kubectl, name, flags);
     let separator = "";
-    const read = (): Promise<string> => formatResult(readStatus(kubectl, name), output);
+    const read = (): Promise<string> => formatResult(readStatus(kubectl, name, flags), output);
     for await (const text of pollChanges(read, systemClock)) {
       if (!await print(process.stdout, separator + text)) break;
       separator = output === "json" ? "" : "---\n";
@@ -59,9 +75,37 @@ export async function* pollChanges(
   }
 }
 
-function readStatus(kubectl: Kubectl, name: string): PluginCommandResult {
-  const cluster = getCluster(kubectl, name);
-  const { notShown, optional } = createOptionalReader();
+function readStatus(
+  kubectl: Kubectl,
+  name: string | undefined,
+  flags: StatusFlags,
+): PluginCommandResult {
+  const isAll = flags["all-namespaces"];
+  if (name !== undefined) {
+    if (isAll) throw new CommandLineError("--all-namespaces takes no Cluster name");
+    return readDetails(kubectl, getCluster(kubectl, name), flags);
+  }
+  const scope = isAll ? ["--all-namespaces"] : [];
+  const { items } = kubectl.get<{ items: Cluster[] }>(CLUSTER_RESOURCE, ...scope);
+  const [first] = items;
+  if (first === undefined) throw new KubectlError("No Cluster found; try another --namespace");
+  if (items.length === 1 && !isAll) return readDetails(kubectl, first, flags);
+  const { notShown, ...evidence } = readEvidence(kubectl, items, scope);
+  const assessed = items.map((cluster) => ({
+    ...cluster,
+    assessment: assessCluster(cluster, evidence),
+  }));
+  const rows = assessed.map(({ assessment, metadata: { name, namespace } }) => [
+    `${namespace}/${name}:`,
+    assessment.summary,
+  ]);
+  return { text: [columns(rows), ...notShown, ""].join("\n"), data: { items: assessed, notShown } };
+}
+
+function readDetails(kubectl: Kubectl, cluster: Cluster, flags: StatusFlags): PluginCommandResult {
+  const evidence = readEvidence(kubectl, [cluster], []);
+  const assessment = assessCluster(cluster, evidence);
+  const { notShown: lagErrors, optional } = createOptionalReader();
   const { namespace = "" } = cluster.metadata;
   const pods = (cluster.status?.instances ?? []).filter(({ state }) => state === "Online");
   const lag = new Map(optional("Lag", () =>
@@ -70,20 +114,32 @@ function readStatus(kubectl: Kubectl, name: string): PluginCommandResult {
       const text = kubectl.run(["get", "--raw", path]);
       return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
     })));
-  const selector = `--field-selector=involvedObject.kind=Cluster,involvedObject.name=${name}`;
-  const all = optional("Events", () => kubectl.get<{ items: Event[] }>("events", selector).items);
-  const events = (all ?? []).map(({ eventTime, lastTimestamp, message, reason }) => ({
-    at: lastTimestamp ?? eventTime ?? "",
-    reason,
-    message,
-  })).toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MAX_EVENTS);
-  const outdated = optional("Pod readiness", () => {
-    const { items } = kubectl.get<{ items: Pod[] }>("pods", `-l${CLUSTER_LABEL}=${name}`);
-    return describeOutdatedStatus(cluster, items, systemClock.now());
-  });
-  const width = process.stdout.columns || LINE_WIDTH;
+  const events = listEventsOf(cluster, evidence).slice(-MAX_EVENTS);
+  const notShown = [...lagErrors, ...evidence.notShown];
+  const details = { assessment, lag, events, missing: notShown, isVerbose: flags.verbose };
   return {
-    text: renderClusterStatus(cluster, { lag, events, outdated, missing: notShown }, width),
-    data: { ...cluster, lagSeconds: Object.fromEntries(lag), events, notShown },
+    text: renderClusterStatus(cluster, details, process.stdout.columns || LINE_WIDTH),
+    data: { ...cluster, assessment, lagSeconds: Object.fromEntries(lag), events, notShown },
+  };
+}
+
+function readEvidence(
+  kubectl: Kubectl,
+  clusters: readonly Cluster[],
+  scope: readonly string[],
+): Evidence & { readonly notShown: readonly string[] } {
+  const { notShown, optional } = createOptionalReader();
+  const list = <T>(what: string, ...args: string[]): T[] | undefined =>
+    optional(what, () => kubectl.get<{ items: T[] }>(...args).items);
+  const hasBackups = clusters.some(({ status }) => !status?.disabledFeatures?.includes("backups"));
+  const leaseName = `--field-selector=metadata.name=${OPERATOR_NAME}`;
+  return {
+    // The Pods come first, so that they have little time to change after the status was read.
+    pods: list("Pod readiness", "pods", `-l${CLUSTER_LABEL}`, ...scope),
+    events: list("Events", "events", "--field-selector=involvedObject.kind=Cluster", ...scope),
+    schedules: hasBackups ? list("Backups", "mysqlbackupschedules.mysql.oracle.com", ...scope) : [],
+    leases: list("Operator", "leases", leaseName, "--all-namespaces"),
+    now: systemClock.now(),
+    notShown,
   };
 }

@@ -17,7 +17,7 @@ t.test("kubectl mysql shows status, connects, switches over, backs up and prints
   const next = primary === "main-1" ? "main-2" : "main-1";
 
   const status = await plugin(["status", name]);
-  t.match(status.stdout, /^standing\/main: 3 of 3 members are ONLINE\n\nMEMBER .* LAG /);
+  t.match(status.stdout, /^standing\/main: Writes work\. No action needed\.\n\nMEMBER .* LAG /);
   t.match(status.stdout, new RegExp(`^${primary} +Online +primary +9\\S+ +\\d+ s`, "m"));
   t.notMatch(status.stdout, /not shown/);
 
@@ -76,12 +76,17 @@ t.test("kubectl mysql shows status, connects, switches over, backs up and prints
   t.match(await plugin(["status", name, "--as=nobody"]), {
     ...{ status: 1, stderr: /"nobody" cannot get resource "mysqlclusters"/ },
   });
-  t.match(await plugin(["status"]), { status: 2, stderr: /status CLUSTER/ });
+  t.match(await plugin(["status"]), { status: 0, stdout: /^standing\/main: .*^MEMBER /ms });
+  t.match(await plugin(["status", "-A"]), { status: 0, stdout: /^standing\/main: +Writes work/m });
   const tails = await plugin(["logs", name, "-c", "agent", "--tail=1"]);
   t.equal(tails.stdout.match(/^\[pod\/main-\d\/agent\]/gm)?.length, 3);
 
   const slow = { limitMs: 200_000 };
   t.match(await plugin(["stop", name, "--timeout=3m"], slow), { status: 0, stdout: "stopped" });
+  t.match(
+    (await plugin(["status"])).stdout,
+    /^\S+ No writes, because it is stopped\. No action needed\./,
+  );
   t.match(await plugin(["restart", name]), { status: 1, stderr: "it is stopped" });
   t.match(await plugin(["start", name, "--timeout=3m"], slow), {
     status: 0,

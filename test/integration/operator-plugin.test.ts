@@ -77,7 +77,11 @@ await t.test("restart, stop and start end with their result", { timeout: 400_000
   t.teardown(() => watch.child.kill());
   let watched = "";
   watch.child.stdout?.on("data", (chunk) => watched += chunk);
-  await waitFor("the first status", TIMEOUT_MS, async () => watched.includes("ONLINE") || watched);
+  await waitFor(
+    "the first status",
+    TIMEOUT_MS,
+    async () => watched.includes("Writes work") || watched,
+  );
   t.match(await plugin("stop main"), "plugin/main stopped");
   t.strictSame(await world.list(pods, namespace), []);
   await waitFor(

@@ -2,64 +2,96 @@
 // list several findings. Each finding appears in a condition of the Cluster and in a Warning Event.
 
 import { z } from "zod";
+import { act, information, type Reasons, waitUpTo } from "../reason.ts";
 
 /**
  * The problems that an agent can report, each with its meaning. The keys are used as condition
  * reasons, so they are never renamed.
  */
 export const FINDING_REASONS = {
-  SchemasDiffer:
+  SchemasDiffer: act(
     "members with the same transactions have different databases or tables, for example after writes with sql_log_bin off, or DDL that MySQL replicates inexactly",
-  ErrantTransactions: "an ONLINE member has transactions that other members lack",
-  AccountsDamaged: "a MySQL account that the Cluster needs was dropped, locked or overwritten",
-  MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
-  MetadataVersionDiffers:
+  ),
+  ErrantTransactions: act("an ONLINE member has transactions that other members lack"),
+  AccountsDamaged: act("a MySQL account that the Cluster needs was dropped, locked or overwritten"),
+  MetadataDamaged: act("the schema mysql_innodb_cluster_metadata was dropped or overwritten"),
+  MetadataVersionDiffers: act(
     "the InnoDB Cluster metadata has a version that the agents' MySQL Shell may refuse",
-  ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
-  SpecUnreadable: "an agent does not accept a value in the spec, although the operator does",
-  CheckTimedOut: "a check of schemas or definers timed out, so its result is unknown",
-  DefinersMissing: "replicated objects need an account that this Cluster lacks",
-  SourceDiffers:
+  ),
+  ActionFailing: act("an operation of the agent, such as joining the group, keeps failing"),
+  SpecUnreadable: act("an agent does not accept a value in the spec, although the operator does"),
+  CheckTimedOut: waitUpTo(15, "a check of schemas or definers timed out, so its result is unknown"),
+  DefinersMissing: act("replicated objects need an account that this Cluster lacks"),
+  SourceDiffers: act(
     "a standby's schemas, accounts, events or settings differ from its source's, which holds a cut-over",
-  SourceUnverified:
+  ),
+  SourceUnverified: act(
     "a standby cannot prove that its source has lost no transaction, which holds a cut-over",
-  AccountsOrphaned:
+  ),
+  AccountsOrphaned: act(
     "accounts that were created for Users can log in, but have no User in this Cluster",
-  CopiedEventsRunning: "scheduled events that came with spec.initFrom run in this Cluster",
-  PeerNotFollowing: "the standby site is broken or lags, so losing this site would lose writes",
-  ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
-  SettingOverridden:
+  ),
+  CopiedEventsRunning: act("scheduled events that came with spec.initFrom run in this Cluster"),
+  PeerNotFollowing: act(
+    "the standby site is broken or lags, so losing this site would lose writes",
+  ),
+  ConnectionsExhausted: act("a member has reached max_connections and refuses new clients"),
+  SettingOverridden: act(
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
-  RootPasswordDiffers: "root's password on the server is not the one in its Secret",
-  SwitchoverBlocked:
+  ),
+  RootPasswordDiffers: act("root's password on the server is not the one in its Secret"),
+  SwitchoverBlocked: act(
     "a switchover is blocked by a long statement, a lagging or unfit member, or differing schemas",
-  BinaryLogsPurged:
+  ),
+  BinaryLogsPurged: act(
     "low space forced a purge of binary logs that the archive, an absent member or the peer site needed",
-  BinaryLogsRetained:
+  ),
+  BinaryLogsRetained: act(
     "binary logs use too much space, but the archive, an absent member or the peer site needs them",
-  VolumeSpaceLow: "a member's data volume has little free space, even after purging binary logs",
-  VolumeAtMaximum: "a data volume is filling up and has reached spec.volumeAutoExpansion.maxSize",
-  MemoryOvercommitted: "sizes that the user has set do not fit the memory limit",
-  SizingPending: "mysqld gets its automatic sizes only after a restart or a running resize",
-  SlowLogUnavailable: "spec.logs.slowQueries cannot take effect on a member",
-  OutOfMemory: "mysqld was killed because its container reached the memory limit",
-  ShutdownKilled: "mysqld was killed while it shut down, usually when the Pod's grace period ended",
-  GroupRestartNeeded: "a change of spec.groupReplication needs all members stopped and started",
-  ForeignKeysUnsafe:
+  ),
+  VolumeSpaceLow: act(
+    "a member's data volume has little free space, even after purging binary logs",
+  ),
+  VolumeAtMaximum: act(
+    "a data volume is filling up and has reached spec.volumeAutoExpansion.maxSize",
+  ),
+  MemoryOvercommitted: act("sizes that the user has set do not fit the memory limit"),
+  SizingPending: information(
+    "mysqld gets its automatic sizes only after a restart or a running resize",
+  ),
+  SlowLogUnavailable: act("spec.logs.slowQueries cannot take effect on a member"),
+  OutOfMemory: act("mysqld was killed because its container reached the memory limit"),
+  ShutdownKilled: information(
+    "mysqld was killed while it shut down, usually when the Pod's grace period ended",
+  ),
+  GroupRestartNeeded: act(
+    "a change of spec.groupReplication needs all members stopped and started",
+  ),
+  ForeignKeysUnsafe: act(
     "tables have foreign keys, and without innodb_native_foreign_keys REPLACE and IGNORE can damage their rows",
-  GeneratedColumnsUnsafe:
+  ),
+  GeneratedColumnsUnsafe: act(
     "a stored generated column depends on the session's time zone, so MySQL can replicate it wrongly",
-  MixedArchitectures: "members run on different processor architectures, so clones can fail",
-  RootAccountUnusable:
+  ),
+  MixedArchitectures: act("members run on different processor architectures, so clones can fail"),
+  RootAccountUnusable: act(
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
-  MemberLagging: "a member is further behind its group than spec.replicationLag.maxSeconds",
-  ApplierStopped: "a member could not apply a transaction, and its agent retries or clones it",
-  WritesLimited: "the agents limit the write rate until a member has caught up",
-  BlockingClientsClosed:
+  ),
+  MemberLagging: waitUpTo(
+    15,
+    "a member is further behind its group than spec.replicationLag.maxSeconds",
+  ),
+  ApplierStopped: waitUpTo(
+    15,
+    "a member could not apply a transaction, and its agent retries or clones it",
+  ),
+  WritesLimited: waitUpTo(60, "the agents limit the write rate until a member has caught up"),
+  BlockingClientsClosed: information(
     "an agent has closed connections that blocked a switchover, an election, a recovery or replication",
-  DnsUnavailable: "the Cluster's names do not resolve, so clients and Jobs may not find it",
-  DrainRefused: "a client called /drain on a Pod that was not stopping",
-} as const;
+  ),
+  DnsUnavailable: act("the Cluster's names do not resolve, so clients and Jobs may not find it"),
+  DrainRefused: information("a client called /drain on a Pod that was not stopping"),
+} as const satisfies Reasons;
 
 export type FindingReason = keyof typeof FINDING_REASONS;
 

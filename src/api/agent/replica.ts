@@ -4,19 +4,22 @@
 import { z } from "zod";
 import { shortHash } from "../../base/hash.ts";
 import type { ReplicaSpec } from "../cluster/replica-fields.ts";
+import { act, information, type Reasons, waitUpTo } from "../reason.ts";
 
 /** The keys are condition reasons, so they are never renamed. */
 export const REPLICA_STATES = {
-  Following: "the standby applies the source's transactions",
-  Connecting: "replication from the source is starting",
-  Active: "the Cluster takes writes and does not follow its source",
-  ReplicaLagging: "the standby is over 30 s behind, in addition to delaySeconds",
-  SourceUnreachable: "the source does not answer, or refuses the login",
-  SourceLogsPurged: "the source has purged binary logs that the standby needs",
-  ReplicationStopped: "the standby cannot receive or apply transactions",
-  ReplicaDiverged: "the standby's transactions differ from the source's, so it does not follow",
-  SourceStillWritten: "the Cluster is active, but its source takes writes too",
-} as const;
+  Following: information("the standby applies the source's transactions"),
+  Connecting: waitUpTo(5, "replication from the source is starting"),
+  Active: information("the Cluster takes writes and does not follow its source"),
+  ReplicaLagging: waitUpTo(15, "the standby is over 30 s behind, in addition to delaySeconds"),
+  SourceUnreachable: act("the source does not answer, or refuses the login"),
+  SourceLogsPurged: act("the source has purged binary logs that the standby needs"),
+  ReplicationStopped: act("the standby cannot receive or apply transactions"),
+  ReplicaDiverged: act(
+    "the standby's transactions differ from the source's, so it does not follow",
+  ),
+  SourceStillWritten: act("the Cluster is active, but its source takes writes too"),
+} as const satisfies Reasons;
 
 export type ReplicaState = keyof typeof REPLICA_STATES;
 

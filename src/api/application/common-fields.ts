@@ -2,24 +2,25 @@
 
 import { z } from "zod";
 import { conditionsSchema, observedGenerationSchema, timestampSchema } from "../conditions.ts";
+import { act, information, type Reasons, waitUpTo } from "../reason.ts";
 import { immutabilityRule, type TransitionRule } from "../rule.ts";
 
 export const DELETION_POLICIES = ["Retain", "Delete"] as const;
 
 export const APPLICATION_CONDITION_REASONS = {
-  Applied: "the primary has the database or account as specified",
-  Pending: "the primary's agent has not applied the latest change yet",
-  ClusterNotReady: "the Cluster is missing, paused or without a writable primary",
-  InvalidSpec: "the spec is invalid, or exceeds the Cluster's limits",
-  NameConflict: "another object or account has the name",
-  ReferenceMissing: "a Secret or ConfigMap is missing or unusable",
-  StatementFailed: "MySQL refused a statement, which is retried",
-  InitSqlFailed: "the init SQL failed or was interrupted",
-  DatabaseDropped: "the database has disappeared, and that is not acknowledged yet",
-  NeedsAttention: "for Warning: the spec is applied, but may not do what you expect",
-  Deleting: "the database or account is being dropped",
-  ReconcileFailed: "an API server request failed and is retried",
-} as const;
+  Applied: information("the primary has the database or account as specified"),
+  Pending: waitUpTo(5, "the primary's agent has not applied the latest change yet"),
+  ClusterNotReady: waitUpTo(15, "the Cluster is missing, paused or without a writable primary"),
+  InvalidSpec: act("the spec is invalid, or exceeds the Cluster's limits"),
+  NameConflict: act("another object or account has the name"),
+  ReferenceMissing: act("a Secret or ConfigMap is missing or unusable"),
+  StatementFailed: act("MySQL refused a statement, which is retried"),
+  InitSqlFailed: act("the init SQL failed or was interrupted"),
+  DatabaseDropped: act("the database has disappeared, and that is not acknowledged yet"),
+  NeedsAttention: act("for Warning: the spec is applied, but may not do what you expect"),
+  Deleting: waitUpTo(5, "the database or account is being dropped"),
+  ReconcileFailed: waitUpTo(5, "an API server request failed and is retried"),
+} as const satisfies Reasons;
 
 export type ApplicationReason = keyof typeof APPLICATION_CONDITION_REASONS;
 

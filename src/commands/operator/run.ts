@@ -31,11 +31,10 @@ import {
   type HealthServer,
   startHealthServer,
 } from "../../runtime/health-server.ts";
+import { OPERATOR_NAME } from "../../api/names.ts";
 import { LeaseLock } from "../../runtime/lease.ts";
 import { Stores } from "../../runtime/stores.ts";
 
-/** The name of the leader election Lease, and the source component of Events. */
-const OPERATOR_NAME = "mysql-operator";
 const EVENT_FLUSH_TIMEOUT_MS = 2_000;
 
 export type OperatorDeps = {

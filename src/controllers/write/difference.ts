@@ -17,6 +17,9 @@ const QUANTITY_PATH = /\.(requests|limits)\.[^.]+$|\.sizeLimit$/;
 /** Server-side apply replaces these selectors as a whole. */
 const SELECTOR_PATH = /\.(selector|(label|namespace|node|pod)Selector)(\.matchLabels)?$/;
 
+/** An object or a list, also inside a string. */
+const JSON_START = /^"?(\{|\[[{"\\])/;
+
 /** Lists that server-side apply merges, with their merge keys. */
 const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
   containers: ["name"],
@@ -42,6 +45,9 @@ function compare(desired: unknown, live: unknown, path: string): string | undefi
   if (Array.isArray(desired)) return compareLists(desired, live, path);
   if (typeof desired === "object" && desired !== null) return compareMaps(desired, live, path);
   if (desired === live || sameQuantity(desired, live, path)) return undefined;
+  if ([live, desired].some((value) => JSON_START.test(brief(value)))) {
+    return `${path.slice(1)} differs`;
+  }
   return `${path.slice(1)} ${brief(live)} → ${brief(desired)}`;
 }
 

@@ -57,7 +57,9 @@ t.test("types and reasons are CamelCase words with a meaning", async (t) => {
   for (
     const [name, meaning] of Object.entries({
       ...CLUSTER_CONDITION_TYPES,
-      ...CLUSTER_CONDITION_REASONS,
+      ...Object.fromEntries(
+        Object.entries(CLUSTER_CONDITION_REASONS).map(([name, { meaning }]) => [name, meaning]),
+      ),
     })
   ) {
     t.match(name, /^[A-Z][A-Za-z]+$/);

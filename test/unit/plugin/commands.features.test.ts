@@ -12,7 +12,7 @@ const backupTemplate = { cluster: metadata, executor: { mysqldump: {} } };
 async function run(command: string, disabledFeatures?: string[], options = {}) {
   const kubectl = {
     get(kind: string): object {
-      if (["events", "pods"].includes(kind)) return { items: [] };
+      if (["events", "pods", "leases"].includes(kind)) return { items: [] };
       if (kind.includes("schedules")) return { items: [{ metadata, spec: { backupTemplate } }] };
       if (disabledFeatures === undefined) throw new KubectlError("forbidden");
       return { metadata, spec: { archive: {} }, status: { disabledFeatures } };

@@ -8,7 +8,7 @@ const replica = { role: "Standby", source: "old:3306", state: "Following", messa
 
 async function run(command: string, cluster: object): Promise<string | undefined> {
   const get = (kind: string): object =>
-    ["events", "pods"].includes(kind) ? { items: [] } : { metadata: { name: "main" }, ...cluster };
+    kind.startsWith("mysqlclusters") ? { metadata: { name: "main" }, ...cluster } : { items: [] };
   const result = await PLUGIN_COMMANDS[command]?.run({ get } as unknown as Kubectl, [
     "main",
     "dump.sql",

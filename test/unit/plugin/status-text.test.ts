@@ -1,13 +1,27 @@
 import t from "tap";
+import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import {
-  describeOutdatedStatus,
   renderClusterStatus,
   renderRecoveryPlan,
+  type StatusDetails,
 } from "../../../src/plugin/status-text.ts";
-import { aCluster, aPod } from "../controllers/cluster/builders.ts";
+import { assessCluster } from "../../../src/plugin/status-verdict.ts";
+import { LONG_GTIDS, ON_CALL_STATES } from "./on-call-states.ts";
+import { renderStaged } from "./staged-status.ts";
+
+function render(cluster: Cluster, details: Partial<StatusDetails> = {}): string {
+  const evidence = { pods: undefined, events: [], schedules: [], leases: [], now: 0 };
+  const assessment = assessCluster(cluster, evidence);
+  return renderClusterStatus(cluster, {
+    assessment,
+    lag: new Map(),
+    events: [],
+    missing: [],
+    ...details,
+  });
+}
 
 const metadata = { namespace: "db", name: "main" };
-const none = { lag: new Map(), events: [], missing: [] };
 const condition = (type: string, status: string, reason: string, message: string) => ({
   ...{ type, status, reason, message, lastTransitionTime: "" },
 });
@@ -17,7 +31,7 @@ t.test("status shows a degraded Cluster's members, warnings, pending plan and Ev
     metadata,
     status: {
       conditions: [
-        condition("Ready", "False", "Degraded", "1 of 2 members is ONLINE"),
+        condition("Ready", "False", "Diverged", "1 of 2 members is ONLINE"),
         condition("Available", "True", "PrimaryOnline", "main-0 accepts writes"),
         condition("Degraded", "True", "Diverged", "main-1 has rows of its own"),
       ],
@@ -25,7 +39,7 @@ t.test("status shows a degraded Cluster's members, warnings, pending plan and Ev
         { name: "main-0", ordinal: 0, state: "Online", role: "primary", version: "9.7.4" },
         { name: "main-1", ordinal: 1, state: "Offline", message: "it waits for a person" },
       ],
-      warnings: [{ reason: "AgentVersionDiffers", message: "restart the member" }],
+      warnings: [{ reason: "EvenMembers", message: "use an odd number" }],
       plans: [{
         ...{ hash: "abc", action: "Reclone", seed: "" },
         members: [{ name: "main-1", fate: "Reclone", beyond: "u:1-2" }],
@@ -38,16 +52,12 @@ t.test("status shows a degraded Cluster's members, warnings, pending plan and Ev
     missing: ["Lag not shown: no right"],
   };
   t.equal(
-    renderClusterStatus(cluster as never, extras),
-    `db/main: 1 of 2 members is ONLINE
+    render(cluster as never, extras),
+    `db/main: Writes work. Action needed: a plan to approve, Diverged. Not checked: Pods.
 
-MEMBER  STATE    ROLE     VERSION  LAG  MESSAGE
-main-0  Online   primary  9.7.4    0 s
-main-1  Offline                         it waits for a person
-
-Warning  AgentVersionDiffers  restart the member
-
-Degraded  Diverged  main-1 has rows of its own
+Act on:
+  Diverged  1 of 2 members is ONLINE
+            main-1 has rows of its own
 
 A plan waits for approval: Reclone
   main-1  Reclone
@@ -55,7 +65,15 @@ A plan waits for approval: Reclone
           in its logs is saved
   kubectl mysql plan approve main abc    (sets mysql.oracle.com/approve-plan)
 
-2026-01-02T03:04:05Z  Diverged  look
+MEMBER  STATE    ROLE     VERSION  LAG  MESSAGE
+main-0  Online   primary  9.7.4    0 s
+main-1  Offline                         it waits for a person
+
+Information (--verbose for details):
+  EvenMembers  one member fewer would tolerate as many failures
+
+Recent Events:
+  2026-01-02T03:04:05Z  Diverged  look
 
 Lag not shown: no right
 `,
@@ -64,18 +82,17 @@ Lag not shown: no right
 });
 
 t.test("status says when a Cluster has not been reconciled yet", (t) => {
-  t.equal(
-    renderClusterStatus({ metadata } as never, none),
-    "db/main: not reconciled yet\n",
+  t.match(
+    render({ metadata } as never),
+    /^db\/main: It is unknown whether writes work. Action needed if this lasts a minute: StatusOutdated/,
   );
   t.end();
 });
 
 t.test("status shows the recovery window, and Archiving only if it is unhealthy", async (t) => {
   const text = (archiving: object, recoveryWindow?: object): string =>
-    renderClusterStatus(
+    render(
       { metadata, status: { conditions: [archiving], recoveryWindow } } as never,
-      none,
     );
   const healthy = text(condition("Archiving", "True", "Archived", ""), {
     earliest: "A",
@@ -83,8 +100,8 @@ t.test("status shows the recovery window, and Archiving only if it is unhealthy"
   });
   t.match(healthy, /\n\nRecovery window: A to B\n$/);
   const lacking = text(condition("Archiving", "False", "NoBackup", "create one"), { latest: "B" });
-  t.match(lacking, /Recovery window: none .* up to B\n\nArchiving +NoBackup +create one\n$/);
-  t.notMatch(text(condition("Archiving", "False", "NoArchive", "off")), /Archiving|window/);
+  t.match(lacking, /Act on:\n +NoBackup +create one\n\nRecovery window: none .* up to B\n$/);
+  t.notMatch(text(condition("Archiving", "False", "NoArchive", "off")), /NoArchive|window/);
 });
 
 t.test("a plan that lacks a proof offers no approval", async (t) => {
@@ -104,7 +121,7 @@ t.test("status does not ask for the approval of an approved plan", async (t) => 
     metadata: { ...metadata, annotations: { "mysql.oracle.com/approve-plan": "abc" } },
     status: { plans: [{ hash: "abc", action: "Reclone", seed: "", members: [] }] },
   };
-  const text = renderClusterStatus(cluster as never, none);
+  const text = render(cluster as never);
   t.match(text, "A plan is approved, and has not finished: Reclone");
   t.notMatch(text, "plan approve");
 });
@@ -116,8 +133,7 @@ t.test("status shows a long message once, wrapped, and keeps its command whole",
     `discarded. To replace its data with a clone from the group: ${command}`;
   const quoted = `main-1 is Offline (${message})`;
   const status = {
-    instances: [{ name: "main-1", state: "Offline", message }],
-    warnings: [{ reason: "Diverged", message: `main-1: ${message}` }],
+    instances: [{ name: "main-1", state: "Offline", message, waiting: "Diverged" }],
     conditions: [
       condition("Ready", "False", "Diverged", `1 of 2 members are ONLINE. ${quoted}`),
       condition("Degraded", "True", "Diverged", quoted),
@@ -125,23 +141,32 @@ t.test("status shows a long message once, wrapped, and keeps its command whole",
   };
   const events = [quoted, `main-1 is Offline: ${message}`, `${cause}5`]
     .map((message) => ({ at: "noon", reason: "Diverged", message }));
-  const text = renderClusterStatus({ metadata, status } as never, { ...none, events });
-  t.match(text, /^db\/main: 1 of 2 members are ONLINE. main-1 is Offline\n/);
+  const text = render({ metadata, status } as never, { events });
+  t.match(text, / 1 of 2 members are ONLINE. main-1 is Offline\n/);
   t.match(text.replace(/\n +/g, " "), message);
   for (const part of ["discarded", command, `${cause}5`]) t.equal(text.split(part).length, 2, part);
   t.notMatch(text, /.{101}/);
 });
 
-t.test("a status that lists an unready or missing Pod as Online is outdated", async (t) => {
-  const instances = ["Online", "Online", "Online", "Down"].map((state, ordinal) => (
-    { name: `main-${ordinal}`, ordinal, state }
-  ));
-  const cluster = { ...aCluster(), status: { instances } } as never;
-  const ready = [0, 1, 2].map((ordinal) => aPod(ordinal, { ready: true }));
-  t.equal(describeOutdatedStatus(cluster, ready, 0), undefined);
-  const outdated = describeOutdatedStatus(cluster, [ready[0]!, aPod(1)], 0);
-  t.match(
-    renderClusterStatus(cluster, { lag: new Map(), events: [], missing: [], outdated }),
-    /^This status is outdated: the Pods main-1, main-2 are not Ready/,
-  );
+t.test("no staged state points to another line, or has a long line or GTID set", async (t) => {
+  for (const [name, [stage]] of Object.entries(ON_CALL_STATES)) {
+    const [, ...lines] = renderStaged(stage).split("\n");
+    const prose = lines.filter((line) => !line.trimStart().startsWith("kubectl "));
+    t.notMatch(prose.join("\n"), /see above|see below|\(\. |.{101}|c80aa9429562/, name);
+  }
+});
+
+t.test("information takes one line, and --verbose shows it and GTID sets whole", async (t) => {
+  const [crowded] = ON_CALL_STATES["healthy, all on one node"]!;
+  t.match(renderStaged(crowded), /\nInformation .*\n {2}MembersNotSpread {2}.*quorum\n\n/);
+  t.match(renderStaged({ ...crowded, isVerbose: true }), "share the node node-a");
+  const [gap] = ON_CALL_STATES["a gap in the archive"]!;
+  t.match(renderStaged(gap), "3e11fa47… (--verbose");
+  t.match(renderStaged({ ...gap, isVerbose: true }), LONG_GTIDS);
+});
+
+t.test("routine Events appear only with --verbose", async (t) => {
+  const events = [{ at: "noon", reason: "Synced", message: "Updated Service main" }];
+  t.notMatch(render({ metadata } as never, { events }), "Synced");
+  t.match(render({ metadata } as never, { events, isVerbose: true }), "Synced");
 });

@@ -122,10 +122,11 @@ async function fetchReplacementRefusal(
   const quotas = await listQuotas(client, old, signal);
   const full = findQuotaWithoutRoom({ old, next: next.spec, exceeded, quotas });
   if (full === undefined) return undefined;
+  const list = (amounts: object): string =>
+    Object.entries(amounts).map((pair) => pair.join("=")).join(",");
   const words = full === exceeded
     ? quote(error).words
-    : `exceeded quota: ${full.name}, used: ${JSON.stringify(full.used)}, ` +
-      `limited: ${JSON.stringify(full.hard)}`;
+    : `exceeded quota: ${full.name}, used: ${list(full.used)}, limited: ${list(full.hard)}`;
   return {
     words: `${words}. The room that ${old.metadata.name} would free is not enough`,
     isTransient: false,

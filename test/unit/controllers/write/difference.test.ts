@@ -121,3 +121,8 @@ t.test("describeFirstDifference() finds a key that was added to a selector", asy
   }
   t.equal(compare({}, { selector: more }), undefined, "the agents own the primary's selector");
 });
+
+t.test("a difference quotes no JSON", async (t) => {
+  t.equal(describeFirstDifference({ record: '{"a":2}' }, { record: '{"a":1}' }), "record differs");
+  t.equal(describeFirstDifference({ text: "[mysqld]" }, {}), 'text nothing → "[mysqld]"');
+});

@@ -87,7 +87,7 @@ t.test("an error names the mistake", async (t) => {
     "stauts main": /^unknown command "stauts". Did you mean status\?/,
     "backup main": /"backup main". Did you mean backup now\?/,
     "constructor": /^unknown command "constructor"\n/,
-    "status": /^status needs CLUSTER\nUsage: kubectl mysql status CLUSTER/,
+    "report": /^report needs CLUSTER\nUsage: kubectl mysql report CLUSTER/,
     "status a b": /^unexpected argument "b"/,
     "status a --wacth": /Did you mean --watch\?/,
     "--namepsace db status a": /^unknown flag --namepsace. Did you mean --namespace\?/,

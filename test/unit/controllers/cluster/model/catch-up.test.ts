@@ -106,6 +106,7 @@ t.test("the conditions, the instance and the plugin show the phase and its progr
       t.match(findCondition(status.conditions, type)?.message, `(${message})`, name);
     }
     const text = renderClusterStatus({ ...healthy, status }, {
+      assessment: { writes: "Working", level: "wait", summary: "", problems: [] },
       lag: new Map(),
       events: [],
       missing: [],

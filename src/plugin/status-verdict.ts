@@ -1,0 +1,328 @@
+// Pure: decides whether a Cluster takes writes, and whether a person must act. It starts from the
+// declared level of each reason (api/reason.ts). Whatever it cannot judge counts as "act".
+
+import { listUnprovenMembers } from "../api/agent/recovery-plan.ts";
+import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
+import type { Cluster, ClusterStatus } from "../api/cluster/cluster.ts";
+import {
+  CLUSTER_CONDITION_REASONS,
+  type Condition,
+  type ConditionReason,
+  findCondition,
+  isConditionTrue,
+  SCHEDULE_CONDITION_REASONS,
+} from "../api/conditions.ts";
+import type { Event, Pod } from "../api/kinds.ts";
+import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
+import {
+  act,
+  information,
+  type Level,
+  type Reason,
+  type Reasons,
+  waitUpTo,
+} from "../api/reason.ts";
+import { parseTime } from "../base/clock.ts";
+import type { KubeObject, Lease } from "../kube/object.ts";
+import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
+
+/** The lists may cover other Clusters too. A list that could not be read is undefined. */
+export type Evidence = {
+  readonly pods: readonly Pod[] | undefined;
+  readonly events: readonly Event[] | undefined;
+  readonly schedules: readonly BackupSchedule[] | undefined;
+  readonly leases: readonly Lease[] | undefined;
+  readonly now: number;
+};
+
+export type EventSummary = {
+  readonly at: string;
+  readonly reason: string;
+  readonly message: string;
+};
+
+export type Problem = {
+  readonly reason: string;
+  readonly level: Level;
+  readonly meaning: string;
+  readonly message: string;
+  /** True for a condition of the Cluster, whose message quotes members and warnings. */
+  readonly isSummary?: boolean;
+  /** The limit of a wait that has lasted too long. Its level is then "act". */
+  readonly exceededMinutes?: number;
+};
+
+export type Assessment = {
+  readonly writes: keyof typeof WRITES;
+  readonly level: Level;
+  readonly summary: string;
+  readonly problems: readonly Problem[];
+};
+
+const WRITES = {
+  Working: "Writes work",
+  Doubtful: "Writes may fail",
+  Failing: "Writes fail",
+  Standby: "No writes, because it is a standby",
+  Stopped: "No writes, because it is stopped",
+  NotYet: "No writes yet",
+  Unknown: "It is unknown whether writes work",
+} as const;
+
+/** With these, clients may be unable to write although the condition Available is True. */
+const WRITE_RISKS: readonly string[] = [
+  "ConnectionsExhausted",
+  "TooManyConnections",
+  "DnsUnavailable",
+  "NoReport",
+  "SplitBrain",
+  "DiskFull",
+  "DiskStalled",
+  "ResourceExists",
+] satisfies ConditionReason[];
+
+/** The conditions that can show a problem, with their status in a healthy Cluster. */
+const HEALTHY_STATUS: Readonly<Record<string, Condition["status"]>> = {
+  Ready: "True",
+  Available: "True",
+  Progressing: "False",
+  Degraded: "False",
+  Applied: "True",
+  Archiving: "True",
+  Replicating: "True",
+  Warning: "False",
+  Stalled: "False",
+};
+
+const UNKNOWN_REASON = act("this plugin does not know the reason; upgrade the plugin");
+const MAX_OUTAGE_MINUTES = 5;
+const MAX_REASONS_IN_SUMMARY = 3;
+
+export function assessCluster(cluster: Cluster, evidence: Evidence): Assessment {
+  const { leases, now, pods, schedules } = evidence;
+  const ownPods = pods?.filter((pod) => isInNamespaceOf(cluster, pod));
+  const contradicted = ownPods ? listContradictedMembers(cluster, ownPods, now) : [];
+  const operatorDown = isOperatorDown(leases ?? [], now);
+  const problems = [
+    ...operatorDown ? [OPERATOR_DOWN] : [],
+    ...findOutdatedStatus(cluster, contradicted),
+    ...listMemberProblems(cluster, now),
+    ...listWarnings(cluster, evidence),
+    ...listConditionProblems(cluster, now),
+    ...listScheduleProblems(cluster, evidence),
+  ];
+  const isUnverified = contradicted.length > 0 || operatorDown && pods === undefined;
+  const writes = isUnverified ? "Unknown" : classifyWrites(cluster.status, problems);
+  const reasonsAt = (level: Level): string[] =>
+    problems.filter((one) => one.level === level).map(({ reason }) => reason);
+  const toActOn = [...awaitsApproval(cluster) ? ["a plan to approve"] : [], ...reasonsAt("act")];
+  const toWaitFor = reasonsAt("wait");
+  let level: Level = "information";
+  let advice = "No action needed";
+  if (toActOn.length > 0) {
+    level = "act";
+    const mayPass = toActOn.every((reason) => reason === "StatusOutdated");
+    advice = `Action needed${mayPass ? " if this lasts a minute" : ""}: ${formatReasons(toActOn)}`;
+  } else if (toWaitFor.length > 0) {
+    level = "wait";
+    advice = `No action needed yet; wait: ${formatReasons(toWaitFor)}`;
+  }
+  const unread = Object.entries({ Pods: pods, backups: schedules, operator: leases })
+    .filter(([, list]) => list === undefined).map(([name]) => name);
+  const caveat = unread.length > 0 ? ` Not checked: ${unread.join(", ")}.` : "";
+  return { writes, level, summary: `${WRITES[writes]}. ${advice}.${caveat}`, problems };
+}
+
+/** The Cluster's Events, oldest first. */
+export function listEventsOf(cluster: Cluster, { events = [] }: Evidence): EventSummary[] {
+  return events.filter((event) =>
+    isInNamespaceOf(cluster, event) && event.involvedObject.name === cluster.metadata.name
+  ).map(({ eventTime, lastTimestamp, message, reason }) => ({
+    at: lastTimestamp ?? eventTime ?? "",
+    reason,
+    message,
+  })).toSorted((a, b) => a.at < b.at ? -1 : 1);
+}
+
+function classifyWrites(
+  status: ClusterStatus | undefined,
+  problems: readonly Problem[],
+): Assessment["writes"] {
+  const available = findCondition(status?.conditions, "Available");
+  if (available === undefined || available.reason === "NoReport") return "Unknown";
+  if (available.reason === "Stopped") return "Stopped";
+  if (available.reason === "NoGroup") return "NotYet";
+  if (available.reason === "StandbyOnline") return "Standby";
+  if (available.status === "False") return "Failing";
+  if (available.reason !== "PrimaryOnline") return "Unknown";
+  const isAtRisk = problems.some(({ meaning, reason }) =>
+    WRITE_RISKS.includes(reason) || meaning === UNKNOWN_REASON.meaning
+  );
+  return isAtRisk ? "Doubtful" : "Working";
+}
+
+const OPERATOR_DOWN: Problem = {
+  ...act("no operator has renewed its Lease for two minutes"),
+  reason: "OperatorDown",
+  message: "No operator has renewed its Lease for two minutes, so this status is not updated, " +
+    "changes wait, and no scheduled backup starts. Check the operator's Pods and their logs",
+};
+
+function findOutdatedStatus({ metadata, status }: Cluster, contradicted: string[]): Problem[] {
+  let cause = `This status no longer matches the Pod of ${contradicted.join(", ")}`;
+  if (contradicted.length === 0) {
+    const isCurrent = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
+    if (isCurrent && status?.conditions?.length) return [];
+    cause = "The operator has not processed the current spec";
+  }
+  const message = `${cause}. If that lasts, check the Events, and that an operator is running ` +
+    "and watches this namespace";
+  return [{ ...act("the status is outdated"), reason: "StatusOutdated", message }];
+}
+
+/** Only members that need a person count, because the conditions cover the others. */
+function listMemberProblems(cluster: Cluster, now: number): Problem[] {
+  if (hasNoGroupOnPurpose(cluster)) return [];
+  return (cluster.status?.instances ?? []).flatMap(
+    ({ message = "", name, since, state, waiting }) => {
+      const isMissing = state !== "Online" && state !== "Recovering";
+      const reason = waiting ?? (isMissing && hasCatchUp(cluster) ? "MemberDown" : undefined);
+      if (reason === undefined) return [];
+      // The time of the state says nothing about a wait of an Online member, or one behind a clone.
+      const isTimed = isMissing && !(reason.startsWith("WaitingFor") && hasCatchUp(cluster));
+      const start = isTimed ? parseTime(since) ?? 0 : now;
+      const text = `${name}: ${message.replace(`${reason}: `, "")}`;
+      return judge({ reason, message: text }, declarationOf(reason), now - start);
+    },
+  ).filter(({ level }) => level === "act");
+}
+
+/** A warning has no time of its own. A wait whose Event is gone has lasted for an hour or more. */
+function listWarnings(cluster: Cluster, evidence: Evidence): Problem[] {
+  const { conditions = [], warnings = [] } = cluster.status ?? {};
+  const events = listEventsOf(cluster, evidence);
+  return warnings.map(({ message, reason }) => {
+    const start = events.findLast((event) => event.reason === reason)?.at ??
+      conditions.find((one) => one.reason === reason && isUnhealthy(one))?.lastTransitionTime;
+    const age = evidence.now - (parseTime(start) ?? 0);
+    return judge({ reason, message }, declarationInContext(reason, cluster), age);
+  });
+}
+
+function listConditionProblems(cluster: Cluster, now: number): Problem[] {
+  const { conditions = [] } = cluster.status ?? {};
+  const progressing = findCondition(conditions, "Progressing");
+  const operationStart = progressing?.status === "True"
+    ? progressing.lastTransitionTime
+    : undefined;
+  const problems = conditions.flatMap((condition): Problem | [] => {
+    const { lastTransitionTime, message, reason, type } = condition;
+    let declared = declarationInContext(reason, cluster);
+    if (!isUnhealthy(condition) && declared !== UNKNOWN_REASON && reason !== "Paused") return [];
+    if (type === "Stalled" && condition.status === "True") declared = act(declared.meaning);
+    if (type === "Progressing" && reason === "Stopped") declared = waitUpTo(15, declared.meaning);
+    if (declared.level === "information" && reason !== "Paused") return [];
+    const isOutage = type === "Available" && !hasNoGroupOnPurpose(cluster);
+    if (isOutage && declared.level === "wait") {
+      declared = waitUpTo(MAX_OUTAGE_MINUTES, declared.meaning);
+    }
+    // A condition may have been False for days before a start, a restore or a corrected spec.
+    const isPlanned = type === "Applied" || !isConditionTrue(conditions, "Degraded");
+    const starts = isPlanned ? [lastTransitionTime, operationStart] : [lastTransitionTime];
+    const start = Math.max(...starts.map((time) => parseTime(time) ?? 0));
+    return { ...judge({ reason, message }, declared, now - start), isSummary: true };
+  });
+  // Several conditions describe one fault, each under a reason of its own.
+  return problems.filter(({ level, message }, at) =>
+    !problems.slice(0, at).some((earlier) =>
+      earlier.message.includes(message) && (earlier.level === "act" || earlier.level === level)
+    )
+  );
+}
+
+function listScheduleProblems(cluster: Cluster, { schedules = [] }: Evidence): Problem[] {
+  return schedules.filter((schedule) =>
+    isInNamespaceOf(cluster, schedule) &&
+    schedule.spec?.backupTemplate.cluster.name === cluster.metadata.name
+  ).flatMap(({ metadata, status }) =>
+    (status?.conditions ?? []).map(({ message, reason }) => {
+      const text = `BackupSchedule ${metadata.name}: ${message}`;
+      return judge({ reason, message: text }, declarationOf(reason, SCHEDULE_CONDITION_REASONS), 0);
+    })
+  ).filter(({ level }) => level === "act");
+}
+
+function declarationOf(reason: string, reasons: Reasons = CLUSTER_CONDITION_REASONS): Reason {
+  return reasons[reason] ?? UNKNOWN_REASON;
+}
+
+/** Adjusts the reasons whose level or time limit depends on the rest of the status. */
+function declarationInContext(reason: string, cluster: Cluster): Reason {
+  const { conditions, warnings } = cluster.status ?? {};
+  const declared = declarationOf(reason);
+  const { meaning } = declared;
+  const progressing = findCondition(conditions, "Progressing");
+  const isProgressing = progressing?.status === "True";
+  switch (reason) {
+    case "RestartNeeded": {
+      const isRolling = isProgressing && findCondition(conditions, "Applied")?.reason === reason;
+      return isRolling ? waitUpTo(60, meaning) : declared;
+    }
+    case "PodOutdated":
+      return isProgressing ? waitUpTo(15, meaning) : declared;
+    case "CompleteOutage":
+      if (awaitsApproval(cluster)) return act(meaning);
+      break;
+    case "NoReport":
+      if (warnings?.some((one) => one.reason === reason)) return declared;
+      // Without the warning, the agents are stopped, starting, or electing a primary.
+      return hasNoGroupOnPurpose(cluster) ? information(meaning) : waitUpTo(5, meaning);
+  }
+  if (declared.level !== "wait") return declared;
+  // Nothing repairs a paused Cluster.
+  if (cluster.spec?.paused) return act(meaning);
+  const lastsAsLongAsCatchUp = /^(Member(Down|sNotOnline)|(Rej|J)oining|WritesLimited)$/;
+  if (lastsAsLongAsCatchUp.test(reason) && hasCatchUp(cluster)) {
+    return { ...CLUSTER_CONDITION_REASONS.Recovering, meaning };
+  }
+  return declared;
+}
+
+function judge(found: Pick<Problem, "reason" | "message">, declared: Reason, ms: number): Problem {
+  const { level, meaning } = declared;
+  if (declared.level === "wait" && ms > declared.limitMinutes * 60_000) {
+    return { ...found, meaning, level: "act", exceededMinutes: declared.limitMinutes };
+  }
+  return { ...found, meaning, level };
+}
+
+/** A plan that lacks a proof does not count, because the missing member may still return. */
+function awaitsApproval({ metadata, status }: Cluster): boolean {
+  return (status?.plans ?? []).some((plan) =>
+    plan.hash !== metadata.annotations?.[APPROVE_PLAN_ANNOTATION] &&
+    listUnprovenMembers(plan).length === 0
+  );
+}
+
+function hasNoGroupOnPurpose({ status }: Cluster): boolean {
+  const reason = findCondition(status?.conditions, "Available")?.reason;
+  return reason === "Stopped" || reason === "Restoring" || reason === "NoGroup";
+}
+
+function hasCatchUp({ status }: Cluster): boolean {
+  return (status?.instances ?? []).some(({ waiting }) => waiting === "Recovering");
+}
+
+function isUnhealthy({ status, type }: Condition): boolean {
+  return (HEALTHY_STATUS[type] ?? status) !== status;
+}
+
+function isInNamespaceOf(cluster: Cluster, { metadata }: Pick<KubeObject, "metadata">): boolean {
+  return metadata.namespace === cluster.metadata.namespace;
+}
+
+function formatReasons(reasons: readonly string[]): string {
+  const distinct = [...new Set(reasons)];
+  const more = distinct.length > MAX_REASONS_IN_SUMMARY ? " and more" : "";
+  return distinct.slice(0, MAX_REASONS_IN_SUMMARY).join(", ") + more;
+}
