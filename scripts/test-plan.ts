@@ -31,6 +31,7 @@ const SILENCE = "contract/kube-silence-real";
 const WITHOUT_MYSQLD = [
   CLIENT,
   "contract/{crd,crd-name,chart,manual,alerts,argocd-health,exit,compile-cache,workflows}",
+  "contract/plugin-terminal",
 ];
 const SHELL = "contract/mysqlsh-*";
 /** These need much CPU, and would make the files beside them time out. */

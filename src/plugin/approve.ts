@@ -3,19 +3,21 @@
 import { listUnprovenMembers, type RecoveryPlan } from "../api/agent/recovery-plan.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
-import { isYes } from "./cli/terminal.ts";
+import type { LastWarning } from "./cli/terminal.ts";
 import { describeRecoveryPlan, renderRecoveryPlan } from "./status-text.ts";
 
 export type ApprovalIo = {
   readonly read: () => Cluster;
   readonly annotate: (annotation: string) => void;
-  /** Returns the user's answer. Without this function, the plan is approved at once. */
-  readonly ask?: ((question: string) => Promise<string>) | undefined;
+  /** Without this function, the plan is approved at once. */
+  readonly warn?: LastWarning | undefined;
+  /** A script gets the plan with the result, even if the terminal has shown it. */
+  readonly isOutputPiped?: boolean;
 };
 
 /** Fails unless the plan is pending, because the agents would silently ignore a mistyped hash. */
 export async function approvePlan(
-  { annotate, ask, read }: ApprovalIo,
+  { annotate, isOutputPiped, read, warn }: ApprovalIo,
   hash: string,
 ): Promise<{ text: string; code?: number }> {
   const cluster = read();
@@ -31,12 +33,12 @@ export async function approvePlan(
     return { text: `not approved. ${renderRecoveryPlan(name, plan)}\n`, code: 1 };
   }
   const summary = `Plan for ${cluster.metadata.namespace}/${name}: ${describeRecoveryPlan(plan)}`;
-  if (ask !== undefined) {
-    const lines = [summary, ...listCautions(plan, cluster), "Approve this plan? [y/N] "];
-    if (!isYes(await ask(lines.join("\n")))) {
+  if (warn !== undefined) {
+    if (!await warn([summary, ...listCautions(plan, cluster)].join("\n"), "Approve this plan?")) {
       return { text: "not approved\n", code: 1 };
     }
-    if (!read().status?.plans?.some((one) => one.hash === hash)) {
+    const current = read().status?.plans?.find((one) => one.hash === hash);
+    if (current === undefined || listUnprovenMembers(current).length > 0) {
       return {
         text: `not approved: the plan has changed; run kubectl mysql status ${name}\n`,
         code: 1,
@@ -45,7 +47,7 @@ export async function approvePlan(
   }
   annotate(`${APPROVE_PLAN_ANNOTATION}=${hash}`);
   const result = `approved; follow the recovery with kubectl mysql status ${name}\n`;
-  return { text: ask === undefined ? `${result}${summary}\n` : result };
+  return { text: warn === undefined || isOutputPiped ? `${result}${summary}\n` : result };
 }
 
 function listCautions({ action, members }: RecoveryPlan, { metadata, status }: Cluster): string[] {

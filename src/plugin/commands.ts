@@ -7,7 +7,7 @@ import { CHANGES_COMMAND } from "./archive/changes-definition.ts";
 import { UNDO_COMMAND } from "./undo/definition.ts";
 import { backUp } from "./backup.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
-import { askInTerminal, terminalConfirm } from "./cli/terminal.ts";
+import { terminalWarning } from "./cli/terminal.ts";
 import { annotate, connect, getCluster, setPrimary, top } from "./cluster-commands.ts";
 import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
@@ -71,14 +71,16 @@ export const PLUGIN_COMMANDS: Commands = {
   "plan approve": defineCommand({
     args: ["CLUSTER", "HASH"],
     summary: "Approve a recovery plan that status shows",
-    description: "In a terminal, the command shows what the plan loses, and asks first.",
+    description: "In a terminal, the command shows what the plan loses, and asks first. If it " +
+      "is piped, it gives 20 s to cancel instead.",
     flags: YES_FLAG,
     examples: { "Approve the plan with this hash": "plan approve main 3f9a1c2b7d" },
     run: (kubectl, [name = "", hash = ""], { yes }) =>
       approvePlan({
         read: () => getCluster(kubectl, name),
         annotate: (annotation) => annotate(kubectl, name, annotation),
-        ask: terminalConfirm() && !yes ? askInTerminal : undefined,
+        warn: yes ? undefined : terminalWarning(),
+        isOutputPiped: !process.stdout.isTTY,
       }, hash),
   }),
   "verify": defineCommand({

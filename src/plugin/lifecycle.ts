@@ -2,6 +2,7 @@
 // command is interrupted.
 
 import process from "node:process";
+import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Pod } from "../api/kinds.ts";
 import { CLUSTER_LABEL } from "../api/labels.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
@@ -13,7 +14,7 @@ import {
   type FlagValues,
   YES_FLAG,
 } from "./cli/command.ts";
-import { type Confirm, terminalConfirm } from "./cli/terminal.ts";
+import { type LastWarning, terminalWarning } from "./cli/terminal.ts";
 import { wrap } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { isTransient, type Kubectl, KubectlError } from "./kubectl.ts";
@@ -28,7 +29,7 @@ import {
 export type LifecycleIo = {
   readonly kubectl: Kubectl;
   readonly clock: Pick<Clock, "monotonic" | "sleep">;
-  readonly confirm: Confirm | undefined;
+  readonly warn: LastWarning | undefined;
   readonly progress: (line: string) => void;
 };
 
@@ -73,7 +74,7 @@ export function defineLifecycleCommand(action: LifecycleAction): Command {
       const io: LifecycleIo = {
         kubectl,
         clock: systemClock,
-        confirm: terminalConfirm(),
+        warn: terminalWarning(),
         progress: (line) => process.stderr.write(`${wrap(line)}\n`),
       };
       return { text: `${await runLifecycleAction(io, { ...flags, action, name })}\n` };
@@ -83,7 +84,7 @@ export function defineLifecycleCommand(action: LifecycleAction): Command {
 
 /** Returns the line that reports success. @throws CommandLineError, KubectlError */
 export async function runLifecycleAction(
-  { clock, confirm, kubectl, progress }: LifecycleIo,
+  { clock, kubectl, progress, warn }: LifecycleIo,
   request: FlagValues<typeof FLAGS> & { readonly action: LifecycleAction; readonly name: string },
 ): Promise<string> {
   const { action, name, timeout = "30m", wait = true, yes } = request;
@@ -94,13 +95,16 @@ export async function runLifecycleAction(
   }
   const cluster = getCluster(kubectl, name);
   const subject = `${cluster.metadata.namespace}/${name}`;
-  const refusal = findRefusal(action, cluster);
-  if (refusal !== undefined) {
-    throw new KubectlError(wrap(`cannot ${action} ${subject}: ${refusal}`));
-  }
-  const asks = confirm !== undefined && !yes && action !== "start";
-  if (asks && !await confirm(wrap(`${subject}: ${summary}. ${effect}\nContinue?`))) {
-    throw new KubectlError(`${subject} was not ${done}`);
+  const assertPossible = (current: Cluster): void => {
+    const refusal = findRefusal(action, current);
+    if (refusal) throw new KubectlError(wrap(`cannot ${action} ${subject}: ${refusal}`));
+  };
+  assertPossible(cluster);
+  if (warn !== undefined && !yes && action !== "start") {
+    if (!await warn(wrap(`${subject}: ${summary}. ${effect}`), "Continue?")) {
+      throw new KubectlError(`${subject} was not ${done}`);
+    }
+    assertPossible(getCluster(kubectl, name));
   }
   const before = wait ? observe(kubectl, name).pods : [];
   const patch = JSON.stringify({ spec: { stopped: action === "stop" || null } });

@@ -82,7 +82,10 @@ t.test("kubectl mysql shows status, connects, switches over, backs up and prints
   t.equal(tails.stdout.match(/^\[pod\/main-\d\/agent\]/gm)?.length, 3);
 
   const slow = { limitMs: 200_000 };
-  t.match(await plugin(["stop", name, "--timeout=3m"], slow), { status: 0, stdout: "stopped" });
+  t.match(await plugin(["stop", name, "-y", "--timeout=3m"], slow), {
+    status: 0,
+    stdout: "stopped",
+  });
   t.match(
     (await plugin(["status"])).stdout,
     /^\S+ No writes, because it is stopped\. No action needed\./,

@@ -75,7 +75,7 @@ async function diverged(t: Test, database: Database): Promise<void> {
     status: 0,
     stdout: /\(-1[,)]/,
   });
-  const approval = await plugin("plan", "approve", database.name, offered.hash);
+  const approval = await plugin("plan", "approve", database.name, offered.hash, "-y");
   t.match(approval, { status: 0, stdout: /^approved/ });
   await waitUntilRight(database, 3);
   t.strictSame(await sql(database, pod, "SELECT id FROM app.written WHERE id = -1"), []);

@@ -100,7 +100,7 @@ t.test("kubectl mysql verify", { timeout }, async (t) => {
   });
   t.match((await runPlugin(namespace, ["status", name])).stdout, /^Last comparison: Different/m);
 
-  t.equal((await runPlugin(namespace, ["plan", "approve", name, hash])).status, 0);
+  t.equal((await runPlugin(namespace, ["plan", "approve", name, hash, "-y"])).status, 0);
   await waitFor("the comparison after the clone", LIMIT_MS, async () => {
     const degraded = condition(await getCluster(database), "Degraded");
     const now = await verification(database);

@@ -69,7 +69,7 @@ await t.test("restart, stop and start end with their result", { timeout: 400_000
   );
   await world.pretendBootstrapped(namespace);
   t.match(await withKubelet("start main"), "plugin/main started: 1 of 1 members are ONLINE");
-  t.match(await withKubelet("restart main"), "plugin/main restarted");
+  t.match(await withKubelet("restart main -y"), "plugin/main restarted");
   t.equal(joined.size, 2);
 
   const watch = start("mysql", "status", "main", "-n", namespace, "--watch");
@@ -82,7 +82,7 @@ await t.test("restart, stop and start end with their result", { timeout: 400_000
     TIMEOUT_MS,
     async () => watched.includes("Writes work") || watched,
   );
-  t.match(await plugin("stop main"), "plugin/main stopped");
+  t.match(await plugin("stop main -y"), "plugin/main stopped");
   t.strictSame(await world.list(pods, namespace), []);
   await waitFor(
     "the next status",

@@ -55,7 +55,9 @@ export class CommandLineError extends Error {
   readonly code = "USAGE";
 }
 
-export const YES_FLAG = { yes: { short: "y", help: "Do not ask for confirmation" } } as const;
+export const YES_FLAG = {
+  yes: { short: "y", help: "Do not ask or wait for confirmation" },
+} as const;
 export const OUTPUT_FLAG = {
   output: { short: "o", value: "FORMAT", choices: ["json", "yaml"], help: "Print json or yaml" },
 } as const;

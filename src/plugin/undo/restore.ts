@@ -6,6 +6,7 @@ import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recover
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
+import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { formatExactTime } from "../../base/clock.ts";
 import { parseJson } from "../../base/json.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
@@ -75,8 +76,8 @@ export async function restoreCopy(io: UndoIo, request: Request): Promise<PluginC
 export async function restoreInPlace(io: UndoIo, request: Request): Promise<PluginCommandResult> {
   const { cluster, flags, target } = request;
   const { name, namespace } = cluster.metadata;
-  const confirm = flags.yes ? undefined : io.confirm;
-  const isPreviewed = confirm !== undefined || flags["dry-run"];
+  const warn = flags.yes ? undefined : io.warn;
+  const isPreviewed = warn !== undefined || flags["dry-run"];
   const point = isPreviewed || !isInRecoveryWindow(cluster, target)
     ? await checkTarget(io, request)
     : undefined;
@@ -85,16 +86,28 @@ export async function restoreInPlace(io: UndoIo, request: Request): Promise<Plug
     "All members stop, and all later writes to all databases are discarded.",
     ...isPreviewed && point && optional(() => describeLaterWrites(io, cluster, point)) || [],
   ].join("\n");
-  if (isPreviewed) io.print(`${summary}\nTo keep the later writes, use --apply instead.\n`);
-  else io.progress(summary);
-  if (flags["dry-run"]) return DRY_RUN;
-  if (confirm && !await confirm("Discard these writes?")) {
+  const preview = `${summary}\nTo keep the later writes, use --apply instead.`;
+  if (flags["dry-run"]) return { text: `${preview}\n${DRY_RUN.text}` };
+  if (warn === undefined) io.progress(summary);
+  else if (!await warn(preview, "Discard these writes?")) {
     return { text: "Cancelled: nothing was changed.\n", code: 1 };
+  } else if (!hasSameHistory(cluster, getCluster(io.kubectl, name))) {
+    throw new KubectlError(
+      `Cluster ${name} was restored, recovered or recreated meanwhile, so the summary is ` +
+        "outdated. Nothing was changed: repeat the command.",
+    );
   }
   const created = create(io, renderInPlaceRestore(cluster, target.until));
   return flags.follow
     ? await follow(io, created)
     : { text: `Follow it with kubectl get mysqlrestores -n ${namespace}\n` };
+}
+
+function hasSameHistory({ metadata, status }: Cluster, now: Cluster): boolean {
+  const epoch = status?.recoveryWindow?.epoch;
+  return metadata.uid === now.metadata.uid &&
+    metadata.annotations?.[RESTORE_ANNOTATION] === now.metadata.annotations?.[RESTORE_ANNOTATION] &&
+    (epoch === undefined || epoch === now.status?.recoveryWindow?.epoch);
 }
 
 /** Returns KIND/NAME. The kind's resource is spelled out, because other operators share the kinds. */

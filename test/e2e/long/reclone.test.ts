@@ -47,7 +47,13 @@ async function reclone(site: Database, state: string) {
     return plans?.[0]?.action === "RecloneStandby" || JSON.stringify(replica);
   }, 1000);
   const { cost, hash = "" } = (await getClusterStatus(site)).plans?.[0] ?? {};
-  const { status, stdout } = await runPlugin(site.namespace, ["plan", "approve", site.name, hash]);
+  const { status, stdout } = await runPlugin(site.namespace, [
+    "plan",
+    "approve",
+    site.name,
+    hash,
+    "-y",
+  ]);
   if (status !== 0) throw new Error(stdout);
   await waitFor("the reclone's end", COPY_TIMEOUT_MS, async () => {
     const { reclone } = await getClusterStatus(site);

@@ -11,7 +11,7 @@ const RECLONE: RecoveryPlan = {
 };
 const APPROVAL = ["mysql.oracle.com/approve-plan=abc"];
 
-async function run(plan: RecoveryPlan, answer?: string, later = plan) {
+async function run(plan: RecoveryPlan, answer?: boolean, later = plan) {
   const annotations: string[] = [];
   let question = "";
   const result = await approvePlan({
@@ -21,7 +21,7 @@ async function run(plan: RecoveryPlan, answer?: string, later = plan) {
         status: { plans: [question ? later : plan] },
       }) as Cluster,
     annotate: (one) => annotations.push(one),
-    ask: answer === undefined ? undefined : (text) => (question = text, Promise.resolve(answer)),
+    warn: answer === undefined ? undefined : (text) => (question = text, Promise.resolve(answer)),
   }, "abc");
   return { ...result, annotations, question };
 }
@@ -33,12 +33,15 @@ t.test("a script is not asked, and gets the cost after the result", async (t) =>
 });
 
 t.test("only a yes to the current plan approves it", async (t) => {
-  for (const answer of ["y", " YES "]) {
-    t.strictSame((await run(RECLONE, answer)).annotations, APPROVAL);
-  }
-  const refusals = ["", "n", "yes, but"].map((answer) => run(RECLONE, answer));
+  t.strictSame((await run(RECLONE, true)).annotations, APPROVAL);
+  const unproven: RecoveryPlan = {
+    ...RECLONE,
+    action: "RestartGroup",
+    members: [{ name: "main-2", fate: "Absent", stopped: false }],
+  };
+  const refusals = [run(RECLONE, false), run(RECLONE, true, unproven)];
   for (
-    const one of await Promise.all([...refusals, run(RECLONE, "y", { ...RECLONE, hash: "new" })])
+    const one of await Promise.all([...refusals, run(RECLONE, true, { ...RECLONE, hash: "new" })])
   ) {
     t.strictSame([one.code, one.annotations], [1, []]);
   }
@@ -59,6 +62,6 @@ t.test("the question says what is lost, and when not to approve", async (t) => {
     [{ action: "RecloneStandby", cost: "own rows" }, /own rows[^]*Do not approve/],
   ];
   for (const [plan, text] of cases) {
-    t.match((await run({ ...RECLONE, ...plan }, "")).question, text);
+    t.match((await run({ ...RECLONE, ...plan }, false)).question, text);
   }
 });

@@ -76,13 +76,14 @@ t.test("stop writes only if confirmed, outlasts an API error, and times out", as
       return next;
     };
     const kubectl = { get, run: () => writes++ } as never;
-    const io = { kubectl, clock: skippingClock(), confirm: async () => answer, progress() {} };
+    const io = { kubectl, clock: skippingClock(), warn: async () => answer, progress() {} };
     return runLifecycleAction(io, { action: "stop", name: "main", timeout: "10s" });
   };
   await t.rejects(stop(false, aCluster()), /db\/main was not stopped/);
+  await t.rejects(stop(true, aCluster(), aCluster({ paused: true })), /spec.paused is set/);
   t.equal(writes, 0);
   t.match(
-    await stop(true, aCluster(), aCluster(), new KubectlError("away"), STOPPED),
+    await stop(true, aCluster(), aCluster(), aCluster(), new KubectlError("away"), STOPPED),
     /^db\/main stopped/,
   );
   await t.rejects(stop(true, aCluster({ stopped: true })), /has not finished within 10s/);

@@ -123,7 +123,8 @@ class World extends Kubectl {
     const onInterrupt = (cleanUp: () => void): unknown => this.interrupt = cleanUp;
     const confirm = answer && (async () => answer());
     const io = { kubectl: this, jobs, clock, print, progress: print, confirm, onInterrupt };
-    return undo(io, ["main", target], flags);
+    const warn = answer && (async (warning: string) => (print(warning), answer()));
+    return undo({ ...io, warn }, ["main", target], flags);
   }
 }
 
@@ -299,6 +300,15 @@ t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
       RegExp(`/main gets.*as of ${IN_WINDOW}.*so far: 96\n.*newer.things`, "s"),
     );
     t.equal(world.kinds.includes("Restore"), answer);
+  }
+});
+
+t.test("--in-place does not act on a summary that the wait has outdated", async (t) => {
+  for (const change of [{ uid: "new" }, { annotations: { "mysql.oracle.com/restore": "r" } }]) {
+    const world = Object.assign(new World(), { steps: [{ exitCode: 0 }] });
+    const agree = (): boolean => Boolean(Object.assign(world.cluster.metadata, change));
+    await t.rejects(world.undo({ "in-place": true }, IN_WINDOW, agree), /summary is outdated/);
+    t.strictSame(world.kinds, ["Job"]);
   }
 });
 
