@@ -3,11 +3,9 @@
 import { listLaggingPods } from "../api/agent/lag.ts";
 import process from "node:process";
 import type { Cluster } from "../api/cluster/cluster.ts";
-import { CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
-import type { KubeObject } from "../kube/object.ts";
 import { CommandLineError, type PluginCommandResult } from "./cli/command.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
-import { prepareMysqlClient } from "./mysql-client.ts";
+import { findOnlinePod, prepareMysqlClient } from "./mysql-client.ts";
 import { parseTop, renderTop, TOP_SQL } from "./top.ts";
 import { checkTrust } from "./trust.ts";
 
@@ -49,7 +47,12 @@ export function connect(
   if (args === undefined) return noMemberOnline(name);
   const hasOptions = clientArgs.some((arg) => arg.startsWith("-"));
   const format = execute && stdout.isTTY && !hasOptions ? ["--table"] : [];
-  return { text: "", code: kubectl.runInteractive([...args, ...format, ...clientArgs], input) };
+  // Without a terminal, the client of MySQL 9 needs this option for \G. Older ones may not know it.
+  const pod = member ?? findOnlinePod(cluster);
+  const version = cluster.status?.instances?.find((one) => one.name === pod)?.version ?? "";
+  const commands = !isTerminal && parseInt(version) >= 9 ? ["--commands"] : [];
+  const code = kubectl.runInteractive([...args, ...commands, ...format, ...clientArgs], input);
+  return { text: "", code };
 }
 
 export function top(
@@ -84,13 +87,6 @@ export function top(
 
 function noMemberOnline(name: string): PluginCommandResult {
   return { text: `no member of ${name} is ONLINE; run kubectl mysql status ${name}\n`, code: 1 };
-}
-
-export function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): PluginCommandResult {
-  const name = kubectl.get<KubeObject>("pod", pod).metadata.labels?.[CLUSTER_LABEL];
-  if (name === undefined) return { text: `Pod ${pod} is not a member of a Cluster\n`, code: 1 };
-  annotate(kubectl, name, `${SET_PRIMARY_ANNOTATION}=${pod}`);
-  return { text: `switchover requested; follow it with kubectl mysql status ${name}\n` };
 }
 
 export function annotate(kubectl: Kubectl, cluster: string, ...pairs: string[]): void {

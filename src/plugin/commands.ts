@@ -5,18 +5,21 @@ import { systemClock } from "../base/clock.ts";
 import { approvePlan } from "./approve.ts";
 import { CHANGES_COMMAND } from "./archive/changes-definition.ts";
 import { UNDO_COMMAND } from "./undo/definition.ts";
-import { backUp } from "./backup.ts";
+import { listBackups } from "./backup/list.ts";
+import { backUp } from "./backup/now.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
 import { terminalWarning } from "./cli/terminal.ts";
-import { annotate, connect, getCluster, setPrimary, top } from "./cluster-commands.ts";
+import { annotate, connect, getCluster, top } from "./cluster-commands.ts";
 import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { defineLifecycleCommand } from "./lifecycle.ts";
 import { LOGS_COMMAND } from "./logs.ts";
+import { setPrimary } from "./primary.ts";
 import { REPORT_COMMAND } from "./report/definition.ts";
 import { STATUS_COMMAND } from "./status.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 import { VERSION_COMMAND } from "./version.ts";
+import { WAIT_FLAGS } from "./wait.ts";
 
 const MEMBER_FLAGS = {
   replica: { help: "Use a secondary instead of the primary" },
@@ -64,8 +67,12 @@ export const PLUGIN_COMMANDS: Commands = {
   "primary": defineCommand({
     args: ["POD"],
     summary: "Make this Pod the primary (a switchover)",
-    flags: {},
-    examples: { "Request a switchover to main-1": "primary main-1" },
+    synonyms: ["switchover", "failover"],
+    flags: WAIT_FLAGS,
+    examples: {
+      "Request a switchover to main-1": "primary main-1",
+      "Wait up to two minutes for it": "primary main-1 --wait --timeout 2m",
+    },
     run: setPrimary,
   }),
   "plan approve": defineCommand({
@@ -114,13 +121,21 @@ export const PLUGIN_COMMANDS: Commands = {
       "storage and encryption key of spec.archive.",
     flags: {
       schedule: { value: "SCHEDULE", help: "Select one of several BackupSchedules" },
+      ...WAIT_FLAGS,
       ...OUTPUT_FLAG,
     },
-    examples: { "Back up now": "backup now main" },
+    examples: { "Back up now": "backup now main", "Wait for the result": "backup now main --wait" },
     run: backUp,
   }),
+  "backup list": defineCommand({
+    args: ["[CLUSTER]"],
+    summary: "List the Backups and the recovery window",
+    flags: OUTPUT_FLAG,
+    examples: { "See what can be restored": "backup list main" },
+    run: listBackups,
+  }),
   "changes": CHANGES_COMMAND,
-  "undo": UNDO_COMMAND,
+  "undo": { ...UNDO_COMMAND, synonyms: ["restore", "revert", "rollback"] },
   "import": IMPORT_COMMAND,
   "export": EXPORT_COMMAND,
   "report": REPORT_COMMAND,

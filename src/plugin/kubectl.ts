@@ -2,6 +2,8 @@
 // so the user sees which permission is missing.
 
 import { spawn, spawnSync, type SpawnSyncOptions } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { Duplex } from "node:stream";
 import { BoundedTextBuffer, STDERR_LIMIT_BYTES } from "../mysql/exec.ts";
 
@@ -87,6 +89,30 @@ export class Kubectl {
       () => stream.destroy(new KubectlError(String(stderr).trim() || "the connection is closed")),
     );
     return stream.on("finish", stop).on("close", stop);
+  }
+
+  /**
+   * Passes each line of kubectl's output to `use`, until that returns false. Returns the exit code.
+   * @throws KubectlError
+   */
+  async readLines(
+    args: readonly string[],
+    use: (line: string) => Promise<boolean>,
+  ): Promise<number> {
+    const child = spawn("kubectl", [...this.#flags, ...args], {
+      stdio: ["inherit", "pipe", "inherit"],
+    });
+    const ended = new Promise<number>((resolve) => child.on("close", (code) => resolve(code ?? 1)));
+    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    await once(child, "spawn").catch((error: Error) => {
+      throw new KubectlError(`cannot start kubectl: ${error.message}`);
+    });
+    for await (const line of lines) {
+      if (await use(line)) continue;
+      child.kill();
+      return 0;
+    }
+    return await ended;
   }
 
   /** Runs kubectl attached to the terminal and returns its exit code. */

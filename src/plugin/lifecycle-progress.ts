@@ -4,10 +4,10 @@ import { parseInstanceReport } from "../api/agent/instance-report.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Pod } from "../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../api/labels.ts";
+import type { Progress } from "./wait.ts";
 
 export type LifecycleAction = "restart" | "stop" | "start";
 export type Observation = { readonly cluster: Cluster; readonly pods: readonly Pod[] };
-export type Progress = { readonly state: "done" | "failed" | "waiting"; readonly message: string };
 
 const conditionOf = ({ status }: Cluster, type: string) =>
   status?.conditions?.find((one) => one.type === type);

@@ -137,7 +137,7 @@ function renderReplica(replica: ReplicaStatus | undefined, delaySeconds = 0): st
   ]);
 }
 
-function renderWindow(window: RecoveryWindow | undefined): string {
+export function renderWindow(window: RecoveryWindow | undefined): string {
   if (window === undefined) return "";
   const { earliest, latest } = window;
   return earliest === undefined

@@ -32,6 +32,8 @@ export type Command<F extends Flags = Flags, Values = object> = {
   /** One short line for the list of commands. */
   readonly summary: string;
   readonly description?: string;
+  /** Words that are no commands, but for which this one is suggested. */
+  readonly synonyms?: readonly string[];
   readonly flags: F;
   /** Command lines without `kubectl mysql`, keyed by their purpose. */
   readonly examples: Readonly<Record<string, string>>;

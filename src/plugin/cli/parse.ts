@@ -170,6 +170,7 @@ function describeUnknownCommand(
   if (first === undefined) return `a command is needed\n\n${renderOverview(commands).trimEnd()}`;
   const names = Object.keys(commands);
   const isGroup = second !== undefined && names.some((name) => name.startsWith(`${first} `));
-  return `unknown command "${isGroup ? `${first} ${second}` : first}"${suggest(first, names)}\n` +
+  const similar = suggest(first, names, (name) => commands[name]?.synonyms);
+  return `unknown command "${isGroup ? `${first} ${second}` : first}"${similar}\n` +
     "For the list of commands: kubectl mysql --help";
 }

@@ -1,12 +1,18 @@
 // Pure: finds the names that a mistyped word may stand for.
 
 /** Returns the question to append to an error, or nothing if no name is similar. */
-export function suggest(typed: string, names: readonly string[]): string {
+export function suggest(
+  typed: string,
+  names: readonly string[],
+  synonymsOf?: (name: string) => readonly string[] | undefined,
+): string {
   const bare = (word: string): string => word.replace(/^-+/, "").toLowerCase();
   const given = bare(typed);
   const distanceTo = (word: string): number =>
     given.length > 2 && word.startsWith(given) ? 0 : editDistance(given, word);
-  const distances = names.map((name) => Math.min(...bare(name).split(" ").map(distanceTo)));
+  const distances = names.map((name) =>
+    Math.min(...[...bare(name).split(" "), ...synonymsOf?.(name) ?? []].map(distanceTo))
+  );
   const limit = Math.min(2, Math.floor(given.length / 3), ...distances);
   const similar = names.filter((_, at) => distances[at] === limit);
   return similar.length === 0 ? "" : `. Did you mean ${similar.join(" or ")}?`;

@@ -5,9 +5,10 @@ import { writeFile } from "node:fs/promises";
 import { formatTime, systemClock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { defineCommand } from "../cli/command.ts";
+import { resolveClusterName } from "../cluster-commands.ts";
 
 export const REPORT_COMMAND = defineCommand({
-  args: ["CLUSTER", "[FILE]"],
+  args: ["[CLUSTER]", "[FILE]"],
   summary: "Write a redacted file for a bug report",
   description: "The YAML file has versions, objects, Events and logs, but no Secret value, " +
     "statement or row value. FILE is a new file, or - for the standard output.",
@@ -18,7 +19,8 @@ export const REPORT_COMMAND = defineCommand({
     },
   },
   examples: { "Write main-report-TIME.yaml": "report main" },
-  async run(kubectl, [name = "", given], flags) {
+  async run(kubectl, [cluster, given], flags) {
+    const name = resolveClusterName(kubectl, cluster);
     const time = formatTime(systemClock.now());
     const file = given ?? `${name}-report-${time.replace(/[-:]/g, "")}.yaml`;
     if (file !== "-" && existsSync(file)) {

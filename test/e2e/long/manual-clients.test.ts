@@ -138,12 +138,11 @@ await t.test("an Owner can dump its database", async (t) => {
   const flags = /`(--single-transaction[^`]*)`/.exec(await shell("cat deploy/docs/connect.md"))
     ?.[1];
   writeFileSync(join(cwd, "login"), `[client]\npassword=${first["password"]}`);
-  t.match(
-    await type(
-      `kubectl exec -i main-0 -c agent -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login`,
-    ),
-    /TRIGGER .?fw_n.*Dump completed/s,
+  const output = await type(
+    `kubectl exec -i main-0 -c agent -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login 2>&1`,
   );
+  t.match(output, /TRIGGER .?fw_n.*Dump completed/s);
+  t.notMatch(output, /mysqldump: Error/);
 });
 
 await t.test("every program still connects", LIMIT, async (t) => {

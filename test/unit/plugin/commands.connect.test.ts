@@ -46,6 +46,25 @@ t.test("connect --member reaches a member while none is ONLINE", (t) => {
   t.end();
 });
 
+t.test("connect enables \\G for the client of MySQL 9, and passes an older one no unknown option", async (t) => {
+  const instances = [{ name: "main-0", state: "Online", version: "8.4.2" }, {
+    name: "main-1",
+    state: "Online",
+    version: "9.7.4",
+  }];
+  let command: string[] = [];
+  const kubectl = {
+    get: (kind: string) =>
+      kind === "secret" ? { data: {} } : { metadata: { name: "main" }, status: { instances } },
+    run: () => "/run/login\n",
+    runInteractive: (args: string[]) => (command = args, 0),
+  } as unknown as Kubectl;
+  for (const member of [undefined, "main-1"]) {
+    await PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], { member, execute: ["DO 1\\G"] });
+    t.equal(command.includes("--commands"), member === "main-1");
+  }
+});
+
 t.test("connect passes arguments to the client, and statements as its input", async (t) => {
   const status = { instances: [{ name: "main-0", state: "Online", role: "primary" }] };
   let call: unknown[] = [];

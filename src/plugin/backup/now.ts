@@ -1,19 +1,26 @@
 // `kubectl mysql backup now`: creates a Backup from the template of a BackupSchedule, or else in
 // the storage of the archive.
 
-import type { Backup } from "../api/backup/backup.ts";
-import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
-import { describeDisabledFeature, featureOfBackup } from "../api/disabled-features.ts";
-import type { Feature } from "../api/features.ts";
-import type { PluginCommandResult } from "./cli/command.ts";
-import { getCluster } from "./cluster-commands.ts";
-import { createOptionalReader, type Kubectl, KubectlError } from "./kubectl.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
+import type { Feature } from "../../api/features.ts";
+import type { FlagValues, PluginCommandResult } from "../cli/command.ts";
+import { getCluster } from "../cluster-commands.ts";
+import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts";
+import { prepareWait, type Progress, WAIT_FLAGS, WAIT_IO } from "../wait.ts";
+import { classifyBackup } from "./state.ts";
 
-export function backUp(
+export const BACKUP_RESOURCE = "mysqlbackups.mysql.oracle.com";
+
+export async function backUp(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
-  options: { readonly schedule?: string | undefined },
-): PluginCommandResult {
+  options: FlagValues<typeof WAIT_FLAGS> & { readonly schedule?: string | undefined },
+  io = WAIT_IO,
+): Promise<PluginCommandResult> {
+  const { timeout, wait = timeout !== undefined } = options;
+  const waitFor = prepareWait(io, timeout);
   // A user may be allowed to create Backups, but not to read the Cluster.
   const { notShown, optional } = createOptionalReader();
   const cluster = optional("Cluster", () => getCluster(kubectl, name));
@@ -55,9 +62,28 @@ export function backUp(
     spec,
   };
   const args = ["create", "--filename=-", "--output=json"];
-  const created: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
-  return {
-    text: `Backup created; follow it with kubectl get mysqlbackup ${created.metadata.name}\n`,
-    data: created,
-  };
+  let data: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
+  const created = data.metadata.name;
+  const follow = `kubectl get mysqlbackup ${created}`;
+  if (!wait) return { text: `Backup created; follow it with ${follow}\n`, data };
+  io.progress(`Backup ${created} created`);
+  const result = await waitFor({
+    subject: `Backup ${created}`,
+    remedy: `This command has not deleted the Backup. Inspect it with ${follow} -o yaml`,
+    read() {
+      data = kubectl.get<Backup>(BACKUP_RESOURCE, created);
+      return deriveBackupProgress(data);
+    },
+  });
+  return { text: `${result}\n`, data };
+}
+
+function deriveBackupProgress(backup: Backup): Progress {
+  const { note, state } = classifyBackup(backup);
+  if (state === "Waiting" || state === "Running") return { state: "waiting", message: note };
+  if (state !== "Complete" && state !== "Doubtful") {
+    return { state: "failed", message: `${state}: ${note}` };
+  }
+  const result = `Backup ${backup.metadata.name} is complete: ${backup.status?.outcome?.location}`;
+  return { state: "done", message: note ? `${result}\nWarning: ${note}` : result };
 }

@@ -1,0 +1,49 @@
+// `kubectl mysql backup list`: a Cluster's Backups and its recovery window.
+
+import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
+import type { PluginCommandResult } from "../cli/command.ts";
+import { wrap } from "../cli/wrap.ts";
+import { getCluster, resolveClusterName } from "../cluster-commands.ts";
+import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts";
+import { columns, renderWindow } from "../status-text.ts";
+import { BACKUP_RESOURCE } from "./now.ts";
+import { classifyBackup } from "./state.ts";
+
+export function listBackups(kubectl: Kubectl, [given]: readonly string[]): PluginCommandResult {
+  const name = resolveClusterName(kubectl, given);
+  const createdAt = ({ metadata }: Backup): string => metadata.creationTimestamp ?? "";
+  const timeOf = (one: Backup): string => one.status?.timeCompleted ?? createdAt(one);
+  const items = kubectl.get<{ items: Backup[] }>(BACKUP_RESOURCE).items
+    .filter(({ spec }) => spec?.cluster.name === name)
+    .toSorted((a, b) => timeOf(a).localeCompare(timeOf(b)))
+    .map((backup) => ({ ...backup, ...classifyBackup(backup) }));
+  // Backups outlive their Cluster.
+  const { notShown, optional } = createOptionalReader();
+  const cluster = optional("Recovery window", () => getCluster(kubectl, name));
+  if (cluster === undefined && items.length === 0) {
+    throw new KubectlError([`No Backup names Cluster ${name}.`, ...notShown].join("\n"));
+  }
+  const recoveryWindow = cluster?.status?.recoveryWindow;
+  const rows = items.map(({ metadata, spec, state, status }) => [
+    metadata.name,
+    state,
+    isLogicalDump(spec ?? {}) ? "dump" : "physical",
+    status?.timeCompleted ?? "",
+    status?.size ?? "",
+    status?.outcome?.location ?? "",
+  ]);
+  const head = ["NAME", "STATE", "METHOD", "COMPLETED", "SIZE", "LOCATION"];
+  const notes = items.flatMap(({ metadata, note }) =>
+    note ? wrap(`${metadata.name}: ${note}`) : []
+  );
+  const cause = cluster?.spec?.archive ? "nothing is archived yet" : "spec.archive is not set";
+  const parts = [
+    rows.length > 0 ? columns([head, ...rows]) : `Cluster ${name} has no Backup objects.`,
+    notes.join("\n"),
+    notShown[0] ?? (renderWindow(recoveryWindow) || `Recovery window: none, because ${cause}`),
+  ];
+  return {
+    text: `${parts.filter(Boolean).join("\n\n")}\n`,
+    data: { items, recoveryWindow, notShown },
+  };
+}

@@ -1,0 +1,104 @@
+// `kubectl mysql backup list`, and `backup now --wait`.
+
+import t from "tap";
+import { listBackups } from "../../../src/plugin/backup/list.ts";
+import { backUp } from "../../../src/plugin/backup/now.ts";
+import { classifyBackup } from "../../../src/plugin/backup/state.ts";
+import { KubectlError } from "../../../src/plugin/kubectl.ts";
+import { skippingClock } from "../verify/builders.ts";
+
+const is = (type: string, message = "", reason = "") => ({ type, status: "True", message, reason });
+const COMPLETE = {
+  conditions: [is("Complete")],
+  outcome: { location: "db/main/1" },
+  timeCompleted: "2026-01-02T00:00:00Z",
+  size: "1 GiB",
+};
+const REJECTED = { ...COMPLETE, distrust: { level: "rejected", cause: "main-1 differs" } };
+const DOUBTFUL = { ...COMPLETE, distrust: { level: "doubtful", cause: "the data differs" } };
+const FAILED = { conditions: [is("Failed", "no space")] };
+const WAITING = { conditions: [is("Reconciling", "the Secret is missing")] };
+const CLUSTER = {
+  metadata: { name: "main" },
+  spec: { archive: { storageProvider: {} } },
+  status: { recoveryWindow: { earliest: "2026-01-02T00:00:00Z", latest: "2026-01-03T00:00:00Z" } },
+};
+
+const aBackup = (status: object, name = "b", cluster = "main"): never =>
+  ({ metadata: { name }, spec: { cluster: { name: cluster } }, status }) as never;
+
+function list(items: readonly object[], cluster?: object, args = ["main"]) {
+  const get = (kind: string, name?: string): object => {
+    if (kind.startsWith("mysqlbackups")) return { items };
+    if (cluster === undefined) throw new KubectlError("(NotFound)");
+    return name ? cluster : { items: [cluster] };
+  };
+  return listBackups({ get } as never, args);
+}
+
+t.test("a Backup's state says whether it can be restored", async (t) => {
+  const rows = [
+    [{}, "Waiting", "the operator"],
+    [WAITING, "Waiting", "Secret is missing"],
+    [
+      { conditions: [is("Running", "A Job runs")], progress: "40 %" },
+      "Running",
+      "A Job runs. 40 %",
+    ],
+    [FAILED, "Failed", "no space"],
+    [COMPLETE, "Complete", /^$/],
+    [{ conditions: [is("Complete"), is("Warning", "a view is left out")] }, "Complete", "a view"],
+    [{ conditions: [is("Complete", "a chunk is lost", "Damaged")] }, "Damaged", "a chunk"],
+    [REJECTED, "Rejected", "main-1 differs"],
+    [DOUBTFUL, "Doubtful", "the data differs"],
+  ] as const;
+  for (const [status, state, note] of rows) {
+    t.match(classifyBackup(aBackup(status)), { state, note });
+  }
+});
+
+t.test("the list has the Cluster's Backups by time, their problems and the window", async (t) => {
+  const older = aBackup({ ...REJECTED, timeCompleted: "2026-01-01T00:00:00Z" }, "z");
+  const { data, text } = list([aBackup(COMPLETE), older, aBackup({}, "x", "other")], CLUSTER, []);
+  t.equal(
+    text,
+    `NAME  STATE     METHOD    COMPLETED             SIZE   LOCATION
+z     Rejected  physical  2026-01-01T00:00:00Z  1 GiB  db/main/1
+b     Complete  physical  2026-01-02T00:00:00Z  1 GiB  db/main/1
+
+z: the backup is rejected, because main-1 differs
+
+Recovery window: 2026-01-02T00:00:00Z to 2026-01-03T00:00:00Z
+`,
+  );
+  t.match(data, { items: [{ state: "Rejected" }, { state: "Complete" }], ...CLUSTER.status });
+});
+
+t.test("the list says what is missing, and outlives the Cluster", async (t) => {
+  t.match(list([], {}).text, /no Backup objects[^]*spec.archive is not set/);
+  t.match(list([aBackup(COMPLETE)]).text, /Complete[^]*window not shown: \(NotFound\)/);
+  t.throws(() => list([]), /No Backup names Cluster main/);
+});
+
+t.test("--wait succeeds only with a backup that can be restored", async (t) => {
+  const lines: string[] = [];
+  const wait = (...statuses: object[]) => {
+    const get = (kind: string): object => {
+      if (kind.startsWith("mysqlclusters")) return CLUSTER;
+      if (kind.includes("schedules")) return { items: [] };
+      return aBackup(statuses.length > 1 ? statuses.shift()! : statuses[0]!);
+    };
+    const io = { clock: skippingClock(), progress: (line: string) => lines.push(line) };
+    const kubectl = { get, run: () => JSON.stringify(aBackup({})) };
+    return backUp(kubectl as never, ["main"], { wait: true }, io);
+  };
+  t.match(await wait(WAITING, WAITING, COMPLETE), {
+    text: "Backup b is complete: db/main/1\n",
+    data: { status: COMPLETE },
+  });
+  t.strictSame(lines, ["Backup b created", "the Secret is missing"]);
+  t.match(await wait(DOUBTFUL), { text: "Warning: the backup is doubtful" });
+  await t.rejects(wait(WAITING, FAILED), /Failed: no space/);
+  await t.rejects(wait(REJECTED), /Rejected/);
+  await t.rejects(wait(WAITING), /within 30m: the Secret is missing/);
+});
