@@ -12,6 +12,7 @@ import type { Secret } from "../base/secret.ts";
 import type { Endpoint } from "./shell/request.ts";
 import { fromBinaryText, toBinaryText } from "./binary-text.ts";
 import { NO_QUERY_LIMITS } from "./query-limits.ts";
+import { buildRawCommand } from "./raw-command.ts";
 import { ResultStream, type RowBatch } from "./result-stream.ts";
 
 export type SqlValue = string | number | bigint | null;
@@ -150,8 +151,24 @@ export class Session {
 
   /** Runs one statement; `values` replace its question marks. @throws SqlError */
   async query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
+    const encode = <T>(one: T): T | string =>
+      this.#options.isBinary && typeof one === "string" ? toBinaryText(one) : one;
+    // With an empty array instead of null, mysql2 would still parse placeholders.
+    const given = values.length === 0 ? null : values.map(encode);
+    return await this.#run((done) => this.#connection.query(encode(sql), given, done), timeoutMs);
+  }
+
+  /** Sends a command of the protocol. A packet is valid only during its call. @throws SqlError */
+  async command(request: Buffer, onPacket: (payload: Buffer) => void): Promise<void> {
+    const driver = this.#connection as Connection & { addCommand(command: object): void };
+    await this.#run((done) => driver.addCommand(buildRawCommand(request, onPacket, done)));
+  }
+
+  async #run(
+    start: (done: (error: QueryError | null, rows?: unknown) => void) => void,
+    timeoutMs: number = this.#options.queryTimeoutMs,
+  ): Promise<Row[]> {
     if (this.#broken) throw new SqlError("the connection is closed", {});
-    const effectiveTimeoutMs = timeoutMs ?? this.#options.queryTimeoutMs;
     return await new Promise<Row[]>((resolve, reject) => {
       const finish = (failure?: SqlError): void => {
         cancel();
@@ -161,17 +178,11 @@ export class Session {
         reject(failure);
       };
       const abandon = (): void => finish(new SqlError("the connection is closed", {}));
-      const cancel = this.#options.clock.setTimer(effectiveTimeoutMs, () => {
-        finish(
-          new SqlError(`no answer within ${Math.round(effectiveTimeoutMs)} ms`, { timedOut: true }),
-        );
+      const cancel = this.#options.clock.setTimer(timeoutMs, () => {
+        finish(new SqlError(`no answer within ${Math.round(timeoutMs)} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
-      const encode = <T>(one: T): T | string =>
-        this.#options.isBinary && typeof one === "string" ? toBinaryText(one) : one;
-      // With an empty array instead of null, mysql2 would still parse placeholders.
-      const given = values.length === 0 ? null : values.map(encode);
-      this.#connection.query(encode(sql), given, (error: QueryError | null, rows: unknown) => {
+      start((error, rows) => {
         if (error !== null) return finish(toSqlError(error, this.#options));
         finish();
         resolve(Array.isArray(rows) ? rows : []);

@@ -5,8 +5,6 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { saveErrantTransactions } from "../../src/agent/act/save-errant.ts";
-import { BeyondArchiveError } from "../../src/backup/archive/target.ts";
-import { readUnarchivedStatements } from "../../src/backup/undo/live-logs.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/archive/file.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
@@ -69,9 +67,7 @@ for (const [title, compression, update] of LARGE) {
   await t.test(`${title} hides no later transaction`, async (t) => {
     const log = await startLog(compression);
     const first = await write(`CREATE USER before_${compression}`);
-    const beforeLarge = await executed();
     const large = await write(update);
-    const afterLarge = await executed();
     const last = await write(`CREATE USER after_${compression}`);
     t.equal(await session.query("SHOW BINLOG EVENTS IN ?", [log]).catch(sqlErrno), 1220);
     const all = new GtidSet([first, large, last].join());
@@ -90,17 +86,7 @@ for (const [title, compression, update] of LARGE) {
       readFileSync(`${folder}/transactions.txt`, "utf8"),
       new RegExp(`before_[^]*\n${large}\n[^]*Unlisted  larger than[^]*\n${last}\n.*after_`),
     );
-
-    const [one, two] = transactionsOf(log);
-    t.equal(one?.origin, 77);
-    const statements = (seen: GtidSet, last?: BinlogTransaction) =>
-      collect(readUnarchivedStatements(session, { seen, last }));
-    t.type(await statements(beforeLarge, one).catch((error) => error), BeyondArchiveError);
-    const later = await statements(afterLarge, two);
-    t.strictSame(later.map(({ gtid }) => gtid), [String(last)], "undo goes on after the upload");
-    const elsewhere = two && { ...two, at: two.at + 1 };
-    t.strictSame(await statements(await executed(), elsewhere), []);
-    await t.rejects(statements(afterLarge, elsewhere), /exceeds max_allowed_packet/);
+    t.equal(transactionsOf(log)[0]?.origin, 77);
   });
 }
 

@@ -1,5 +1,6 @@
 // After `undo --apply`, a seeded history equals a server that ran everything except the mistake. If
-// the seed has a conflict, the undo names it and writes nothing.
+// the seed has a conflict, the undo names it and writes nothing. With --skip-conflicts, exactly the
+// listed rows then differ, and no row loses its parent.
 //
 // UNDO_SEEDS and UNDO_FIRST_SEED choose the seeds. Odd seeds use InnoDB's foreign keys, and even
 // seeds those of the SQL layer. Every third seed asks for a conflict.
@@ -10,9 +11,9 @@ import { safety } from "../safety.ts";
 import { findDifference } from "./application-sql/compare.ts";
 import { startReference } from "./application-sql/stage.ts";
 import { Generator, USED_UP_ID } from "./undo-apply/generator.ts";
-import { type History, runHistory } from "./undo-apply/history.ts";
+import { type History, readLinks, readRows, type Row, runHistory } from "./undo-apply/history.ts";
 import { runKilled } from "./undo-apply/run.ts";
-import { describeKeys, readCounter, readDatabase, UndoStage } from "./undo-apply/stage.ts";
+import { asRoot, describeKeys, readCounter, readDatabase, UndoStage } from "./undo-apply/stage.ts";
 
 const { UNDO_FIRST_SEED = 1, UNDO_SEEDS = 8 } = process.env;
 const seeds = Array.from({ length: Number(UNDO_SEEDS) }, (_, at) => Number(UNDO_FIRST_SEED) + at);
@@ -24,6 +25,54 @@ const count = (name: string, more = 1) => totals[name] = (totals[name] ?? 0) + m
 
 const reference: Mysqld = await startReference(t, 18_619, "9.7");
 await reference.query("SET GLOBAL sql_generate_invisible_primary_key = ON");
+
+async function findSkipProblems(
+  stage: UndoStage,
+  s: Generator,
+  history: History,
+): Promise<string[]> {
+  const before = await readRows(stage.primary, s);
+  const report = await stage.undo(history.gtids, {
+    batchRows: s.one(1, 3, 1000),
+    skipConflicts: true,
+  });
+  if (report.outcome !== "AppliedInPart") return [JSON.stringify(report)];
+  const [after, right] = [await readRows(stage.primary, s), await readRows(reference, s)];
+  const listed = new Set(
+    report.skipped?.map(({ key, table }) =>
+      `${table.split(".")[1]} ${/= \(?(-?\d+)/.exec(key)?.[1]}`
+    ),
+  );
+  count("skipped rows", listed.size);
+  const textOf = (rows: Row[], key: string) =>
+    rows.filter((row) => row.key === key).map(({ text }) => text).join();
+  const problems: string[] = [];
+  for (
+    const key of new Set([...[...before, ...after, ...right].map(({ key }) => key), ...listed])
+  ) {
+    const differs = textOf(after, key) !== textOf(right, key);
+    const isKept = textOf(after, key) === textOf(before, key);
+    // The reference lacks the conflicting write.
+    const isExcused = isKept && history.conflictKeys.includes(key);
+    if (listed.has(key) && !isKept) problems.push(`the skipped row ${key} has changed`);
+    if (listed.has(key) !== differs && !isExcused) {
+      problems.push(`${key} is ${differs ? "wrong, but not listed" : "right, but listed"}`);
+    }
+  }
+  const links = await asRoot(reference, async (client) => {
+    await client.query(`USE ${s.database}`);
+    return await readLinks(client);
+  });
+  const listOrphans = (rows: Row[]) =>
+    links.flatMap(({ child, column, parent }) =>
+      rows.filter(({ ref, table }) =>
+        table === child && ref !== null &&
+        !rows.some((row) => row.table === parent && row[column] === ref)
+      ).map(({ key, ref }) => `${key} has lost its parent ${ref}`)
+    );
+  const known = listOrphans(before);
+  return [...problems, ...listOrphans(after).filter((orphan) => !known.includes(orphan))];
+}
 
 async function findProblems(stage: UndoStage, s: Generator, history: History): Promise<string[]> {
   const { conflict, gtids, script } = history;
@@ -44,6 +93,7 @@ async function findProblems(stage: UndoStage, s: Generator, history: History): P
     return [
       ...isNamed ? [] : [`the conflict is not among ${JSON.stringify(report.conflicts)}`],
       ...await stage.executed() === before ? [] : ["the undo wrote despite a conflict"],
+      ...await findSkipProblems(stage, s, history),
     ];
   }
   const problems = findDifference(
@@ -69,6 +119,7 @@ async function runSeeds(t: Test, own: number[], isNative: boolean): Promise<void
     if (!t.strictSame(problems, [], safety(`seed ${seed}: ${kind}`))) t.comment(history.script);
     count(kind);
     count("other writes", history.otherWrites);
+    count("other writes to damaged rows", history.mergedWrites);
     const mistakes = /(?<=mistake \*\/ )(DELETE|UPDATE|INSERT|REPLACE|TRUNCATE|DROP \w+)/g;
     for (const verb of history.script.match(mistakes) ?? []) count(`mistaken ${verb}`);
   }

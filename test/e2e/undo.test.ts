@@ -35,8 +35,8 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
   };
   const readShop = async (pod: string): Promise<string> =>
     (await Promise.all(CHECKS.map((check) => sql(database, pod, check)))).join("\n");
-  const makeMistake = async (statement: string, table: string): Promise<string> => {
-    await succeed("connect main", `${statement} shop.${table}`);
+  const makeMistake = async (statement: string, table: string, rest = ""): Promise<string> => {
+    await succeed("connect main", `${statement} shop.${table} ${rest}`);
     const line = RegExp(`([\\da-f-]{36}:[\\d:-]+) .*shop\\.${table}.* ${statement.split(" ")[0]}`);
     let list = "";
     await waitFor("the archived mistake", STEP_MS, async () => {
@@ -80,6 +80,28 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
     await succeed("connect main", "SHOW CREATE TABLE shop.invoices"),
     /FOREIGN KEY.*AUTO_INCREMENT=201/,
   );
+
+  await succeed(
+    "connect main",
+    `CREATE TABLE shop.wallet (id INT PRIMARY KEY, phone VARCHAR(9), cents INT);
+    INSERT INTO shop.wallet VALUES (1, '111', 100), (2, '222', 200), (3, '333', 300)`,
+  );
+  const readWallets = async (): Promise<string[]> =>
+    await sql(
+      database,
+      await primaryOf(database),
+      "SELECT GROUP_CONCAT(phone, ':', cents ORDER BY id) FROM shop.wallet",
+    );
+  const erased = await makeMistake("UPDATE", "wallet", "SET phone = NULL");
+  await succeed(
+    "connect main",
+    "UPDATE shop.wallet SET cents = cents + 50 WHERE id = 1; UPDATE shop.wallet SET phone = '9' WHERE id = 3",
+  );
+  t.match(await plugin(`undo main ${erased} --apply --yes --skip-conflicts`), {
+    status: 5,
+    stdout: /Keeps later changes to other columns in 1 [^]*id = 3 +the row has changed/,
+  });
+  t.strictSame(await readWallets(), ["111:150,222:200,9:300"], safety("both later writes stay"));
 
   const report = await writer.stop();
   t.equal(report.failed, failed, "the writer saw no error", { lastError: report.lastError });

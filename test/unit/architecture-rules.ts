@@ -96,6 +96,12 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
     what: /(\.|\[["'])_\w|\b_\w+\??:|\bprocess\.binding\b|\bgetOwnPropertySymbols\b/,
     files: /^$/,
   },
+  {
+    // Its documented binary log stream drops the rows of an event.
+    name: "mysql2's undocumented interface for commands",
+    what: /\baddCommand\b/,
+    files: /^src\/mysql\/session\.ts$/,
+  },
   { name: "the console", what: /\bconsole\.\w+\(/, files: /^$/ },
 ];
 

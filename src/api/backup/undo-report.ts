@@ -8,14 +8,16 @@ const conflictSchema = z.object({
   table: z.string(),
   /** Such as `id = 7`. */
   key: z.string(),
-  kind: z.enum(["RowChanged", "KeyReused", "ParentMissing", "LaterChild"]),
-  /** The unique index, the parent table or the child table. */
+  kind: z.enum(["RowChanged", "KeyReused", "ParentMissing", "LaterChild", "NeedsSkippedRow"]),
+  /** The unique index, the parent table, the child table, or the table of the skipped row. */
   other: z.string().optional(),
+  /** For RowChanged: MySQL's error for the row with its later changes, but without the mistake. */
+  rejection: z.number().optional(),
 });
 
 const reportSchema = z.object({
-  /** Only Applied and Stopped follow a write. A run that has Stopped can be repeated. */
-  outcome: z.enum(["Planned", "Applied", "Conflicts", "Refused", "Stopped"]),
+  /** Only Applied, AppliedInPart and Stopped follow a write. Each run can be repeated. */
+  outcome: z.enum(["Planned", "Applied", "AppliedInPart", "Conflicts", "Refused", "Stopped"]),
   message: z.string(),
   /** True if the archive's next upload may end the refusal. */
   isBeyondArchive: z.boolean().optional(),
@@ -26,6 +28,8 @@ const reportSchema = z.object({
     update: z.number(),
     delete: z.number(),
     done: z.number(),
+    /** How many of the rows to write keep later changes to other columns. */
+    merged: z.number().optional(),
     /** How many rows this run has committed. */
     applied: z.number(),
   })),
@@ -34,6 +38,8 @@ const reportSchema = z.object({
   /** The first hundred of `conflictCount`. */
   conflicts: z.array(conflictSchema),
   conflictCount: z.number(),
+  /** Every row that --skip-conflicts leaves as it is. These do not count as conflicts. */
+  skipped: z.array(conflictSchema).optional(),
   warnings: z.array(z.string()),
 });
 

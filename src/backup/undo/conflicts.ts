@@ -17,14 +17,21 @@ import {
   type Values,
 } from "./lookup.ts";
 import type { Mistake } from "./mistake.ts";
-import { type Group, hasExactKey, type PlannedRow } from "./plan.ts";
-import { columnsOf, type ForeignKey, ignoreMissingTable, labelOf } from "./tables.ts";
+import { type Group, hasExactKey, type PlannedRow, refreshRows } from "./plan.ts";
+import {
+  columnsOf,
+  type ForeignKey,
+  ignoreMissingTable,
+  labelOf,
+  type TrackedTable,
+} from "./tables.ts";
 
 export type CheckContext = {
   readonly scratch: Session;
   readonly live: Session;
   readonly mistake: Mistake;
   readonly foreignKeys: readonly ForeignKey[];
+  readonly tablesWithSkips: ReadonlySet<TrackedTable>;
   /** If set, the earlier groups are written, and this check locks the rows that it relies on. */
   readonly isWriting: boolean;
 };
@@ -87,6 +94,7 @@ export class GroupCheck {
       key: describeKeyRange(table, key, key),
       kind,
       ...other && { other },
+      ...row.rejection && !row.isRewritten && { rejection: row.rejection },
     });
   }
 
@@ -152,18 +160,38 @@ export class GroupCheck {
     return { now, lasting };
   }
 
+  /**
+   * Merges the updates that preceded `hashes` into the images. Returns the rows that were merged again
+   * without a lock: their images may be newer than `hashes`, so only the write can compare them.
+   */
+  async #followUpdates(hashes: Map<PlannedRow, unknown>): Promise<Set<PlannedRow>> {
+    const { isWriting, mistake, scratch } = this.#context;
+    const { change, rows } = this.#group;
+    const mayHaveChanged = isWriting || rows.some((row) => hashes.get(row) !== row.newHash);
+    if (change !== "update" || !mayHaveChanged) return new Set();
+    const earlier = rows.map(({ merges }) => merges);
+    await mistake.readLiveLogs();
+    await refreshRows(scratch, rows);
+    return new Set(rows.filter(({ merges }, at) => !isWriting && merges !== earlier[at]));
+  }
+
   async #checkRows(): Promise<void> {
+    const { rows, table } = this.#group;
     const hashes = await this.#readHashes();
-    for (const row of this.#group.rows) {
+    const busy = await this.#followUpdates(hashes);
+    for (const row of rows) {
       const hash = hashes.get(row) ?? null;
+      const isAsLeft = (hash === row.newHash || busy.has(row)) && !row.isRewritten;
       // A changed key counts as a deleted and an inserted row. So an inserted row that is gone may
       // have moved on, or may be about to return under its old key.
-      const isUndone = hash === row.oldHash && (hash !== null || !this.#group.table.hasChangedKeys);
+      const isUndone = hash === row.oldHash && (hash !== null || !table.hasChangedKeys);
       if (row.conflict !== null) this.#add(row, row.conflict);
-      else if (hash === row.newHash && !row.isRewritten) this.due.push(row);
-      else if (!isUndone) {
-        this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
-      }
+      else if (isAsLeft && row.rejection === null) this.due.push(row);
+      else if (!isUndone) this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
+    }
+    // The plan does not know which of these rows are two halves of one moved row.
+    if (table.mistakes.has("move") && this.#context.tablesWithSkips.has(table)) {
+      for (const row of this.due) this.#add(row, "NeedsSkippedRow", table.label);
     }
   }
 
@@ -189,12 +217,22 @@ export class GroupCheck {
     const values = await readValues(scratch, this.#group, parts, "old");
     const present = await readValues(scratch, this.#group, parts, "new");
     const { lasting, now } = await this.#match(values, parent, quoteAll(referenced), "SHARE");
+    const relinked: Values = { ...values, rows: new Map() };
+    const due = new Set(this.due);
     for (const [row, key] of values.rows) {
       const isUnchanged = key.join() === present.rows.get(row)?.join();
+      if (!isUnchanged && due.has(row)) relinked.rows.set(row, key);
       this.passesForeignKeys &&= (isUnchanged ? now : lasting).has(row);
       if (lasting.has(row)) values.rows.delete(row);
     }
     const table = mistake.find(parent);
+    if (table && this.#context.tablesWithSkips.has(table)) {
+      // Another row may have the skipped parent's key now.
+      const query = { table, columns: quoteAll(referenced), start: "skipped" } as const;
+      for (const row of await searchOldImages(scratch, relinked, query)) {
+        this.#add(row, "NeedsSkippedRow", table.label);
+      }
+    }
     const returning = table &&
       await searchOldImages(scratch, values, {
         table,

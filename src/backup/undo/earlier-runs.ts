@@ -15,6 +15,7 @@ import { copyWholeRows } from "../../mysql/archive/row-events.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { TableName } from "../../mysql/verify/tables.ts";
 import { forEachRowEvent, loadRows, type RowEvent } from "./logged-rows.ts";
+import { canMerge, mergeUpdates, selectChanges } from "./merge.ts";
 import { SEQ, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";
 
@@ -26,8 +27,7 @@ const MAX_EVENT_BYTES = 1 << 17;
 type Statement = RowEvent & { readonly table: TrackedTable; readonly rows: Buffer[] };
 
 /** Each member quotes the name according to its own settings. */
-export const isBatchMark = (statement: string): boolean =>
-  statement.replace(/[`"]/g, "") === BATCH_MARK;
+const isBatchMark = (statement: string): boolean => statement.replace(/[`"]/g, "") === BATCH_MARK;
 
 /** Returns the transactions of a binary log that an undo has written. */
 export async function findBatches(file: string): Promise<GtidSet> {
@@ -43,8 +43,8 @@ export async function findBatches(file: string): Promise<GtidSet> {
 
 /**
  * Notes for each changed row in the batch whether it got its value from before the mistake. The batch
- * may instead undo a later mistake, which then no longer counts as a later write. Returns whether it
- * wrote to a changed table.
+ * may instead undo a later mistake, which then no longer counts as a later write, or a mistake in other
+ * columns, which does not affect this one. Returns whether it wrote to a changed table.
  */
 export async function recordBatch(
   work: Workspace,
@@ -68,12 +68,15 @@ export async function recordBatch(
   for (const { change, table, ...images } of statements) {
     const { hashSql, idSql, logged, number } = table;
     await loadRows(work, table, images);
+    const isMergeable = change === "UPDATE" && canMerge(table);
+    const unaffected = selectChanges(table, isMergeable ? await mergeUpdates(work, table) : []);
     // An update logs two images of a row, of which the second counts.
     await work.scratch.query(`UPDATE (SELECT ${idSql}, ${change === "DELETE" ? "NULL" : hashSql},
         ROW_NUMBER() OVER (PARTITION BY ${idSql} ORDER BY ${SEQ} DESC)
         FROM ${logged} t) written (rowId, hash, age)
       STRAIGHT_JOIN ${CHANGES} ON tbl = ${number} AND id = rowId AND age = 1
-      SET isReverted = (hash <=> oldHash AND conflict IS NULL), isRewritten = FALSE;
+      SET isReverted = (hash <=> oldHash AND conflict IS NULL), isRewritten = FALSE
+      WHERE (${unaffected}) IS NOT TRUE;
       DELETE FROM ${logged}`);
   }
   return statements.length > 0;

@@ -36,6 +36,7 @@ import { undoTransactions } from "./undo.ts";
 export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & {
   readonly gtids: string;
   readonly undoMode: "DryRun" | "Ask" | "Apply";
+  readonly skipConflicts?: boolean;
   readonly answerFile: string;
   readonly unfitMembers: readonly string[];
   /** Gets the plan, and then the result. */
@@ -74,9 +75,10 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
         return undoMode === "Apply" || await waitForAnswer(options, signal);
       },
     }, signal);
-    if (report.outcome === "Applied") warnings.push(...await confirmOnMembers(options, signal));
+    const isApplied = report.outcome === "Applied" || report.outcome === "AppliedInPart";
+    if (isApplied) warnings.push(...await confirmOnMembers(options, signal));
     await print(report);
-    if (report.outcome === "Applied" || report.outcome === "Planned") return report.message;
+    if (isApplied || report.outcome === "Planned") return report.message;
     if (report.isBeyondArchive) throw new BeyondArchiveError(report.message);
     throw new TerminalError(report.message);
   } finally {

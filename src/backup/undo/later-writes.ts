@@ -1,9 +1,11 @@
-// Finds the archived writes that a comparison of values cannot see: those that have brought a row
-// back to what the mistake left, and those that may have given a parent's key to another row.
+// Follows the later writes to the changed rows. It passes updates to merge.ts, and finds what a
+// comparison of values cannot see: writes that have brought a row back to what the mistake left, and
+// those that may have given a parent's key to another row.
 
 import { copyWholeRows } from "../../mysql/archive/row-events.ts";
 import { readColumns, type TableName } from "../../mysql/verify/tables.ts";
 import { findChangedColumns, forEachRowEvent, RowLoader } from "./logged-rows.ts";
+import { canMerge, mergeUpdates } from "./merge.ts";
 import { type ForeignKey, labelOf, type TrackedTable } from "./tables.ts";
 import { CHANGES, type Workspace } from "./workspace.ts";
 
@@ -20,7 +22,6 @@ export class LaterWrites {
     this.#work = work;
   }
 
-  /** Marks the changed rows that these transactions have written again. */
   async record(
     log: AsyncIterable<Buffer>,
     find: (name: TableName) => TrackedTable | undefined,
@@ -39,6 +40,10 @@ export class LaterWrites {
         SET isRewritten = TRUE WHERE new IS NOT NULL;
         DELETE FROM ${logged}`),
     );
+    const updates = new RowLoader(this.#work, async (table) => {
+      await mergeUpdates(this.#work, table);
+      await scratch.query(`DELETE FROM ${table.logged}`);
+    });
     await forEachRowEvent(log, async ({ change, event, layout, map }) => {
       const key = keyOf(map.schema, map.table);
       if (change === "DELETE") this.#withDeletes.add(key);
@@ -51,12 +56,15 @@ export class LaterWrites {
       for (const at of changed) updated?.add(at);
       if (table === undefined) return;
       if (rows === undefined) return void this.#withPartialRows.add(table);
-      table.hasChangedKeys ||= changed.some((at) =>
+      const changesKey = changed.some((at) =>
         table.key.some(({ name }) => name === table.columns[at]?.name)
       );
-      await loader.add(table, layout, rows);
+      table.hasChangedKeys ||= changesKey;
+      const isMergeable = change === "UPDATE" && !changesKey && canMerge(table);
+      await (isMergeable ? updates : loader).add(table, layout, rows);
     });
     await loader.flush();
+    await updates.flush();
   }
 
   /** `foreignKeys` are those of the changed tables. */
@@ -82,7 +90,7 @@ export class LaterWrites {
       ...reuses,
       ...[...this.#withPartialRows].map(({ label }) =>
         `later writes to ${label} were logged without whole rows, so a row that they changed ` +
-        "and changed back counts as unchanged"
+        "is a conflict, but one that they also changed back counts as unchanged"
       ),
     ];
   }

@@ -78,14 +78,22 @@ export async function* search(
   }
 }
 
-/** Returns the rows whose values are in an old image of `table`, from the plan's position `start` on. */
+/**
+ * Returns the rows whose values are in an old image of `table`. It searches the plan from the
+ * position `start` on, or its skipped rows.
+ */
 export async function searchOldImages(
   scratch: Session,
   values: Values,
-  { columns, start, table }: { table: TrackedTable; columns: readonly string[]; start: number },
+  { columns, start, table }: {
+    table: TrackedTable;
+    columns: readonly string[];
+    start: number | "skipped";
+  },
 ): Promise<Set<PlannedRow>> {
+  const positions = start === "skipped" ? "< 0" : `>= ${start}`;
   const suffix = `WHERE (SELECT p.old FROM ${PLAN} p
-    WHERE p.tbl = ${table.number} AND p.id = t.${ID} AND p.position >= ${start}) = t.${SEQ}`;
+    WHERE p.tbl = ${table.number} AND p.id = t.${ID} AND p.position ${positions}) = t.${SEQ}`;
   const rows = new Set<PlannedRow>();
   for await (
     const matches of search(scratch, values, { from: `${table.images} t`, columns, suffix })

@@ -12,24 +12,25 @@ import {
 } from "../../mysql/archive/event-states.ts";
 import type { QueryEvent } from "../../mysql/archive/events.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../mysql/archive/file.ts";
+import { changesNothingStored } from "../../mysql/archive/harmless-statements.ts";
 import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../mysql/archive/logged-statements.ts";
+import type { OpenSession } from "../../mysql/dump/session.ts";
 import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
-import type { Session } from "../../mysql/session.ts";
 import type { TableName } from "../../mysql/verify/tables.ts";
 import { applyBinaryLogs, relayLogName } from "../archive/apply-logs.ts";
-import { BeyondArchiveError } from "../archive/target.ts";
-import { findBatches, isBatchMark, recordBatch } from "./earlier-runs.ts";
+import { findBatches, recordBatch } from "./earlier-runs.ts";
 import { LaterWrites } from "./later-writes.ts";
-import { readUnarchivedStatements } from "./live-logs.ts";
-import { type DroppedObject, readCounter, readDroppedObjects } from "./objects.ts";
+import { LiveLogs } from "./live-logs.ts";
+import { ObjectChanges } from "./object-changes.ts";
+import { findDefinition, holdsSameRows, readCounter } from "./objects.ts";
 import { isStagingTable } from "./staging.ts";
-import { parseListedStatement, parseTableStatement } from "./statements.ts";
+import { parseSchemaStatement } from "./statements.ts";
 import { Step } from "./step.ts";
 import { type ForeignKey, readForeignKeys, type TrackedTable, trackTable } from "./tables.ts";
-import type { Workspace } from "./workspace.ts";
+import { CHANGES, type Workspace } from "./workspace.ts";
 
 /** Adjacent transactions of one log. */
 type Excerpt = {
@@ -47,8 +48,9 @@ type Run = Excerpt & {
 
 /** The scanner cuts off longer statements. */
 const MAX_STATEMENT_BYTES = 128 * 1024;
-/** These change no data. The agents write FLUSH statements, which can lie in any range. */
-const WITHOUT_EFFECT = /^(FLUSH|ANALYZE|OPTIMIZE)\b/i;
+/** The agents write FLUSH statements, which can lie in any range. InnoDB ignores DISABLE KEYS. */
+const WITHOUT_EFFECT =
+  /^(FLUSH|ANALYZE|OPTIMIZE)\b|^(\/\*!\d+ )?ALTER TABLE [^,]+ (DIS|EN)ABLE KEYS[ */]*$/i;
 const POLL_INTERVAL_MS = 10;
 
 const statementOf = ({ statement }: BinlogTransaction): QueryEvent | undefined =>
@@ -57,12 +59,11 @@ const isRevertible = (verb: string | undefined): boolean => verb === "DROP" || v
 
 export class Mistake {
   readonly tables: Map<string, TrackedTable> = new Map();
-  readonly dropped: DroppedObject[] = [];
+  readonly objects: ObjectChanges;
   /** The foreign keys of the dropped tables. */
   readonly droppedKeys: ForeignKey[] = [];
   /** The next AUTO_INCREMENT values of the emptied tables. */
   readonly counters: Map<TrackedTable, bigint> = new Map();
-  readonly warnings: string[] = [];
   /** The transactions that were restored or read. */
   readonly seen: GtidSet;
   readonly laterWrites: LaterWrites;
@@ -74,7 +75,8 @@ export class Mistake {
   readonly #gone = new Set<TrackedTable>();
   readonly #report: (done: number) => void;
   readonly #total: number;
-  #lastRead: BinlogTransaction | undefined;
+  readonly #liveLogs: LiveLogs;
+  #isPlanned = false;
   #found = 0;
   #steps = 0;
   #foreignKeys: ForeignKey[] | undefined;
@@ -82,7 +84,7 @@ export class Mistake {
   #keysAfterMistake: ForeignKey[] | undefined;
 
   constructor(
-    work: Workspace,
+    work: Workspace & { readonly openLive: OpenSession },
     named: GtidSet,
     restored: { gtids: GtidSet; events: ScheduledEventStates },
   ) {
@@ -90,6 +92,8 @@ export class Mistake {
     this.#named = named;
     this.#total = named.size;
     this.seen = restored.gtids;
+    this.objects = new ObjectChanges(work);
+    this.#liveLogs = new LiveLogs(work, work.openLive);
     this.laterWrites = new LaterWrites(work);
     this.#events = { before: restored.events, eventChanges: [] };
     this.#report = createProgressLogger({
@@ -113,7 +117,6 @@ export class Mistake {
     for await (const transaction of readTransactions(file)) {
       const { at, bytes, gtid } = transaction;
       headBytes ??= at;
-      this.#lastRead = transaction;
       if (this.seen.has(gtid)) continue;
       this.seen.add(gtid);
       const isNamed = this.#named.has(gtid);
@@ -126,7 +129,7 @@ export class Mistake {
         await this.#replay(file, run);
         run = undefined;
       }
-      if (statement && !isNamed) this.#assertUnaffected(statement, formatGtid(gtid));
+      if (statement && !isNamed) await this.#followStatement(statement, formatGtid(gtid));
       const isLater = !isNamed && this.#found > 0;
       const isBatch = isLater && (batches ??= await findBatches(file)).has(gtid);
       if (later && (isNamed || isBatch || later.end !== at)) {
@@ -134,14 +137,8 @@ export class Mistake {
         later = undefined;
       }
       const own = { headBytes, first: transaction, end: at + bytes };
-      if (isBatch) {
-        const isHere = await recordBatch(
-          this.#work,
-          readExcerpt(file, own),
-          (name) => this.find(name),
-        );
-        this.hasEarlierRun ||= isHere;
-      } else if (isLater) later = { ...later ?? own, end: own.end };
+      if (isBatch) await this.#recordBatch(readExcerpt(file, own));
+      else if (isLater) later = { ...later ?? own, end: own.end };
       if (this.#found === this.#total) continue;
       if (isNamed) this.#found++;
       run ??= { ...own, isNamed, target: new GtidSet(), skipped: [] };
@@ -157,6 +154,12 @@ export class Mistake {
     if (later) await this.#recordLater(file, later);
   }
 
+  async #recordBatch(batch: AsyncIterable<Buffer>): Promise<void> {
+    // The batches that follow the plan are this run's own.
+    if (this.#isPlanned) return;
+    if (await recordBatch(this.#work, batch, (name) => this.find(name))) this.hasEarlierRun = true;
+  }
+
   /** A dropped table's name may now stand for a table with other columns. */
   async #recordLater(file: string, excerpt: Excerpt): Promise<void> {
     this.#keysAfterMistake ??= await readForeignKeys(this.#work.scratch);
@@ -167,30 +170,34 @@ export class Mistake {
     }, parents);
   }
 
-  /** Searches the transactions that the archive does not have yet. @throws TerminalError */
-  async readLiveLogs(live: Session): Promise<void> {
-    const archived = { seen: this.seen, last: this.#lastRead };
-    for await (const { gtid, text } of readUnarchivedStatements(live, archived)) {
-      if (isBatchMark(text)) {
-        throw new BeyondArchiveError(
-          `the archive has no transaction ${gtid} of an earlier undo yet`,
-        );
-      }
-      this.#assertUnaffected(parseListedStatement(text), gtid);
-    }
+  /** Reads the primary's transactions up to now. The first call must precede the plan. */
+  async readLiveLogs(): Promise<void> {
+    await this.#liveLogs.read(this.seen, (file) => this.readLog(file));
+    this.#isPlanned = true;
   }
 
-  #assertUnaffected(statement: QueryEvent, gtid: string): void {
-    const { keyOf } = this.#work;
-    const { targets = [], verb } = parseTableStatement(statement) ?? {};
+  /** @throws TerminalError if a later statement makes the recorded rows of a table useless */
+  async #followStatement(statement: QueryEvent, gtid: string): Promise<void> {
+    const { keyOf, scratch } = this.#work;
+    const { targets = [], verb } = parseSchemaStatement(statement) ?? {};
+    if (verb === "CREATE" || changesNothingStored(statement)) return;
     if (targets[0] && isStagingTable(targets[0])) return;
-    for (const target of targets) {
-      const table = target.name
-        ? this.find(target)
-        : [...this.tables.values()].find(({ schema }) =>
-          keyOf(schema, "") === keyOf(target.schema, "")
-        );
-      if (table === undefined) continue;
+    const tables = targets.flatMap(({ kind, name, schema }) => {
+      if (kind === "TABLE") return this.find({ name, schema }) ?? [];
+      if (kind !== "DATABASE") return [];
+      return [...this.tables.values()].filter((one) => keyOf(one.schema, "") === keyOf(schema, ""));
+    });
+    for (const table of tables) {
+      // Until an undo has restored a dropped table, its name stands for another table.
+      const isReplaced = this.objects.isDropped(table.definition) && !this.hasEarlierRun &&
+        !this.#isPlanned;
+      if (isReplaced && this.#gone.has(table)) continue;
+      if (isReplaced && verb !== "ALTER") {
+        this.#gone.add(table);
+        await scratch.query(`UPDATE ${CHANGES} SET new = NULL, newHash = NULL, conflict = NULL,
+          isRewritten = FALSE WHERE tbl = ${table.number}`);
+        continue;
+      }
       const remedy = isRevertible(verb)
         ? ". If that was a mistake too, and is not undone yet, add it to the GTIDs"
         : "";
@@ -200,12 +207,17 @@ export class Mistake {
     }
   }
 
-  async #track(name: TableName): Promise<TrackedTable> {
-    const table = this.find(name) ?? await trackTable(this.#work, name, this.tables.size);
-    if (this.#gone.has(table)) {
-      throw new TerminalError(`${table.label} was created again between the transactions`);
+  /** Returns undefined for a table that did not exist in this form before the mistake. */
+  async #track({ name, schema }: TableName): Promise<TrackedTable | undefined> {
+    const object = { kind: "TABLE", name, schema } as const;
+    if (this.objects.isNew(object)) return undefined;
+    const table = this.find(object) ?? await trackTable(this.#work, object, this.tables.size);
+    this.tables.set(this.#work.keyOf(schema, name), table);
+    if (!this.#gone.has(table)) return table;
+    if (!holdsSameRows(table.definition, await findDefinition(this.#work.scratch, object))) {
+      return undefined;
     }
-    this.tables.set(this.#work.keyOf(name.schema, name.name), table);
+    this.#gone.delete(table);
     return table;
   }
 
@@ -235,31 +247,33 @@ export class Mistake {
     { bytes, gtid }: BinlogTransaction,
   ): Promise<void> {
     const { clock, scratch } = this.#work;
-    const { targets = [], verb } = parseTableStatement(statement) ?? {};
+    const { targets = [], verb } = parseSchemaStatement(statement) ?? {};
     const refuse = (cause: string): never => {
       throw new TerminalError(`transaction ${formatGtid(gtid)} ${cause}`);
     };
     if (WITHOUT_EFFECT.test(statement.text)) return;
+    if (changesNothingStored(statement)) return this.objects.recordIndexChange(gtid);
     if (statement.text.startsWith("XA ")) refuse("is part of an XA transaction");
-    if (!isRevertible(verb)) {
-      refuse("is not a DELETE, UPDATE, INSERT, TRUNCATE, DROP TABLE or DROP DATABASE");
+    const [first] = targets;
+    const isCreation = verb === "CREATE" && first !== undefined;
+    if (!isRevertible(verb) && !isCreation) {
+      refuse("is not a DELETE, UPDATE, INSERT, TRUNCATE or DROP");
     }
-    if (bytes > MAX_STATEMENT_BYTES) refuse("names too many tables");
+    if (!isCreation && bytes > MAX_STATEMENT_BYTES) refuse("names too many tables");
+    if (isCreation) await this.objects.recordCreation(first, formatGtid(gtid));
+    // CREATE OR REPLACE VIEW drops the earlier view.
+    if (isCreation && first.kind !== "VIEW") return;
     let emptied = targets;
-    if (verb === "DROP") {
+    if (verb !== "TRUNCATE") {
       // A one-time event whose time has passed since must not run when it is created.
       const events = await readOriginalEventStates(scratch, { ...this.#events, time: clock.now() });
-      const objects = await readDroppedObjects(
-        scratch,
-        targets,
-        events,
-        (text) => this.warnings.push(text),
+      emptied = (await this.objects.recordDrop(targets, events)).filter(({ kind }) =>
+        kind === "TABLE"
       );
-      for (const object of objects) this.dropped.push(object);
-      emptied = objects.filter(({ kind }) => kind === "TABLE");
     }
     for (const name of emptied) {
       const table = await this.#track(name);
+      if (table === undefined) continue;
       const counter = await readCounter(scratch, table);
       if (counter > (this.counters.get(table) ?? 1n)) this.counters.set(table, counter);
       await step.recordEmptying(table, this.#foreignKeys ?? []);

@@ -28,8 +28,11 @@ export type DroppedObject = CreatableObject & {
   recreated?: Definition | undefined;
 };
 
-/** No such database, table, routine, trigger or event. */
-const MISSING = [1049, 1146, 1305, 1360, 1539];
+/** No such database, table, routine, view, trigger or event. */
+const MISSING = [1049, 1146, 1305, 1347, 1360, 1539];
+/** In a table's definition: an index that is neither unique nor on an expression, and the comment. */
+const PLAIN_INDEX = /^ {2}(FULLTEXT |SPATIAL )?KEY (?!.*[(,]\().*\n/gm;
+const TABLE_COMMENT = /(?<=^\).*) COMMENT='.*'/m;
 const TRIGGERS_SQL = `SELECT TRIGGER_NAME name FROM information_schema.TRIGGERS
   WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? ORDER BY ACTION_ORDER, 1`;
 const COLLATION_SQL =
@@ -52,7 +55,9 @@ export async function findDefinition(
   object: ObjectName,
 ): Promise<Definition | undefined> {
   try {
-    return await readDefinition(session, object);
+    const found = await readDefinition(session, object);
+    // SHOW CREATE TABLE also shows a view, which has settings.
+    return object.kind === "TABLE" && Object.keys(found.settings).length > 0 ? undefined : found;
   } catch (error) {
     if (!MISSING.includes(sqlErrno(error) ?? 0)) throw error;
     await session.query("SET character_set_results = utf8mb4");
@@ -69,22 +74,34 @@ export function isSameDefinition(one: Definition, other: Definition | undefined)
   return other !== undefined && textOf(one) === textOf(other);
 }
 
+/** Like isSameDefinition(), but it ignores the parts of a table that do not affect its rows. */
+export function holdsSameRows(one: Definition, other: Definition | undefined): boolean {
+  const strip = (table: Definition): Definition => ({
+    ...table,
+    statement: table.statement.replace(PLAIN_INDEX, "").replace(TABLE_COMMENT, "")
+      .replace(/,\n\)/, "\n)"),
+  });
+  if (one.kind !== "TABLE" || other === undefined) return isSameDefinition(one, other);
+  return isSameDefinition(strip(one), strip(other));
+}
+
 /** Returns a table's next AUTO_INCREMENT value, or 1. @throws SqlError */
 export async function readCounter(session: Session, { name, schema }: TableName): Promise<bigint> {
   const { statement = "" } = await findDefinition(session, { kind: "TABLE", name, schema }) ?? {};
   return BigInt(/^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(statement)?.[1] ?? 1);
 }
 
-async function readDropped(scratch: Session, { name, schema }: TableName): Promise<Definition[]> {
-  const own = await findDefinition(scratch, { kind: name ? "TABLE" : "DATABASE", name, schema });
-  // DROP TABLE IF EXISTS passes over a view, which has settings.
-  if (own === undefined || Object.keys(own.settings).length > 0) return [];
-  if (name === "") {
+async function readDropped(scratch: Session, target: ObjectName): Promise<Definition[]> {
+  const { kind, name, schema } = target;
+  const own = await findDefinition(scratch, target);
+  if (own === undefined) return [];
+  if (kind === "DATABASE") {
     const all = await readDefinitions(scratch, [schema]);
     const views = await sortViews(scratch, all.filter(({ kind }) => kind === "VIEW"));
     return [...all.filter(({ kind }) => kind !== "VIEW"), ...views];
   }
   const all = [own];
+  if (kind !== "TABLE") return all;
   for (const row of await scratch.query(TRIGGERS_SQL, [schema, name])) {
     all.push(await readDefinition(scratch, { kind: "TRIGGER", schema, name: String(row.name) }));
   }
@@ -94,7 +111,7 @@ async function readDropped(scratch: Session, { name, schema }: TableName): Promi
 /** @throws SqlError, TerminalError */
 export async function readDroppedObjects(
   scratch: Session,
-  targets: readonly TableName[],
+  targets: readonly ObjectName[],
   events: readonly OriginalEventState[],
   warn: (text: string) => void,
 ): Promise<DroppedObject[]> {

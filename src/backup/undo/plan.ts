@@ -6,6 +6,7 @@
 import type { UndoConflict } from "../../api/backup/undo-report.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { RowChange } from "../../mysql/archive/row-events.ts";
+import type { Session } from "../../mysql/session.ts";
 import type { Mistake } from "./mistake.ts";
 import { columnsOf, type ForeignKey, HASH, ID, listSql, SEQ, type TrackedTable } from "./tables.ts";
 import { BLOCKED, CHANGES, PLAN, type Workspace } from "./workspace.ts";
@@ -23,8 +24,10 @@ export type PlannedRow = {
   /** The last position that holds a unique value of this row's old image, or 0. */
   readonly needs: number;
   readonly conflict: UndoConflict["kind"] | null;
-  /** 1 if the archive has a later write to the row. */
+  /** 1 if a later write to the row could not be merged. */
   readonly isRewritten: number;
+  readonly merges: number;
+  readonly rejection: number | null;
 };
 
 /** Adjacent rows of the plan that one statement reverts. */
@@ -72,7 +75,8 @@ export async function writePlan(
   const rank = `FIELD(tbl, ${[-1, ...tables.map(({ number }) => number)]})`;
   const blocks = `EXISTS (SELECT 1 FROM ${BLOCKED} b WHERE b.tbl = c.tbl AND b.blocker = c.id)`;
   // Images are numbered in the order of the log, whose reverse also undoes a shift of unique values.
-  await scratch.query(`INSERT INTO ${PLAN} SELECT c.*, ROW_NUMBER() OVER (ORDER BY
+  await scratch.query(`INSERT INTO ${PLAN} SELECT tbl, id, old, new, first, conflict,
+    ROW_NUMBER() OVER (ORDER BY
       IF(old IS NULL, IF(${blocks}, 0, 2), 1), IF(old IS NULL, -${rank}, ${rank}), new DESC, old), 0
     FROM ${CHANGES} c`);
   await scratch.query(`UPDATE (SELECT b.tbl, b.id, MAX(position) last, MAX(claims) claims
@@ -118,6 +122,30 @@ async function findBlockedRows({ scratch }: Workspace, table: TrackedTable): Pro
 export const hasExactKey = ({ key }: TrackedTable): boolean =>
   key.every(({ type }) => /^(tiny|small|medium|big)?int$/.test(type));
 
+async function readRows(scratch: Session, positions: string): Promise<PlannedRow[]> {
+  const rows = await scratch.query(`SELECT position, p.tbl, HEX(p.id) id, p.old, p.new, needs,
+      p.conflict, oldHash, newHash, bytes, isRewritten, merges, rejection
+    FROM ${PLAN} p STRAIGHT_JOIN ${CHANGES} c ON c.tbl = p.tbl AND c.id = p.id WHERE position ${positions}`);
+  return rows as PlannedRow[];
+}
+
+const listPositions = (rows: Iterable<PlannedRow>): string =>
+  `IN (${[...rows].map(({ position }) => position)})`;
+
+/** Updates the rows with what later writes have changed since they were read. */
+export async function refreshRows(scratch: Session, rows: readonly PlannedRow[]): Promise<void> {
+  const byPosition = new Map(rows.map((row) => [row.position, row]));
+  for (const current of await readRows(scratch, listPositions(rows))) {
+    Object.assign(byPosition.get(current.position) ?? {}, current);
+  }
+}
+
+export async function skipRows(scratch: Session, rows: Iterable<PlannedRow>): Promise<void> {
+  await scratch.query(
+    `UPDATE ${PLAN} SET position = -position WHERE position ${listPositions(rows)}`,
+  );
+}
+
 /** Yields the groups of each transaction. @throws TerminalError if one would be too large */
 export async function* readBatches(
   { scratch }: Workspace,
@@ -128,10 +156,7 @@ export async function* readBatches(
   let batch: Group[] = [];
   let [position, needs, count, bytes] = [0, 0, 0, 0];
   for (;;) {
-    const page = await scratch.query(
-      `SELECT position, tbl, HEX(id) id, old, new, oldHash, newHash, bytes, needs, conflict, isRewritten
-      FROM ${PLAN} WHERE position > ${position} ORDER BY position LIMIT ${PAGE_ROWS}`,
-    ) as PlannedRow[];
+    const page = await readRows(scratch, `> ${position} ORDER BY position LIMIT ${PAGE_ROWS}`);
     if (page.length === 0) break;
     for (const row of page) {
       const table = tables[row.tbl] as TrackedTable;

@@ -7,22 +7,20 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { UNDO_BARRIER_TABLE } from "../../mysql/archive/replay-obstacles.ts";
 import { renderRowChange, type RowChange } from "../../mysql/archive/row-events.ts";
 import type { OpenSession } from "../../mysql/dump/session.ts";
-import type { Definition } from "../../mysql/dump/write/definitions.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { GroupCheck } from "./conflicts.ts";
 import { BATCH_MARK } from "./earlier-runs.ts";
+import { LiveObjects } from "./live-objects.ts";
 import type { Mistake } from "./mistake.ts";
 import {
   createObject,
   describeObject,
   type DroppedObject,
-  findDefinition,
-  isSameDefinition,
   readCounter,
   sortForCreation,
 } from "./objects.ts";
-import { type BatchLimits, type Group, readBatches } from "./plan.ts";
-import { isStagedTrigger, planCreations } from "./staging.ts";
+import { type BatchLimits, type Group, type PlannedRow, readBatches, skipRows } from "./plan.ts";
+import { planCreations } from "./staging.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
 import { acceptRowEvents, encodeRows, type Workspace } from "./workspace.ts";
 
@@ -32,6 +30,7 @@ export type RevertOptions = Workspace & {
   readonly mistake: Mistake;
   readonly limits: BatchLimits;
   readonly total: number;
+  readonly skipConflicts?: boolean | undefined;
   /** How many rows earlier runs have reverted, by the table's number. The plan omits them. */
   readonly reverted: ReadonlyMap<number, number>;
   /** It is kept up to date, so that it is also right after an error. */
@@ -39,13 +38,20 @@ export type RevertOptions = Workspace & {
   readonly onStep: ((step: string) => Promise<void> | void) | undefined;
 };
 
+type Counts = UndoReport["tables"][number] & { merged: number };
+
 type OpenBatch = {
   readonly written: readonly Group[];
   /** The child rows that were written without foreign key checks. */
   readonly unchecked: readonly GroupCheck[];
+  /** True if the written rows are right only together with rows that may follow in later batches. */
+  readonly needsLaterRows: boolean;
 };
 
 const MAX_LISTED_CONFLICTS = 100;
+/** The report lists them all, in one line of the Pod's log. */
+const MAX_SKIPPED_ROWS = 10_000;
+const MAX_PASSES = 32;
 /** A duplicate key, which the next check names, a lock wait timeout and a deadlock. */
 const RACES = [1062, 1205, 1213];
 const MAX_ATTEMPTS = 10;
@@ -71,25 +77,28 @@ const isExchange = ({ change, rows }: Group): boolean =>
 
 export class Revert {
   readonly #options: RevertOptions;
-  readonly #dropped: ReadonlyMap<string, DroppedObject>;
-  readonly #counts = new Map<TrackedTable, UndoReport["tables"][number]>();
+  readonly #objects: LiveObjects;
+  readonly #counts = new Map<TrackedTable, Counts>();
   #foreignKeys: readonly ForeignKey[] = [];
   #missing: DroppedObject[] = [];
+  readonly #tablesWithSkips = new Set<TrackedTable>();
+  readonly #skipped = new Set<PlannedRow["position"]>();
+  #maySkip: boolean;
 
   constructor(options: RevertOptions) {
     this.#options = options;
-    this.#dropped = new Map(options.mistake.dropped.map((one) => [one.kind + one.id, one]));
+    const { live, mistake } = options;
+    this.#objects = new LiveObjects(live, mistake.objects.dropped, (text) => this.#warn(text));
+    this.#maySkip = options.skipConflicts === true;
   }
 
   /** Fills the report, without a write or a lock. @throws TerminalError */
   async check(): Promise<void> {
-    const { live, mistake, report, reverted } = this.#options;
-    await mistake.readLiveLogs(live);
-    for (const { definition } of mistake.tables.values()) await this.#exists(definition);
-    this.#missing = [];
-    for (const object of sortForCreation([...this.#dropped.values()])) {
-      if (!await this.#exists(object)) this.#missing.push(object);
-    }
+    const { live, mistake, report } = this.#options;
+    await mistake.readLiveLogs();
+    const definitions = [...mistake.tables.values()].map(({ definition }) => definition);
+    await this.#objects.findMissing([...definitions, ...mistake.objects.dropped]);
+    this.#missing = await this.#objects.findMissing(sortForCreation(mistake.objects.dropped));
     report.objects = this.#missing.map(describeObject);
     for (const [table, counter] of mistake.counters) {
       if (await readCounter(live, table) < counter) {
@@ -97,6 +106,20 @@ export class Revert {
       }
     }
     this.#foreignKeys = [...await readForeignKeys(live), ...mistake.droppedKeys];
+    for (let pass = 1; pass <= MAX_PASSES; pass++) {
+      const known = report.skipped?.length ?? 0;
+      await this.#checkRows();
+      // Other rows may depend on a skipped row. But on a busy table, each pass finds changed rows.
+      const found = report.skipped?.slice(known) ?? [];
+      if (!found.some(({ other }) => pass === 1 || other !== undefined)) return;
+    }
+    throw new TerminalError(
+      `the conflicts spread through over ${MAX_PASSES} levels of dependent rows`,
+    );
+  }
+
+  async #checkRows(): Promise<void> {
+    const { mistake, report, reverted } = this.#options;
     this.#counts.clear();
     report.tables = [];
     for (const table of mistake.tables.values()) {
@@ -106,14 +129,17 @@ export class Revert {
     for await (const batch of this.#batches("checking for conflicts")) {
       for (const group of batch) {
         const { conflicts, due } = await this.#checkGroup(group, false);
-        const open = new Set([...due, ...conflicts.keys()]).size;
-        this.#countsOf(group.table)[group.change] += open;
-        this.#countsOf(group.table).done += group.rows.length - open;
+        const open = [...new Set([...due, ...conflicts.keys()])];
+        const planned = open.filter(({ position }) => !this.#skipped.has(position));
+        const counts = this.#countsOf(group.table);
+        counts[group.change] += planned.length;
+        counts.merged += planned.filter(({ merges }) => merges > 0).length;
+        counts.done += group.rows.length - open.length;
       }
     }
   }
 
-  /** Ends at the first batch with a conflict. */
+  /** Ends at the first batch with a conflict that cannot be skipped. */
   async write(): Promise<void> {
     const { live, mistake, onStep } = this.#options;
     // Triggers and counters precede the rows, because the applications can write at once.
@@ -128,9 +154,14 @@ export class Revert {
     this.#foreignKeys = await readForeignKeys(live);
     await acceptRowEvents(this.#options, live);
     for await (const batch of this.#batches("reverting rows")) {
-      const written = await this.#attempt("batch", (serverId) => this.#writeBatch(batch, serverId));
-      if (written === undefined) return;
-      await this.#commit(written);
+      let open: OpenBatch | undefined;
+      do open = await this.#attempt(
+        "batch",
+        (serverId) => this.#writeBatch(batch, serverId),
+      ); while (open === undefined && this.#maySkip);
+      if (open === undefined) return;
+      if (open.needsLaterRows) this.#maySkip = false;
+      await this.#commit(open);
       await onStep?.("committed");
     }
     await this.#create(this.#missing.filter(isLate));
@@ -146,32 +177,27 @@ export class Revert {
     }
   }
 
-  #countsOf(table: TrackedTable): UndoReport["tables"][number] {
+  #countsOf(table: TrackedTable): Counts {
     let counts = this.#counts.get(table);
     if (counts === undefined) {
-      counts = { table: table.label, insert: 0, update: 0, delete: 0, done: 0, applied: 0 };
+      counts = {
+        table: table.label,
+        insert: 0,
+        update: 0,
+        delete: 0,
+        done: 0,
+        merged: 0,
+        applied: 0,
+      };
       this.#counts.set(table, counts);
       this.#options.report.tables.push(counts);
     }
     return counts;
   }
 
-  /** @throws TerminalError unless the live object is unchanged, or the mistake has dropped it */
-  async #exists(object: Definition): Promise<boolean> {
-    const found = await findDefinition(this.#options.live, object);
-    const dropped = this.#dropped.get(object.kind + object.id);
-    if (dropped && (found === undefined || isStagedTrigger(found.statement, dropped))) return false;
-    if (found && [object, dropped?.recreated].some((one) => isSameDefinition(found, one))) {
-      return true;
-    }
-    throw new TerminalError(
-      dropped
-        ? `${
-          describeObject(object)
-        } was created again with another definition since the mistake; ` +
-          "give it its earlier definition, or save its contents and drop it"
-        : `${describeObject(object)} was altered since the mistake`,
-    );
+  #warn(text: string): void {
+    const { warnings } = this.#options.report;
+    if (!warnings.includes(text)) warnings.push(text);
   }
 
   async #create(missing: readonly DroppedObject[]): Promise<void> {
@@ -180,11 +206,8 @@ export class Revert {
       for (const step of steps) {
         await this.#attempt(describeObject(step), () => createObject(openLive, step, signal));
       }
-      for (const object of objects) {
-        if (!await this.#exists(object)) {
-          throw new Error(`${describeObject(object)} was dropped again`);
-        }
-      }
+      const [gone] = await this.#objects.findMissing(objects);
+      if (gone) throw new Error(`${describeObject(gone)} was dropped again`);
     }
   }
 
@@ -205,17 +228,28 @@ export class Revert {
   }
 
   async #checkGroup(group: Group, isWriting: boolean): Promise<GroupCheck> {
-    const { report } = this.#options;
+    const { report, scratch } = this.#options;
     const check = await GroupCheck.run({
       ...this.#options,
       foreignKeys: this.#foreignKeys,
+      tablesWithSkips: this.#tablesWithSkips,
       isWriting,
     }, group);
-    report.warnings.push(...[...check.warnings].filter((one) => !report.warnings.includes(one)));
-    report.conflictCount += check.conflicts.size;
-    report.conflicts.push(
-      ...[...check.conflicts.values()].slice(0, MAX_LISTED_CONFLICTS - report.conflicts.length),
-    );
+    for (const warning of check.warnings) this.#warn(warning);
+    const conflicts = [...check.conflicts.values()];
+    if (conflicts.length === 0) return check;
+    if (!this.#maySkip) {
+      report.conflictCount += conflicts.length;
+      report.conflicts.push(...conflicts.slice(0, MAX_LISTED_CONFLICTS - report.conflicts.length));
+      return check;
+    }
+    if (this.#skipped.size + conflicts.length > MAX_SKIPPED_ROWS) {
+      throw new TerminalError(`over ${MAX_SKIPPED_ROWS} rows would be skipped, too many to list`);
+    }
+    await skipRows(scratch, check.conflicts.keys());
+    for (const { position } of check.conflicts.keys()) this.#skipped.add(position);
+    this.#tablesWithSkips.add(group.table);
+    (report.skipped ??= []).push(...conflicts);
     return check;
   }
 
@@ -224,13 +258,19 @@ export class Revert {
     const { live, mistake } = this.#options;
     const written: Group[] = [];
     const unchecked: GroupCheck[] = [];
+    let needsLaterRows = false;
+    // Little is then left to read while the rows are locked.
+    if (batch.some(({ change }) => change === "update")) await mistake.readLiveLogs();
     await live.query("BEGIN");
-    for (const group of batch) {
+    for (const { rows, ...rest } of batch) {
+      const group = { ...rest, rows: rows.filter(({ position }) => !this.#skipped.has(position)) };
+      if (group.rows.length === 0) continue;
       const check = await this.#checkGroup(group, true);
       if (check.conflicts.size > 0) return void await live.query("ROLLBACK");
       if (check.due.length === 0) continue;
+      needsLaterRows ||= !check.passesForeignKeys || group.table.mistakes.has("move");
       // The check's metadata lock keeps the definition until the commit.
-      await this.#exists(group.table.definition);
+      await this.#objects.findMissing([group.table.definition]);
       const due = { ...group, rows: check.due };
       const checksForeignKeys = check.passesForeignKeys && !isExchange(due);
       await this.#writeGroup(due, serverId, checksForeignKeys);
@@ -244,7 +284,7 @@ export class Revert {
       written.push(due);
     }
     await live.query(BATCH_MARK);
-    return { written, unchecked };
+    return { written, unchecked, needsLaterRows };
   }
 
   /**

@@ -1,38 +1,51 @@
-// Pure: finds the tables and databases that a logged statement empties, drops or redefines.
+// Pure: finds the objects that a logged statement creates, empties, drops or redefines.
 
 import type { QueryEvent } from "../../mysql/archive/events.ts";
-import { consumeQualifiedName, consumeWords } from "../../mysql/archive/logged-statements.ts";
+import {
+  consumeQualifiedName,
+  consumeStatementHead,
+  consumeWords,
+} from "../../mysql/archive/logged-statements.ts";
 import { tokenize } from "../../mysql/dump/lexer.ts";
-import type { TableName } from "../../mysql/verify/tables.ts";
+import type { ObjectName } from "../../mysql/dump/write/definitions.ts";
 
-export type TableStatement = {
+export type SchemaStatement = {
   readonly verb: string;
-  /** An empty `name` stands for the whole database. */
-  readonly targets: readonly TableName[];
+  /** A database's `name` is empty. */
+  readonly targets: readonly ObjectName[];
 };
 
-export function parseTableStatement({ schema, text }: QueryEvent): TableStatement | undefined {
-  const verb = tokenize(text, 1)[0]?.word ?? "";
-  if (!["ALTER", "DROP", "RENAME", "TRUNCATE"].includes(verb)) return undefined;
-  const tokens = tokenize(text).slice(1);
-  const consumeAny = (...words: string[]): boolean =>
-    words.some((word) => consumeWords(tokens, word));
-  const isDatabase = verb === "DROP" && consumeAny("DATABASE", "SCHEMA");
-  if (!isDatabase && !consumeAny("TABLE", "TABLES") && verb !== "TRUNCATE") return undefined;
-  consumeWords(tokens, "IF", "EXISTS");
-  if (isDatabase) return { verb, targets: [{ schema: tokens[0]?.text ?? "", name: "" }] };
-  const targets = [];
-  do targets.push(consumeQualifiedName(tokens, schema)); while (consumeAny(",", "TO"));
-  // An earlier run may have raised the counter, which changes no row.
-  if (/^AUTO_INCREMENT (= )?\d+$/.test(tokens.map(({ word }) => word).join(" "))) return undefined;
-  if (consumeWords(tokens, "EXCHANGE", "PARTITION")) {
-    targets.push(consumeQualifiedName(tokens.slice(3), schema));
-  }
-  return { verb, targets };
-}
+const KINDS: Readonly<Record<string, ObjectName["kind"]>> = {
+  DATABASE: "DATABASE",
+  SCHEMA: "DATABASE",
+  TABLE: "TABLE",
+  TABLES: "TABLE",
+  VIEW: "VIEW",
+  TRIGGER: "TRIGGER",
+  PROCEDURE: "PROCEDURE",
+  FUNCTION: "FUNCTION",
+  EVENT: "EVENT",
+};
 
-/** Parses a statement as SHOW BINLOG EVENTS shows it. */
-export function parseListedStatement(info: string): QueryEvent {
-  const [use = "", schema = ""] = /^use `((?:[^`]|``)*)`; /.exec(info) ?? [];
-  return { schema: schema.replaceAll("``", "`"), text: info.slice(use.length) };
+export function parseSchemaStatement({ schema, text }: QueryEvent): SchemaStatement | undefined {
+  const verb = tokenize(text, 1)[0]?.word ?? "";
+  if (!["ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE"].includes(verb)) return undefined;
+  const tokens = tokenize(text).slice(1);
+  if (verb === "TRUNCATE") consumeWords(tokens, "TABLE");
+  else consumeStatementHead(tokens);
+  const kind = verb === "TRUNCATE" ? "TABLE" : KINDS[tokens.shift()?.word ?? ""];
+  // ALTER DATABASE changes only defaults.
+  if (kind === undefined || verb === "ALTER" && kind === "DATABASE") return undefined;
+  if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");
+  if (kind === "DATABASE") {
+    return { verb, targets: [{ kind, schema: tokens[0]?.text ?? "", name: "" }] };
+  }
+  const names = [];
+  do names.push(consumeQualifiedName(tokens, schema)); while (
+    consumeWords(tokens, ",") || consumeWords(tokens, "TO")
+  );
+  if (consumeWords(tokens, "EXCHANGE", "PARTITION")) {
+    names.push(consumeQualifiedName(tokens.slice(3), schema));
+  }
+  return { verb, targets: names.map((name) => ({ ...name, kind })) };
 }

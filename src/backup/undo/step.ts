@@ -32,6 +32,8 @@ type Effect = {
   isWhole: boolean;
 };
 
+/** Returns undefined for a table that the mistake has created, whose rows stay as they are. */
+type Track = (name: TableName) => Promise<TrackedTable | undefined>;
 type Cascade = { readonly parent: TrackedTable; readonly child: TrackedTable };
 /** Selects the rows whose `columns` equal the `values` of a row in `from`. */
 type Selection = {
@@ -42,17 +44,15 @@ type Selection = {
 
 /** InnoDB rejects deeper cascades. The SQL layer logs its own. */
 const MAX_CASCADE_DEPTH = 15;
-/** A row's share of the write set, and a value's length field. */
-const [INDEX_OVERHEAD_BYTES, VALUE_OVERHEAD_BYTES] = [32, 8];
 
 export class Step {
   readonly #work: Workspace;
   readonly #number: number;
-  readonly #track: (name: TableName) => Promise<TrackedTable>;
+  readonly #track: Track;
   readonly #effects = new Map<TrackedTable, Effect>();
   readonly #cascades = new Map<ForeignKey, Cascade>();
 
-  constructor(work: Workspace, number: number, track: (name: TableName) => Promise<TrackedTable>) {
+  constructor(work: Workspace, number: number, track: Track) {
     this.#work = work;
     this.#number = number;
     this.#track = track;
@@ -67,6 +67,7 @@ export class Step {
 
   /** Records a TRUNCATE or DROP, which never cascades. */
   async recordEmptying(table: TrackedTable, foreignKeys: readonly ForeignKey[]): Promise<void> {
+    table.mistakes.add("delete");
     await this.#copy(table, false);
     await this.#noteOrphans(table, foreignKeys);
     await this.#compare(table);
@@ -84,8 +85,10 @@ export class Step {
     await this.#copyDescendants();
     for (const table of this.#effects.keys()) await this.#noteOrphans(table, foreignKeys);
     await replay();
-    for (const [table, { updated }] of this.#effects) {
-      table.hasChangedKeys ||= table.key.some(({ name }) => updated.has(name));
+    for (const [table, { deletes, updated }] of this.#effects) {
+      if (deletes) table.mistakes.add("delete");
+      if (table.key.some(({ name }) => updated.has(name))) table.mistakes.add("move");
+      table.hasChangedKeys ||= table.mistakes.has("move");
       await this.#copyLogged(table, true);
       if ([...this.#cascades.values()].some(({ child }) => child === table)) {
         await this.#copy(table, true, {
@@ -106,6 +109,8 @@ export class Step {
     const loader = new RowLoader(this.#work);
     await forEachRowEvent(createReadStream(file), async ({ change, event, layout, map }) => {
       const table = await this.#track({ schema: map.schema, name: map.table });
+      if (table === undefined) return;
+      if (change === "INSERT") table.mistakes.add("insert");
       const effect = this.#effectOn(table);
       const rows = copyWholeRows(event);
       effect.deletes ||= change === "DELETE";
@@ -137,6 +142,7 @@ export class Step {
           columnsOf(parent, key.referenced).some(({ name }) => updated.has(name));
         if (!byDelete && !byUpdate) continue;
         const child = await this.#track(key.child);
+        if (child === undefined) continue;
         const effect = this.#effectOn(child);
         const size = sizeOf(effect);
         this.#cascades.set(key, { parent, child });
@@ -223,21 +229,14 @@ export class Step {
     return Number((await scratch.query("SELECT ROW_COUNT() count"))[0]?.count);
   }
 
-  /** Adds the step's changes to the earlier ones. Another write between two of them is a conflict. */
+  /** Adds the step's changes to the earlier ones. An unmerged write between two of them is a conflict. */
   async #compare(table: TrackedTable): Promise<void> {
-    const { columns, number, uniqueIndexes } = table;
-    const lengths = columns.map(({ sql, type }) =>
-      `IFNULL(${type === "json" ? "JSON_STORAGE_SIZE" : "LENGTH"}(${sql}), 0)`
-    );
-    const overhead = uniqueIndexes.size * INDEX_OVERHEAD_BYTES +
-      columns.length * VALUE_OVERHEAD_BYTES;
+    const { number, sizeSql } = table;
     const both = (column: string): string =>
       `MAX(IF(${IS_NEW}, NULL, ${column})), MAX(IF(${IS_NEW}, ${column}, NULL))`;
     await this.#work.scratch.query(`INSERT INTO ${CHANGES}
-      SELECT ${number}, s.*, NULL, FALSE, FALSE FROM (
-        SELECT ${ID}, ${both(SEQ)}, ${both(HASH)}, MIN(${SEQ}), SUM(${
-      lengths.join(" + ")
-    } + ${overhead})
+      SELECT ${number}, s.*, NULL, FALSE, FALSE, 0, NULL FROM (
+        SELECT ${ID}, ${both(SEQ)}, ${both(HASH)}, MIN(${SEQ}), SUM(${sizeSql})
           FROM ${
       this.#imagesOf(table)
     } GROUP BY ${ID}) s (rowId, earlier, later, earlierHash, laterHash, image, size)

@@ -21,6 +21,8 @@ export type TrackedTable = TableName & Omit<Table, "columns" | "key"> & {
   readonly uniqueIndexes: ReadonlyMap<string, readonly Part[]>;
   readonly definition: Definition;
   readonly hasGeneratedKey: boolean;
+  /** What the mistake may have done to rows, apart from updates. `move` is a change of key. */
+  readonly mistakes: Set<"insert" | "delete" | "move">;
   /** Set once the mistake or a later write may have changed a primary key. */
   hasChangedKeys?: boolean;
   /** Set by chooseZones() if the table's expressions depend on the session. */
@@ -29,6 +31,8 @@ export type TrackedTable = TableName & Omit<Table, "columns" | "key"> & {
   readonly idSql: string;
   /** The table's alias must be `t`. */
   readonly hashSql: string;
+  /** About how many bytes a row adds to a transaction. */
+  readonly sizeSql: string;
   /** The copy with the rows in the current step's events. */
   readonly logged: string;
   /** The copy with rows as they were before and after each step. */
@@ -55,6 +59,9 @@ export const [SEQ, ID, STEP, IS_NEW, HASH] = [
   "`undo new`",
   "`undo hash`",
 ];
+
+/** A row's share of the write set, and a value's length field. */
+const [INDEX_OVERHEAD_BYTES, VALUE_OVERHEAD_BYTES] = [32, 8];
 
 /** Rethrows any error except that of a missing database or table. */
 export function ignoreMissingTable(error: unknown): void {
@@ -101,6 +108,7 @@ export async function trackTable(
     label,
     columns,
     definition,
+    mistakes: new Set<never>(),
     key: table.key.map(withSql),
     hasGeneratedKey: table.key.length === 1 && table.key[0]?.name === "my_row_id" &&
       /\(\n {2}`my_row_id` bigint .*AUTO_INCREMENT.* INVISIBLE/.test(definition.statement),
@@ -122,7 +130,13 @@ export async function trackTable(
       throw new TerminalError(`${label} cannot be copied with five more columns`, { cause });
     },
   );
-  return { ...tracked, uniqueIndexes: await readUniqueIndexes(scratch, tracked) };
+  const uniqueIndexes = await readUniqueIndexes(scratch, tracked);
+  const lengths = columns.map(({ sql, type }) =>
+    `IFNULL(${type === "json" ? "JSON_STORAGE_SIZE" : "LENGTH"}(${sql}), 0)`
+  );
+  const overhead = uniqueIndexes.size * INDEX_OVERHEAD_BYTES +
+    columns.length * VALUE_OVERHEAD_BYTES;
+  return { ...tracked, uniqueIndexes, sizeSql: [...lengths, overhead].join(" + ") };
 }
 
 const UNIQUE_INDEXES_SQL = `SELECT INDEX_NAME id, COLUMN_NAME name, SUB_PART prefix,
@@ -131,7 +145,7 @@ const UNIQUE_INDEXES_SQL = `SELECT INDEX_NAME id, COLUMN_NAME name, SUB_PART pre
 
 async function readUniqueIndexes(
   scratch: Session,
-  table: Omit<TrackedTable, "uniqueIndexes">,
+  table: Pick<TrackedTable, "columns" | "encoder" | "label" | "name" | "schema">,
 ): Promise<Map<string, Part[]>> {
   const readPart = async ({ expression, name, prefix }: Row): Promise<Part[]> => {
     if (name !== null) {

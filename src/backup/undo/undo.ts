@@ -18,6 +18,7 @@ import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { BeyondArchiveError } from "../archive/target.ts";
 import { removeReverted } from "./earlier-runs.ts";
 import { Mistake } from "./mistake.ts";
+import type { ObjectChanges } from "./object-changes.ts";
 import {
   createObject,
   describeObject,
@@ -42,6 +43,7 @@ export type UndoOptions = {
   readonly readLogs: (visit: (file: string) => Promise<void>) => Promise<void>;
   /** Gets a plan without conflicts. Nothing is written if it returns false. */
   readonly confirm?: (plan: UndoReport) => Promise<boolean>;
+  readonly skipConflicts?: boolean;
   readonly batchRows?: number;
   /** Called before each write to the live Cluster, and after each batch. */
   readonly onStep?: (step: string) => Promise<void> | void;
@@ -107,7 +109,7 @@ function describeFailure(error: unknown): string {
 }
 
 function deriveEnd(
-  { conflictCount, message, outcome, tables }: UndoReport,
+  { conflictCount, message, outcome, skipped, tables }: UndoReport,
   failure: string | undefined,
 ): Pick<UndoReport, "message" | "outcome"> {
   const rows = (count: number): string => count === 1 ? "1 row" : `${count} rows`;
@@ -119,7 +121,11 @@ function deriveEnd(
       ? { outcome: failure ? "Refused" : "Conflicts", message: `${message}: ${cause}` }
       : { outcome, message };
   }
-  if (!cause) return { outcome: "Applied", message: `Reverted and read back ${applied}` };
+  if (!cause) {
+    const done = `Reverted and read back ${applied}`;
+    if (skipped === undefined) return { outcome: "Applied", message: done };
+    return { outcome: "AppliedInPart", message: `${done}, and skipped ${rows(skipped.length)}` };
+  }
   // The answer to the last commit may have been lost.
   return {
     outcome: "Stopped",
@@ -153,11 +159,12 @@ async function run(
   const work = {
     ...options,
     ...sessions,
+    openLive: options.live,
     keyOf: (...names: string[]) => keyOf(target, quoteIdentifier(...names)),
   };
   const mistake = await readMistake(options, work, live);
-  report.warnings = mistake.warnings;
-  await rehearseObjects(options, work, mistake);
+  report.warnings = mistake.objects.warnings;
+  await rehearseObjects(options, work, mistake.objects);
   const reverted = await removeReverted(work);
   const foreignKeys = [...await readForeignKeys(live), ...mistake.droppedKeys];
   const total = await writePlan(work, mistake, foreignKeys);
@@ -170,7 +177,6 @@ async function run(
   const limits = deriveLimits(target, batchRows);
   const revert = new Revert({
     ...work,
-    openLive: options.live,
     mistake,
     limits,
     total,
@@ -198,7 +204,11 @@ async function run(
   await revert.write();
 }
 
-async function readMistake(options: UndoOptions, work: Workspace, live: Session): Promise<Mistake> {
+async function readMistake(
+  options: UndoOptions,
+  work: Workspace & { readonly openLive: OpenSession },
+  live: Session,
+): Promise<Mistake> {
   const { log, scratch } = work;
   const refuseAny = (gtids: GtidSet, cause: string): void => {
     if (gtids.size > 0) throw new TerminalError(`${cause} ${describeGtidSet(String(gtids))}`);
@@ -224,6 +234,9 @@ async function readMistake(options: UndoOptions, work: Workspace, live: Session)
       `the archive has no transaction ${describeGtidSet(String(unseen))}`,
     );
   }
+  mistake.objects.reportNewObjects();
+  mistake.objects.reportIndexChanges(mistake.tables.size > 0);
+  await mistake.readLiveLogs();
   return mistake;
 }
 
@@ -231,8 +244,10 @@ async function readMistake(options: UndoOptions, work: Workspace, live: Session)
 async function rehearseObjects(
   options: UndoOptions,
   { scratch, signal }: Workspace,
-  { dropped, warnings }: Mistake,
+  objects: ObjectChanges,
 ): Promise<void> {
+  const { dropped, warnings } = objects;
+  await objects.clearScratch();
   const missing = [];
   for (const object of sortForCreation(dropped)) {
     if (await findDefinition(scratch, object) === undefined) missing.push(object);

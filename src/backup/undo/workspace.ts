@@ -30,22 +30,25 @@ export const WORK_SCHEMA = "undo_of_mysql_operator";
 /**
  * Each changed row, with the numbers and hashes of two images: `old` from before the mistake, and
  * `new` from after it. NULL means that the row did not exist. `first` is any of its images.
+ * `merges` counts how often merge.ts has changed the images, and `rejection` is MySQL's error for
+ * the merged old image.
  */
 export const CHANGES: string = `${WORK_SCHEMA}.changes`;
-/** The changes in the order in which they are reverted. */
+/** The changes in the order in which they are reverted. A skipped row has a negative position. */
 export const PLAN: string = `${WORK_SCHEMA}.plan`;
 /** The rows whose old image has a unique value that the new image of `blocker` holds. */
 export const BLOCKED: string = `${WORK_SCHEMA}.blocked`;
 /** The old images that had no parent, as rows written without foreign_key_checks may. */
 export const ORPHANS: string = `${WORK_SCHEMA}.orphans`;
 
-const CHANGE_COLUMNS = `tbl INT, id VARBINARY(64), old BIGINT, new BIGINT,
-  oldHash CHAR(16), newHash CHAR(16), first BIGINT, bytes BIGINT, conflict VARCHAR(16),
-  isReverted BOOL, isRewritten BOOL`;
+const ROW_COLUMNS = "tbl INT, id VARBINARY(64), old BIGINT, new BIGINT";
 const CREATE_SQL = `DROP SCHEMA IF EXISTS ${WORK_SCHEMA};
   CREATE SCHEMA ${WORK_SCHEMA} COLLATE ascii_bin;
-  CREATE TABLE ${CHANGES} (${CHANGE_COLUMNS}, PRIMARY KEY (tbl, id));
-  CREATE TABLE ${PLAN} (${CHANGE_COLUMNS}, position BIGINT PRIMARY KEY, needs BIGINT, UNIQUE (tbl, id));
+  CREATE TABLE ${CHANGES} (${ROW_COLUMNS}, oldHash CHAR(16), newHash CHAR(16), first BIGINT,
+    bytes BIGINT, conflict VARCHAR(16), isReverted BOOL, isRewritten BOOL, merges BIGINT,
+    rejection INT, PRIMARY KEY (tbl, id));
+  CREATE TABLE ${PLAN} (${ROW_COLUMNS}, first BIGINT, conflict VARCHAR(16),
+    position BIGINT PRIMARY KEY, needs BIGINT, UNIQUE (tbl, id));
   CREATE TABLE ${ORPHANS} (tbl INT, image BIGINT, foreignKey VARBINARY(256), KEY (tbl, image));
   CREATE TABLE ${BLOCKED} (tbl INT, id VARBINARY(64), blocker VARBINARY(64), claims BIGINT,
     KEY (tbl, id), KEY (tbl, blocker))`;

@@ -186,6 +186,14 @@ export const backupFlagDefinitions = {
       "For `undo`: what follows the check. Ask waits until the file `answer` in --run-directory says yes.",
     schema: enumFlagSchema(["DryRun", "Ask", "Apply"]),
   },
+  skipConflicts: {
+    name: "skip-conflicts",
+    type: "JSON",
+    default: "false",
+    description:
+      "For `undo`: whether to leave rows with conflicts as they are, and revert the rest.",
+    schema: json(z.boolean(), "true or false"),
+  },
   beside: {
     name: "beside",
     type: "uid",

@@ -37,24 +37,27 @@ export function renderTargetCheckJob(
 export function renderUndoJob(
   cluster: Cluster,
   statefulSet: StatefulSet,
-  { gtids, primary, until }: {
+  { gtids, primary, skipsConflicts, until }: {
     readonly gtids: string;
     readonly until: RecoveryTargetSpec;
     readonly primary: Pod;
+    readonly skipsConflicts?: boolean | undefined;
   },
 ): Job | undefined {
   const source = archiveSourceOf(cluster);
   const clusterName = cluster.metadata.name;
+  // Running Pods up to 0.5.0: their image rejects the flag, so it is passed only if it is set.
+  const choices = skipsConflicts ? ["--skip-conflicts=true"] : [];
   const metadata = {
     ...pluginJobMetadata(cluster),
     name: `${clusterName}-undo-apply`,
-    annotations: { [UNDO_REQUEST_ANNOTATION]: shortHash(gtids) },
+    annotations: { [UNDO_REQUEST_ANNOTATION]: shortHash([gtids, ...choices].join(" ")) },
   };
   // The primary must understand the temporary server's row events, also during an upgrade.
   const { template } = withServerImageOf(primary, statefulSet).spec;
   const last = {
     verb: "undo",
-    args: [`--gtids=${gtids}`, "--undo-mode=Ask"],
+    args: [`--gtids=${gtids}`, "--undo-mode=Ask", ...choices],
     serverOptions: UNDO_MYSQLD_OPTIONS,
   };
   return source &&

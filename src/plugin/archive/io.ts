@@ -28,7 +28,12 @@ export type UndoJobs = {
   readonly renderUndoJob: (
     cluster: Cluster,
     statefulSet: StatefulSet,
-    request: { readonly until: RecoveryTargetSpec; readonly gtids: string; readonly primary: Pod },
+    request: {
+      readonly until: RecoveryTargetSpec;
+      readonly gtids: string;
+      readonly primary: Pod;
+      readonly skipsConflicts?: boolean | undefined;
+    },
   ) => Job | undefined;
   readonly deriveJobState: (job: Job, pods: readonly Pod[]) => JobState;
 };

@@ -4,6 +4,7 @@
 // the Cluster is checked again before the answer. A confirmed Job finishes without this process.
 
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
+import type { Database } from "../../api/application/database.ts";
 import { parseUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job } from "../../api/kinds.ts";
@@ -35,11 +36,21 @@ type Request = {
   readonly flags: UndoFlags;
 };
 
-/** Only Applied and Stopped may follow a write. */
-const EXIT_CODES = { Planned: 0, Applied: 0, Refused: 1, Conflicts: 3, Stopped: 4 } as const;
+const EXIT_CODES = {
+  Planned: 0,
+  Applied: 0,
+  Refused: 1,
+  Conflicts: 3,
+  Stopped: 4,
+  AppliedInPart: 5,
+} as const;
 /** Linux limits an argument to 128 KiB. */
 const MAX_SET_LENGTH = 130_000;
 const START_TIMEOUT_MS = 600_000;
+/** The scheduler often reports the Pod's new claim as missing for a moment. */
+const OBSTACLE_DELAY_MS = 15_000;
+/** The kubelet counts each 16 KiB of a report as a line. */
+const LOG_LINES = 1_000;
 const REPEAT = "Repeat the command to finish; rows that are already undone are skipped.";
 
 /** @throws KubectlError, but only while nothing is written */
@@ -77,7 +88,13 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
     const plan = report.outcome === "Planned" ? report : undefined;
     if (plan !== undefined) {
       io.print(renderUndoPlan(plan));
-      if (request.flags["dry-run"]) return { text: leave("Dry run: there is no conflict.").text };
+      if (request.flags["dry-run"]) {
+        if (plan.skipped === undefined) {
+          return { text: leave("Dry run: there is no conflict.").text };
+        }
+        const { text } = leave("Dry run: the listed rows would be skipped.");
+        return { text, code: EXIT_CODES.AppliedInPart, isResult: true };
+      }
       const question = `Apply this to Cluster ${namespace}/${request.cluster.metadata.name}?`;
       if (!mayHaveWritten && !request.flags.yes && !await io.confirm?.(question)) {
         return leave("Cancelled.");
@@ -97,13 +114,8 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
     // The Pod's volume holds a copy of all data.
     optional(() => deleteJob(io, job));
     const { outcome } = report;
-    const advice = outcome === "Applied"
-      ? ""
-      : outcome === "Stopped"
-      ? `${REPEAT}\n`
-      : `${offerCopy(request)}\n`;
     return {
-      text: renderUndoResult(report, plan) + advice,
+      text: renderUndoResult(report, plan) + renderNextStep(io, request, report),
       code: EXIT_CODES[outcome],
       isResult: outcome !== "Refused",
     };
@@ -121,6 +133,27 @@ class JobFailure extends KubectlError {}
 
 const isConfirmed = (job: Job | undefined): boolean =>
   job !== undefined && job.metadata.annotations?.[UNDO_CONFIRMED_ANNOTATION] === job.metadata.uid;
+
+function renderNextStep(io: UndoIo, request: Request, { objects, outcome }: UndoReport): string {
+  if (outcome === "Stopped") return `${REPEAT}\n`;
+  const drops = objects.length > 0 && outcome.startsWith("Applied")
+    ? listOpenDrops(io, request)
+    : "";
+  return outcome === "Applied" ? drops : `${drops}${offerCopy(request)}\n`;
+}
+
+/** A Database reports the drop until somebody acknowledges it, even if its data is back. */
+function listOpenDrops({ kubectl }: UndoIo, { cluster }: Request): string {
+  const databases = optional(() => kubectl.get<{ items: Database[] }>("mysqldatabases").items) ??
+    [];
+  return databases.filter(({ spec }) => spec?.cluster.name === cluster.metadata.name)
+    .flatMap(({ metadata, status }) => {
+      const drop = status?.conditions?.find(({ reason }) => reason === "DatabaseDropped");
+      return drop
+        ? `Database ${metadata.name} still reports DatabaseDropped: ${drop.message}\n`
+        : [];
+    }).join("");
+}
 
 function offerCopy({ cluster, target }: Request): string {
   const { name, namespace } = cluster.metadata;
@@ -156,6 +189,7 @@ function startJob(io: UndoIo, request: Request): Job {
   const job = jobs.renderUndoJob(cluster, kubectl.get("statefulset", cluster.metadata.name), {
     gtids,
     until: request.target.until,
+    skipsConflicts: request.flags["skip-conflicts"],
     primary: kubectl.get("pod", cluster.status?.primary ?? ""),
   });
   if (job === undefined) {
@@ -205,8 +239,13 @@ async function waitForReport(
   const { clock, progress } = io;
   const { name } = job.metadata;
   const deadline = clock.monotonic() + START_TIMEOUT_MS;
+  let unblockedAt = clock.monotonic();
   const result = await poll(io, () => {
-    const { container, exitCode, failure, log, obstacle, pod, state } = observeJob(io, job);
+    const { container, exitCode, failure, log, obstacle, pod, state } = observeJob(
+      io,
+      job,
+      LOG_LINES,
+    );
     const report = log.split("\n").map(parseUndoReport).findLast(Boolean);
     if (ending && state === "failed") {
       ending.isBeyondArchive = isBeyondArchive(log, report?.message ?? failure);
@@ -215,7 +254,7 @@ async function waitForReport(
     // The Job still removes its hold on the backup after it has printed its result.
     if (report && (state === "running" ? !isFinal && acceptsPlan : isFinal)) return { report, pod };
     if (exitCode === USAGE_EXIT_CODE) {
-      return `The operator's image does not support --apply: upgrade the operator. Its error: ${failure}`;
+      return `The operator's image does not support --apply or --skip-conflicts: upgrade the operator. Its error: ${failure}`;
     }
     if (state !== "running") {
       return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;
@@ -223,7 +262,9 @@ async function waitForReport(
     if (container === undefined && clock.monotonic() > deadline) {
       return `Job ${name} has not started in ten minutes: ${obstacle ?? "see its Events"}`;
     }
-    const line = obstacle ? `Job ${name} waits: ${obstacle}` : parseProgress(log)?.text;
+    if (obstacle === undefined) unblockedAt = clock.monotonic();
+    const isBlocked = clock.monotonic() - unblockedAt >= OBSTACLE_DELAY_MS;
+    const line = isBlocked ? `Job ${name} waits: ${obstacle}` : parseProgress(log)?.text;
     if (line !== undefined) progress(line);
     return undefined;
   });

@@ -27,12 +27,15 @@ export const UNDO_COMMAND = defineCommand({
   summary: "Revert a mistake, or restore the data from before it",
   description:
     "With --apply, a Job reverts the transactions in the running Cluster, and keeps all other " +
-    "writes. It exits with 3 if conflicts prevent that, and with 4 if it stopped partway and " +
-    "must be repeated. Without --apply or --in-place, a new Cluster gets the data from just " +
+    "writes. It exits with 3 if conflicts prevent that, with 4 if it stopped partway and " +
+    "must be repeated, and with 5 if it skipped rows. Without --apply or --in-place, a new Cluster gets the data from just " +
     "before the first GTID, or as of the time. Take GTIDS from kubectl mysql changes; - reads " +
     "them from the standard input.",
   flags: {
     "apply": { help: "Revert these transactions in the running Cluster" },
+    "skip-conflicts": {
+      help: "With --apply: leave rows with conflicts as they are, and list them",
+    },
     "into": { value: "NAME", help: "The name of the new Cluster (default: CLUSTER-undo)" },
     "in-place": { help: "Restore the Cluster itself, and discard all later writes" },
     "dry-run": { help: "Check and show what would happen, but change nothing" },
@@ -60,6 +63,9 @@ export async function undo(
   if ([flags.apply, flags.into, flags["in-place"]].filter(Boolean).length > 1) {
     // Callers up to 0.4.0: they expect the exit code 1 here.
     throw new KubectlError("give only one of --apply, --into and --in-place");
+  }
+  if (flags["skip-conflicts"] && !flags.apply) {
+    throw new CommandLineError("--skip-conflicts needs --apply");
   }
   const target = parseUndoTarget(text, io.clock.now());
   if (flags.apply && target.gtids === undefined) {

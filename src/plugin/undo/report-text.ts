@@ -8,44 +8,66 @@ const CONFLICTS: Record<UndoConflict["kind"], string> = {
   KeyReused: "the key is in use again",
   ParentMissing: "the parent row is missing",
   LaterChild: "a later row refers to it",
+  NeedsSkippedRow: "it depends on a skipped row",
 };
 const REMEDIES: typeof CONFLICTS = {
-  RowChanged:
-    "add the later transaction to the GTIDs, to undo it too; `changes --match TABLE --each` lists it",
+  RowChanged: "you can add the later transaction to the GTIDs, but that DISCARDS all its writes; " +
+    "`changes --match TABLE --each` lists it",
   KeyReused: "give the new row another key",
-  ParentMissing: "insert it, or add its deletion to the GTIDs",
-  LaterChild: "delete that row, or give it another parent",
+  ParentMissing:
+    "insert it, or add its deletion to the GTIDs, which DISCARDS all writes of that transaction",
+  LaterChild: "give that row another parent; deleting the row DISCARDS a later write",
+  NeedsSkippedRow: "resolve the conflict of that row",
 };
+const ER_CHECK_CONSTRAINT_VIOLATED = 3819;
 
-export function renderUndoPlan({ objects, tables, warnings }: UndoReport): string {
+export function renderUndoPlan({ objects, skipped = [], tables, warnings }: UndoReport): string {
   const rows = tables.map((one) => [one.table, one.insert, one.update, one.delete, one.done]);
+  const merges = tables.filter(({ merged }) => merged).map(({ merged, table }) =>
+    `Keeps later changes to other columns in ${merged} of the rows of ${table}`
+  );
   return renderLines([
     ...align(["TABLE", "INSERT", "UPDATE", "DELETE", "ALREADY UNDONE"], rows),
+    ...merges,
     ...objects.map((object) => `Restores ${object}`),
+    ...listConflicts("SKIPPED BECAUSE", skipped),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ]);
 }
 
 /** Leaves out the warnings that `plan` has shown. */
 export function renderUndoResult(report: UndoReport, plan: UndoReport | undefined): string {
-  const { conflictCount, conflicts, message, tables, warnings } = report;
+  const { conflictCount, conflicts, message, skipped = [], tables, warnings } = report;
   const unlisted = conflictCount - conflicts.length;
+  const kinds = new Set([...skipped, ...conflicts].map(({ kind }) => kind));
+  const advice = [...kinds].map((kind) => `If ${CONFLICTS[kind]}, ${REMEDIES[kind]}.`);
+  if (conflictCount > 0) {
+    advice.unshift("To revert the other rows and keep every later write, add --skip-conflicts.");
+  }
   return renderLines([
     ...align(
       ["TABLE", "ROWS WRITTEN"],
       tables.filter(({ applied }) => applied > 0).map((one) => [one.table, one.applied]),
     ),
-    ...align(
-      ["TABLE", "KEY", "CONFLICT"],
-      conflicts.map((
-        { key, kind, other, table },
-      ) => [table, key, CONFLICTS[kind] + (other ? ` (${other})` : "")]),
-    ),
+    ...listConflicts("SKIPPED BECAUSE", skipped),
+    ...listConflicts("CONFLICT", conflicts),
     ...unlisted > 0 ? [`and ${unlisted} more`] : [],
-    ...new Set(conflicts.map(({ kind }) => `If ${CONFLICTS[kind]}, ${REMEDIES[kind]}.`)),
+    ...advice,
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
     ...wrap(message).split("\n"),
   ]);
+}
+
+function listConflicts(title: string, conflicts: readonly UndoConflict[]): string[] {
+  const rows = conflicts.map((one) => [one.table, one.key, describeConflict(one)]);
+  return align(["TABLE", "KEY", title], rows);
+}
+
+function describeConflict({ kind, other, rejection }: UndoConflict): string {
+  const text = CONFLICTS[kind];
+  if (rejection === ER_CHECK_CONSTRAINT_VIOLATED) return `${text} (the result would break a check)`;
+  if (rejection !== undefined) return `${text} (the result would get MySQL error ${rejection})`;
+  return other ? `${text} (${other})` : text;
 }
 
 /** Keys come from the application's users, so they must not control the terminal. */

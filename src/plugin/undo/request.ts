@@ -13,6 +13,7 @@ import { KubectlError } from "../kubectl.ts";
 
 export type UndoFlags = {
   readonly apply?: boolean | undefined;
+  readonly "skip-conflicts"?: boolean | undefined;
   readonly into?: string | undefined;
   readonly "in-place"?: boolean | undefined;
   readonly "dry-run"?: boolean | undefined;

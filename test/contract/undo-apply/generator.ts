@@ -11,12 +11,15 @@ const WRITES = ["insert", "replace", "upsert", "update", "delete", "joined updat
 
 export class Generator extends Schema {
   readonly database: string;
+  /** Such a seed's mistakes are all updates that keep the keys. */
+  readonly isBusy: boolean;
   readonly #isNative: boolean;
 
   constructor(seed: number, isNative: boolean) {
     super(seed);
     this.database = `app${seed}`;
     this.#isNative = isNative;
+    this.isBusy = seed % 4 < 2;
   }
 
   setup(): string[] {
@@ -44,6 +47,10 @@ export class Generator extends Schema {
 
   /** The statements of one mistaken transaction. */
   mistake(): string[] {
+    if (this.isBusy) {
+      const rows = this.one("TRUE", `id > ${this.key()}`, "id % 2 = 0");
+      return [`UPDATE ${this.table()} SET ${this.columnAssignment()} WHERE ${rows}`];
+    }
     const unchecked = (sql: string) => [
       "SET foreign_key_checks = 0",
       sql,
@@ -65,6 +72,14 @@ export class Generator extends Schema {
         );
       case "database":
         return [`DROP DATABASE ${this.database}`];
+    }
+  }
+
+  /** It changes no primary key. */
+  columnAssignment(): string {
+    for (;;) {
+      const assignment = this.is(0.2) ? `j = ${this.json()}` : this.assignment();
+      if (!assignment.startsWith("id ")) return assignment;
     }
   }
 

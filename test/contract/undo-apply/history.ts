@@ -3,15 +3,20 @@
 //
 // - Another write commits only if it changes the same rows in the same way on both servers, and
 //   none that a mistake has changed. It therefore neither reads the damage nor conflicts with it.
+// - Or it updates one damaged row, in the same way on both servers, and in columns that no mistake
+//   has changed. That is tried only in tables in which no mistake can have reused a key.
 // - A seed with a conflict gets one more write on the live server, which is aimed at the damage.
 
 import type { Mysqld } from "../../../fixtures/mysqld/mod.ts";
-import { TABLES } from "../application-sql/schema.ts";
+import { COLUMNS, TABLES } from "../application-sql/schema.ts";
 import { Client } from "../application-sql/stage.ts";
 import type { Generator } from "./generator.ts";
 
 type Value = string | null;
-type Row = Record<"id" | "u" | "ref", Value> & Record<"table" | "key" | "text", string>;
+export type Row = Record<"id" | "u" | "ref", Value> & Record<"table" | "key" | "text", string> & {
+  /** Those of COLUMNS. The further column is constant, generated or set by ON UPDATE. */
+  values: Value[];
+};
 type Link = { child: string; parent: string; column: "id" | "u" };
 /** A write that conflicts with the undo. Either end of a foreign key may be named for it. */
 type Conflict = { kind: string; sql: string; rows: Pick<Row, "table" | "id">[] };
@@ -22,9 +27,16 @@ export type History = {
   /** What the live server has committed, as a script that reproduces the seed. */
   readonly script: string;
   readonly otherWrites: number;
+  /** How many of these have changed a damaged row. */
+  readonly mergedWrites: number;
+  /** The keys of the rows that the conflicting write has changed. */
+  readonly conflictKeys: readonly string[];
 };
 
 const UNUSED_ID = 400;
+const NAMES = COLUMNS.split(", ");
+/** No other statement writes these. */
+const LATER_VALUES = { u: 401, ref: "NULL", n: 53, s: "'later'", j: "'[7]'", at: "'2001-01-01'" };
 
 const minus = (rows: Row[], others: Row[]): Row[] =>
   rows.filter(({ text }) => !others.some((other) => other.text === text));
@@ -32,6 +44,10 @@ const changed = (before: Row[], after: Row[]): Row[] => [
   ...minus(before, after),
   ...minus(after, before),
 ];
+
+const findColumns = (one: Row | undefined, other: Row | undefined): string[] =>
+  NAMES.filter((_, at) => one?.values[at] !== other?.values[at]);
+const findRow = (rows: Row[], key: string) => rows.find((row) => row.key === key);
 
 /** One server's connection, and its committed rows. */
 class Side {
@@ -60,7 +76,8 @@ class Side {
         .catch((error) => [1049, 1146].includes(error.errno) ? [] : Promise.reject(error));
       for (const row of found) {
         const [key, id = null, u = null, ref = null] = row;
-        rows.push({ table, key: `${table} ${key}`, id, u, ref, text: table + JSON.stringify(row) });
+        const [text, values] = [table + JSON.stringify(row), row.slice(1, 1 + NAMES.length)];
+        rows.push({ table, key: `${table} ${key}`, id, u, ref, text, values });
       }
     }
     return rows.sort((a, b) => a.text < b.text ? -1 : 1);
@@ -74,8 +91,13 @@ class Side {
       await this.client.query(commits ? "COMMIT" : "ROLLBACK");
       if (commits) this.rows = after;
     };
-    return { changes: changed(this.rows, after), end };
+    return { changes: changed(this.rows, after), after, end };
   }
+}
+
+export async function readRows(server: Mysqld, generator: Generator): Promise<Row[]> {
+  const client = await Client.open(server, "app");
+  return await new Side(client, generator).read().finally(() => client.close());
 }
 
 /** Lists writes after which the rows in `right` cannot return without harming a later write. */
@@ -89,7 +111,12 @@ function listConflicts(live: Row[], right: Row[], links: Link[]): Conflict[] {
     all.push({ kind, sql, rows });
   for (const row of wrong) {
     const { id, table } = row;
-    add("changed row", `UPDATE ${table} SET s = 'later' WHERE id = ${id}`, row);
+    for (const [column, value] of Object.entries(LATER_VALUES)) {
+      const original = findRow(right, row.key);
+      const restores = column === "ref" && original?.ref === null;
+      if (restores || !findColumns(row, original).includes(column)) continue;
+      add("changed row", `UPDATE ${table} SET ${column} = ${value} WHERE id = ${id}`, row);
+    }
     if (find(right, table, "id", id)) {
       add("deleted row", `DELETE FROM ${table} WHERE id = ${id}`, row);
     }
@@ -115,7 +142,7 @@ function listConflicts(live: Row[], right: Row[], links: Link[]): Conflict[] {
   return all;
 }
 
-async function readLinks(client: Client): Promise<Link[]> {
+export async function readLinks(client: Client): Promise<Link[]> {
   const rows = await client.query(`SELECT TABLE_NAME, REFERENCED_TABLE_NAME, REFERENCED_COLUMN_NAME
     FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_SCHEMA = DATABASE() ORDER BY 1`);
   return rows.map(([child, parent, column]) => ({ child, parent, column }) as Link);
@@ -143,8 +170,9 @@ export async function runHistory(
   const [live, right] = sides;
   const script: string[] = [];
   const gtids: string[] = [];
-  const damaged = new Set<string>();
-  let otherWrites = 0;
+  /** For each damaged row, the columns that any mistake has changed. */
+  const damagedColumns = new Map<string, string[]>();
+  let [otherWrites, mergedWrites, mayReuseKeys] = [0, 0, false];
 
   const runOnBoth = async (...statements: string[]) => {
     await Promise.all(sides.map((side) => side.run(statements)));
@@ -156,17 +184,46 @@ export async function runHistory(
     const added = `SELECT GTID_SUBTRACT(@@global.gtid_executed, '${before}')`;
     gtids.push(...[String(await live.client.query(added))].filter(Boolean));
     const after = await live.read();
-    for (const { key } of changed(live.rows, after)) damaged.add(key);
+    for (const { key } of changed(live.rows, after)) {
+      const columns = findColumns(findRow(live.rows, key), findRow(after, key));
+      damagedColumns.set(key, [...damagedColumns.get(key) ?? [], ...columns]);
+    }
+    mayReuseKeys ||= /INSERT|REPLACE|(SET|,) (\w+\.)?id = /.test(String(statements));
     live.rows = after;
   };
   const tryOtherWrite = async (statements: string[]) => {
     const [a, b] = await Promise.all([live.begin(statements), right.begin(statements)]);
     const commits = a.changes.length > 0 && changed(a.changes, b.changes).length === 0 &&
-      !a.changes.some(({ key }) => damaged.has(key));
+      !a.changes.some(({ key }) => damagedColumns.has(key));
     await Promise.all([a.end(commits), b.end(commits)]);
     if (!commits) return;
     script.push(...statements);
     otherWrites++;
+  };
+  const tryWriteToDamagedRow = async () => {
+    const row = s.of(
+      live.rows.filter(({ key, table }) => table !== "loose" && damagedColumns.has(key)),
+    );
+    if (row === undefined || mayReuseKeys) return;
+    const sql = `UPDATE ${row.table} SET ${s.columnAssignment()} WHERE id = ${row.id}`;
+    const [a, b] = await Promise.all([live.begin([sql]), right.begin([sql])]);
+    const [onLive, onRight] = [findRow(a.after, row.key), findRow(b.after, row.key)];
+    const written = [
+      ...findColumns(row, onLive),
+      ...findColumns(findRow(right.rows, row.key), onRight),
+    ];
+    const isAlone = [a, b].every(({ changes }) =>
+      changes.length === 2 && changes.every(({ key }) => key === row.key)
+    );
+    const commits = isAlone &&
+      written.every((column) =>
+        !damagedColumns.get(row.key)?.includes(column) &&
+        !findColumns(onLive, onRight).includes(column)
+      );
+    await Promise.all([a.end(commits), b.end(commits)]);
+    if (!commits) return;
+    script.push(`/* other columns */ ${sql}`);
+    mergedWrites++;
   };
 
   try {
@@ -179,9 +236,14 @@ export async function runHistory(
       await makeMistake(s.mistake());
       if (gtids.length === 0) continue;
       for (let left = s.one(0, 3, 6); left > 0; left--) await tryOtherWrite(s.otherWrite());
+      for (let left = s.one(0, 3, 6); left > 0; left--) await tryWriteToDamagedRow();
     }
+    await runOnBoth("SET timestamp = 1700000100");
     for (let left = 4; left > 0; left--) await tryOtherWrite(s.otherWrite());
+    for (let left = 8; left > 0; left--) await tryWriteToDamagedRow();
+    const beforeConflict = live.rows;
     const conflict = wantsConflict ? await addConflict(s, live, right) : undefined;
+    const conflictKeys = changed(beforeConflict, live.rows).map(({ key }) => key);
     if (conflict) script.push(`/* ${conflict.kind} */ ${conflict.sql}`);
     if (conflict && /changed row|primary key/.test(conflict.kind) && s.is(0.4)) {
       // The row then looks as the last mistake left it, although it has another write in it.
@@ -189,7 +251,14 @@ export async function runHistory(
       await makeMistake([`UPDATE ${table} SET j = '[]' WHERE id = ${id}`]);
       conflict.kind += " between mistakes";
     }
-    return { gtids: gtids.join(), conflict, script: `${script.join(";\n")};`, otherWrites };
+    const counts = { otherWrites: otherWrites + mergedWrites, mergedWrites };
+    return {
+      gtids: gtids.join(),
+      conflict,
+      conflictKeys,
+      script: `${script.join(";\n")};`,
+      ...counts,
+    };
   } finally {
     for (const { client } of sides) client.close();
   }

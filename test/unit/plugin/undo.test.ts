@@ -59,6 +59,8 @@ class World extends Kubectl {
   };
   isAnswered = false;
   restoreStatus = {};
+  databases: object[] = [];
+  podConditions: object[] = [];
   output = "";
   before = (_command: string): void => {};
   interrupt = (): void => {};
@@ -102,12 +104,16 @@ class World extends Kubectl {
     }
     const state = step.exitCode === undefined ? { running: {} } : { terminated: step };
     const spec = this.job?.spec.template.spec;
-    const status = { containerStatuses: [{ name: spec?.containers[0]?.name, state }] };
+    const status = {
+      containerStatuses: [{ name: spec?.containers[0]?.name, state }],
+      conditions: this.podConditions,
+    };
     const pod = { metadata: { name: "pod" }, spec, status };
     return {
       job: this.job,
       pod,
       pods: { items: [pod] },
+      mysqldatabases: { items: this.databases },
       secret: { data: { password: "eA==" } },
       statefulset: statefulSet,
     }[kind];
@@ -233,7 +239,7 @@ t.test("each way to fail has its exit code", async (t) => {
         { log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 },
         {},
         3,
-        /id = 7 +the key is in use again\nand 2 more\n.*give the new row another key/,
+        /id = 7 +the key is in use again\nand 2 more\n.*--skip-conflicts.*\n.*give the new row another key/,
       ],
       [{ log: report("Refused"), exitCode: 3 }, {}, 1, /For a copy/],
       [{ exitCode: 2, message: "unknown flag" }, {}, 1, /upgrade the operator/],
@@ -245,6 +251,71 @@ t.test("each way to fail has its exit code", async (t) => {
     const world = Object.assign(new World(), { steps: [first], afterAnswer: second });
     t.match(await world.undo(APPLY), { code, text });
     t.equal(world.job, undefined);
+  }
+});
+
+t.test("advice that discards a later write says so, after the harmless way out", async (t) => {
+  const conflicts = (["RowChanged", "ParentMissing", "LaterChild"] as const)
+    .map((kind) => ({ table: "shop.orders", key: "id = 7", kind }));
+  const steps = [{ log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 }];
+  const { text = "" } = await Object.assign(new World(), { steps }).undo(APPLY);
+  t.match(text, /add --skip-conflicts\.\n(If .* DISCARDS .*\n){3}/);
+});
+
+t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) => {
+  const flags = { ...APPLY, "skip-conflicts": true };
+  const skipped = Array.from({ length: 300 }, (_, id) => ({
+    table: "shop.orders",
+    key: `id = ${id}`,
+    kind: "RowChanged" as const,
+  }));
+  const steps = [{ log: report("Planned", { skipped, tables: [{ ...ORDERS, merged: 2 }] }) }];
+  const afterAnswer = { log: report("AppliedInPart", { skipped }), exitCode: 0 };
+  const world = Object.assign(new World(), { steps, afterAnswer });
+  const { code, text = "" } = await world.undo(flags);
+  t.strictSame([code, text.match(/id = \d+/g)?.length], [5, 300]);
+  t.match(world.output, /Keeps later changes to other columns in 2 of the rows of shop.orders/);
+  const args = world.created[0]?.spec.template.spec?.containers[0]?.args ?? [];
+  const env = { POD_NAMESPACE: "db", POD_UID: "u", MYSQL_CLUSTER_NAME: "main" };
+  t.match(parseCommandLine({ args, env, readFile: () => undefined }), {
+    config: { skipConflicts: true },
+  });
+  const dry = Object.assign(new World(), { steps });
+  t.match(await dry.undo({ ...flags, "dry-run": true }), { code: 5, text: /would be skipped/ });
+  await t.rejects(new World().undo({ "skip-conflicts": true }), /needs --apply/);
+});
+
+t.test("an undone DROP DATABASE names the Database that waits for an acknowledgement", async (t) => {
+  const database = (name: string, cluster: string) => ({
+    metadata: { name },
+    spec: { cluster: { name: cluster } },
+    status: { conditions: [{ reason: "DatabaseDropped", message: `kubectl annotate ${name}` }] },
+  });
+  const world = Object.assign(new World(), {
+    databases: [database("shop", "main"), database("blog", "other")],
+    afterAnswer: { log: report("Applied", { objects: ["DATABASE shop"] }), exitCode: 0 },
+  });
+  const { text = "" } = await world.undo(APPLY);
+  t.strictSame(text.match(/kubectl annotate \w+/g), ["kubectl annotate shop"]);
+});
+
+t.test("a Pod's obstacle is shown only if it lasts", async (t) => {
+  for (const [polls, isShown] of [[3, false], [30, true]] as const) {
+    const world = Object.assign(new World(), { steps: [{}] as Step[] });
+    const unscheduled = {
+      type: "PodScheduled",
+      status: "False",
+      reason: "SchedulerError",
+      message: "no claim",
+    };
+    let left: number = polls;
+    world.before = (command) => {
+      if (!command.startsWith("get pods")) return;
+      world.podConditions = --left > 0 ? [unscheduled] : [];
+      if (left === 0) world.steps = [{ log: report("Planned") }];
+    };
+    t.equal((await world.undo(APPLY)).code, 0);
+    t.equal(/waits: .*no claim/.test(world.output), isShown);
   }
 });
 
