@@ -59,6 +59,8 @@ export type RestoreOptions = StorageOptions & {
    * The recovery target that `backup replay` will use after the download, or "" if there is none.
    */
   readonly until: string;
+  /** For an undo, the transactions that a chosen backup must not contain. */
+  readonly gtids?: string;
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
   /**

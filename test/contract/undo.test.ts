@@ -108,6 +108,12 @@ t.test("a mistake is found and undone", LIMIT, async (t) => {
     for (const until of [dropped.gtid, dropped.after, "latest"]) {
       t.equal(await choose(until), newer);
     }
+    const both = `${dropped.gtid},${deleted.gtid}`;
+    t.equal(
+      await chooseBackup({ ...place, path: ROOT, until: dropped.gtid, gtids: both }, signal),
+      older,
+      "an undo needs a backup from before all of its transactions",
+    );
     await t.rejects(choose(early.after), { message: /the oldest backup is from/ });
     await t.rejects(choose("2050-01-01T00:00:00Z"), { message: /archive ends before/ });
     await t.rejects(choose(`${deleted.gtid}999`), { message: /has no transaction/ });

@@ -12,7 +12,7 @@ import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-inde
 import { describeChangedChunk } from "../../archive/changed-chunks.ts";
 import { readDistrust } from "../../archive/distrust.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
-import { GtidSet } from "../../mysql/replication/gtid.ts";
+import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
 import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
 import type { EncryptionKey } from "../../base/seal.ts";
@@ -27,7 +27,11 @@ import {
   parseRecoveryTargetText,
 } from "./target.ts";
 
-type ChoiceOptions = RecoveryTargetOptions & { readonly target?: RestoreTargetServer | undefined };
+type ChoiceOptions = RecoveryTargetOptions & {
+  readonly target?: RestoreTargetServer | undefined;
+  /** The transactions that an undo reverts. It needs a trusted backup that has none of them. */
+  readonly gtids?: string;
+};
 
 export type StoredBackupEntry = BackupCatalogEntry & { readonly folder: string };
 
@@ -70,6 +74,22 @@ export function listCandidates(
 }
 
 /**
+ * Pure. The lowest GTID need not be the earliest, because each primary has its own block of numbers.
+ * @throws TerminalError if every backup has one of `gtids`
+ */
+function withoutGtids(backups: readonly StoredBackupEntry[], gtids: GtidSet): StoredBackupEntry[] {
+  const overlapOf = (one?: StoredBackupEntry): GtidSet => gtids.intersect(new GtidSet(one?.gtids));
+  const earlier = backups.filter((one) => overlapOf(one).size === 0);
+  if (earlier.length > 0) return earlier;
+  const oldest = backups.at(-1);
+  const contained = describeGtidSet(String(overlapOf(oldest)));
+  throw new TerminalError(
+    `no backup precedes ${contained}; the oldest backup is from ${oldest?.until}. ` +
+      "Leave those transactions out of the GTIDs, to undo the others",
+  );
+}
+
+/**
  * Returns the backup's folder. It reads the needed logs, but of the backup's data only the chunks
  * that a restore has found changed.
  * @throws TerminalError, StoreError
@@ -88,10 +108,12 @@ export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal):
     const problems: string[] = [];
     let doubtful: string | undefined;
     let trusted: string | undefined;
-    for (const { folder } of listCandidates(await listBackups(root, storage), until, owners)) {
+    const undone = new GtidSet(options.gtids?.toLowerCase());
+    const candidates = listCandidates(await listBackups(root, storage), until, owners);
+    for (const { folder } of withoutGtids(candidates, undone)) {
       const distrust = await readDistrust(store, folder, signal);
       if (distrust !== undefined && doubtful !== undefined) continue;
-      const manifest = distrust?.level === "rejected"
+      const manifest = distrust && (distrust.level === "rejected" || undone.size > 0)
         ? describeDistrust(distrust)
         : await readManifest(folder, storage);
       const problem = typeof manifest === "string"

@@ -22,6 +22,7 @@ import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { runOfflineBackupCommand } from "../../../src/commands/backup/offline.ts";
 import { type OfflineBackupCommand, parseCommandLine } from "../../../src/commands/config.ts";
+import { backupCatalogKey } from "../../../src/api/backup/log-archive.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { putJsonObject } from "../../../src/objectstore/records.ts";
@@ -93,6 +94,25 @@ async function stage(t: Test, lastOfOld = 10) {
       run("extract", `--location=${location}`, `--output=${home}/out-${outputs++}`),
   };
 }
+
+t.test("an undo gets a trusted backup that has none of its transactions", async (t) => {
+  const { mark, options, store } = await stage(t);
+  // An earlier primary wrote the higher numbers.
+  const [early, late] = [`${UUID}:1000001`, `${UUID}:1000002`];
+  const backups = [[OLD, 1, early], [NEW, 2, `${early}-1000002`]] as const;
+  for (const [folder, day, gtids] of backups) {
+    const record = { epoch, until: timeOf(day), gtids: `${UUID}:1-9,${gtids}` };
+    await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
+  }
+  const until = `${UUID}:10`;
+  const choose = (...more: string[]): Promise<string> =>
+    chooseBackup({ ...options, path: root, until, gtids: [until, ...more].join() }, signal);
+  await t.rejects(choose(early, late), {
+    message: `no backup precedes ${early}; the oldest backup is from ${timeOf(1)}. Leave those`,
+  });
+  await mark(OLD, "doubtful");
+  await t.rejects(choose(late), { message: /no backup .* is usable.*old-a: .* is doubtful/ });
+});
 
 const CHOICES = [
   // the older backup, the newer one, whether the older reaches the target, the choice, the window's first day
