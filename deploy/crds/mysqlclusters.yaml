@@ -1891,6 +1891,10 @@ spec:
                 verifySchedule:
                   type: string
                   description: "When to compare the members' data: a cron expression in UTC, such as \"0 3 * * 0\", or \"@every 24h\". A comparison reads every row. Default: only on request."
+                  x-kubernetes-validations:
+                    - rule: (oldSelf.hasValue() && oldSelf.value() == self) || self.matches(r'(?i)^\s*(@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')
+                      message: is not a schedule; give five cron fields, such as "0 3 * * *", or "@daily" or "@every 24h"
+                      optionalOldSelf: true
               default: {}
             status:
               type: object

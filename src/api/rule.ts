@@ -23,9 +23,12 @@ export type ValidationRule<T> = {
  * A CEL transition rule, which compares the new value (`self`) with the old one (`oldSelf`). Only
  * the API server can enforce it.
  */
-export type TransitionRule = Omit<ValidationRule<never>, "check">;
+export type TransitionRule = Omit<ValidationRule<never>, "check"> & {
+  /** Applies the rule to a new value too. `oldSelf` is then a CEL optional. */
+  optionalOldSelf?: true;
+};
 
-type CelRule = { rule: string; message: string; fieldPath?: string; reason?: string };
+type CelRule = { rule: string; message: string; fieldPath?: string; optionalOldSelf?: true };
 
 /**
  * Attaches validation rules to a schema, both as CEL for the CRD and as zod checks. Call describe()
@@ -48,8 +51,10 @@ export function withValidationRules<S extends z.ZodType>(
 }
 
 function renderRule(rule: TransitionRule): CelRule {
-  const message = `${rule.message}; ${rule.remedy}`;
-  return { rule: rule.cel, message, ...(rule.at !== undefined && { fieldPath: `.${rule.at}` }) };
+  const rendered: CelRule = { rule: rule.cel, message: `${rule.message}; ${rule.remedy}` };
+  if (rule.at !== undefined) rendered.fieldPath = `.${rule.at}`;
+  if (rule.optionalOldSelf) rendered.optionalOldSelf = true;
+  return rendered;
 }
 
 /** Returns a rule that forbids changing a field after the object is created. */

@@ -36,6 +36,9 @@ const POLL_INTERVAL_MS = 2_000;
 const TIMEOUT_MS = 120_000;
 const CHECK_OPERATOR =
   "Check that it runs, and that it and the CRDs are of this plugin's release\n";
+const WINDOW_NOTICE =
+  "Keeping a member moves the start of the recovery window to the next Backup.\n" +
+  "Earlier backups and binary logs stay, but may lack that member's rows.";
 const EXIT_CODES = { Equal: 0, Different: 1, Undecided: 3, Running: 3 } as const;
 
 /** `load` is a percentage. @throws KubectlError */
@@ -47,7 +50,7 @@ export async function verifyCluster(
   if (load !== undefined && parseLoadPercent(load) === undefined) {
     return { text: "--load must be a whole number from 1 to 100\n", code: 2 };
   }
-  const { metadata, status } = read();
+  const { metadata, spec, status } = read();
   const disabled = describeDisabledFeature("verify", status?.disabledFeatures);
   if (disabled !== undefined) return { text: `${disabled}\n`, code: EXIT_CODES.Undecided };
   for (const { name, state, waiting } of status?.instances ?? []) {
@@ -71,7 +74,7 @@ export async function verifyCluster(
     return { text, code: EXIT_CODES.Undecided };
   }
   return {
-    text: renderResult(metadata.name, result),
+    text: renderResult(metadata.name, result, spec?.archive !== undefined),
     data: result,
     code: EXIT_CODES[result.state],
     isResult: true,
@@ -80,10 +83,11 @@ export async function verifyCluster(
 
 /** Erases nothing, because the plan needs an approval of its own. @throws KubectlError */
 export async function keepMember(io: VerifyIo, member: string): Promise<Outcome> {
-  const { status: before } = io.read();
+  const { spec, status: before } = io.read();
   const disabled = describeDisabledFeature("verify", before?.disabledFeatures);
   if (disabled !== undefined) return { text: `${disabled}\n`, code: 1 };
   const { completedAt = "" } = verificationOf(before) ?? {};
+  if (spec?.archive !== undefined) io.progress(`${WINDOW_NOTICE}\n`);
   io.annotate(`${VERIFY_KEEP_ANNOTATION}=${member}@${completedAt}`);
   const answered = await poll(
     io,
@@ -168,7 +172,8 @@ async function follow(
   }
 }
 
-function renderResult(cluster: string, result: Verification): string {
+function renderResult(cluster: string, result: Verification, hasArchive: boolean): string {
+  const choices = renderChoices(cluster, result);
   const { job, message, report, state } = result;
   const { differences = [], omitted = 0, undecided = [] } = report ?? {};
   const rows = differences.map(({ detail, differFrom, object, server }) => [
@@ -183,7 +188,8 @@ function renderResult(cluster: string, result: Verification): string {
     renderRowCounts(differences),
     omitted === 0 ? "" : `${omitted} more differences: kubectl logs job/${job}`,
     undecided.map((why) => `Not compared: ${why}`).join("\n"),
-    renderChoices(cluster, result),
+    choices,
+    hasArchive && choices !== "" ? WINDOW_NOTICE : "",
     `${state}: ${message}`,
   );
 }

@@ -46,6 +46,7 @@ function claimChanges(template: string): Change[] {
 
 export const changes: readonly Change[] = [
   of(["baseServerId"], 3000, "spec.baseServerId"),
+  of(["verifySchedule"], "nightly", "spec.verifySchedule"),
   of(["multiPrimary"], false, "spec.multiPrimary"),
   of(["multiPrimary"], undefined, "spec.multiPrimary"),
   {

@@ -16,6 +16,7 @@ import { ApiError } from "../../src/kube/api-error.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { resourcePath, type ResourceType } from "../../src/kube/resource.ts";
 import { badNames, badSpecs, specSchema } from "../unit/api/cluster/invalid-specs.ts";
+import { waitFor } from "../e2e/wait.ts";
 import { type Change, changes } from "./cluster-changes.ts";
 import { fullSpec } from "../unit/api/cluster/full-spec.ts";
 
@@ -237,6 +238,46 @@ t.test("initFrom cannot change once the Cluster has data, and can be removed", a
     t.equal(await change({ members: 7 }), undefined);
     t.equal(await change({ initFrom: null }), undefined);
   }
+});
+
+t.test("a verifySchedule that is no schedule is rejected, unless it is stored already", async (t) => {
+  const create = (verifySchedule: string) =>
+    send("POST", collection, { ...dryRun, body: object("nightly", { verifySchedule }) });
+  for (const valid of ["", "0 3 * * 0", " */5 1-3 * JAN MON ", "@daily", "@Weekly", "@every 24h"]) {
+    t.equal(await refusal(create(valid)), undefined, valid);
+  }
+  for (const invalid of ["nightly", "@nightly", "24h", "0 3 * *", "0 0 3 * * *", "@every"]) {
+    t.match(
+      await refusal(create(invalid)),
+      /spec.verifySchedule.*is not a schedule; give/,
+      invalid,
+    );
+  }
+
+  const headers = { "content-type": "application/merge-patch+json" };
+  const patch = (body: Json, subresource?: string) =>
+    refusal(send("PATCH", pathOf("stored", subresource), { headers, body }));
+  const definition = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" +
+    `${clusters.plural}.mysql.oracle.com`;
+  const moveRule = (from: string, to: string) => {
+    const fields = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties";
+    const rules = (field: string) => `${fields}/${field}/x-kubernetes-validations`;
+    return send("PATCH", definition, {
+      headers: { "content-type": "application/json-patch+json" },
+      body: [{ op: "move", from: rules(from), path: rules(to) }],
+    });
+  };
+  const isAccepted = async () => await refusal(create("nightly")) === undefined;
+  await moveRule("verifySchedule", "repository");
+  await waitFor("a CRD without the rule", 30_000, async () => await isAccepted() || "rejected");
+  await send("POST", collection, { body: object("stored", { verifySchedule: "nightly" }) });
+  await moveRule("repository", "verifySchedule");
+  await waitFor("the rule", 30_000, async () => !await isAccepted() || "accepted");
+  t.equal(await patch({ spec: { members: 5 } }), undefined);
+  t.equal(await patch({ status: { members: 5 } }, "status"), undefined);
+  t.match(await patch({ spec: { verifySchedule: "weekly" } }), /is not a schedule/);
+  t.equal(await patch({ spec: { verifySchedule: "@weekly" } }), undefined);
+  t.ok(parseClusterSpec({ verifySchedule: "nightly" }).ok);
 });
 
 t.test("the scale subresource changes spec.members within its limits", async (t) => {

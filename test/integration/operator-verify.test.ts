@@ -138,7 +138,7 @@ t.test("a dead end becomes a tie, which the user decides by an annotation", asyn
   const warns = (text: RegExp) => ({ status }: Cluster) =>
     text.test(JSON.stringify(status?.warnings));
   world.operator(t);
-  await world.create(namespace, { members: 2, verifySchedule: "weekly" });
+  await world.create(namespace, { members: 2, verifySchedule: "0 25 * * *" });
   await waitFor(
     "Pods",
     LIMIT_MS,

@@ -196,7 +196,15 @@ const fields = {
   server: extension.serverExtensionsSchema.optional(),
   serviceAccountMetadata: extension.serviceAccountMetadataSchema.optional(),
   replica: replicaSchema.optional(),
-  verifySchedule: z.string().describe(
+  // Stored data up to 0.5.0: the field may have any text, which must not block other changes.
+  verifySchedule: withValidationRules(z.string(), [], [{
+    cel: "(oldSelf.hasValue() && oldSelf.value() == self) || self.matches(" +
+      String
+        .raw`r'(?i)^\s*(@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')`,
+    optionalOldSelf: true,
+    message: "is not a schedule",
+    remedy: 'give five cron fields, such as "0 3 * * *", or "@daily" or "@every 24h"',
+  }]).describe(
     'When to compare the members\' data: a cron expression in UTC, such as "0 3 * * 0", or ' +
       '"@every 24h". A comparison reads every row. Default: only on request.',
   ).optional(),

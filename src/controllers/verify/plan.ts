@@ -70,7 +70,11 @@ export function planVerification(input: VerificationInput, now: number): Verific
   }
   const choice = cluster.metadata.annotations?.[VERIFY_KEEP_ANNOTATION];
   if (choice !== undefined) return planChoice(cluster, current, { request: choice, now });
-  return withSchedule(input, planUnscheduled(input, current, now), now);
+  const plan = withSchedule(input, planUnscheduled(input, current, now), now);
+  // A refusal is about one comparison's result, so it ends when the next starts or completes.
+  const isSameResult = plan.next?.completedAt === stored?.completedAt;
+  if (isSameResult || noticesOf(cluster.status).keepRefusal === undefined) return plan;
+  return { ...plan, notices: { ...plan.notices, keepRefusal: undefined } };
 }
 
 function planVerdict(current: Verification | undefined, verdict: Verdict): VerificationPlan {

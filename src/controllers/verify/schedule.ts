@@ -1,5 +1,5 @@
-// Pure: decides whether `spec.verifySchedule` calls for a comparison. The spec's schema accepts any
-// text there, because agents stop healing while the spec is invalid.
+// Pure: decides whether `spec.verifySchedule` calls for a comparison. Only the API server checks
+// the text's form, because agents stop healing while the spec is invalid.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Verification } from "../../api/cluster/verification.ts";

@@ -105,6 +105,25 @@ t.test("--keep names the last comparison, and prints the answer", async (t) => {
   t.strictSame([unanswered.code, unanswered.written[1]], [1, `${key}-`], "it is withdrawn");
 });
 
+t.test("the effect of --keep on the recovery window is announced in advance", async (t) => {
+  const notice = /moves the start of the recovery window/;
+  const steps: string[] = [];
+  const tie = { sides: [["m-0"], ["m-1"]], since: "noon" };
+  const ioFor = (spec: object) => ({
+    read: () => {
+      const verification = { ...OLD, state: "Different", tie, request: `${steps.length}` };
+      return { metadata: { name: "m" }, spec, status: { verification } } as Cluster;
+    },
+    annotate: () => steps.push("annotate"),
+    progress: (line: string) => steps.push(line),
+    clock: skippingClock(),
+  });
+  await keepMember(ioFor({ archive: {} }), "m-1");
+  t.match(steps, [notice, "annotate"]);
+  t.match((await verifyCluster(ioFor({ archive: {} }), undefined)).text, notice);
+  t.notMatch((await verifyCluster(ioFor({}), undefined)).text, notice);
+});
+
 t.test("it shows the differing lines of a definition", async (t) => {
   const excerpts = { "m-0": [], "m-1": ["`x` int"] };
   const differences = [{

@@ -51,6 +51,16 @@ function running(report: Partial<VerificationReport>, differing = listed()): Ver
   };
 }
 
+t.test("the refusal of a choice lasts until the next comparison", async (t) => {
+  const keepRefusal = "Cannot keep it";
+  const cleared = { keepRefusal: undefined };
+  const done = { ...running({}), state: "Equal", completedAt: ago(1), keepRefusal } as const;
+  t.equal(plan(done).notices, undefined);
+  t.strictSame(plan(done, REQUESTED).notices, cleared);
+  const refusedMeanwhile = { ...running({ equal: MEMBERS }), keepRefusal };
+  t.strictSame(plan(refusedMeanwhile).notices, cleared);
+});
+
 t.test("each new value of the annotation starts one Job", async (t) => {
   t.strictSame(plan(undefined), {});
   const first = plan(undefined, REQUESTED);
