@@ -1,12 +1,10 @@
 // The subcommands of `kubectl mysql` that inspect a Cluster, connect to it or change its primary.
 
-import { listLaggingPods } from "../api/agent/lag.ts";
 import process from "node:process";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { CommandLineError, type PluginCommandResult } from "./cli/command.ts";
-import { type Kubectl, KubectlError } from "./kubectl.ts";
+import type { Kubectl } from "./kubectl.ts";
 import { findOnlinePod, prepareMysqlClient } from "./mysql-client.ts";
-import { parseTop, renderTop, TOP_SQL } from "./top.ts";
 import { checkTrust } from "./trust.ts";
 
 type MemberFlags = { readonly member?: string | undefined; readonly replica?: boolean | undefined };
@@ -53,36 +51,6 @@ export function connect(
   const commands = !isTerminal && parseInt(version) >= 9 ? ["--commands"] : [];
   const code = kubectl.runInteractive([...args, ...commands, ...format, ...clientArgs], input);
   return { text: "", code };
-}
-
-export function top(
-  kubectl: Kubectl,
-  [name = ""]: readonly string[],
-  { member, replica = false }: MemberFlags,
-): PluginCommandResult {
-  const cluster = getCluster(kubectl, name);
-  if (replica && cluster.spec?.members === 1) {
-    return { text: `${name} has no secondary; omit --replica\n`, code: 1 };
-  }
-  const args = prepareMysqlClient(kubectl, cluster, { member, replica });
-  if (args === undefined) return noMemberOnline(name);
-  const first = kubectl.run(args, TOP_SQL);
-  const reports = [renderTop(first)];
-  const members: object[] = [parseTop(first)];
-  // The locks that block replication are on the lagging member, and not on the primary.
-  for (const pod of member || replica ? [] : listLaggingPods(cluster.status?.warnings)) {
-    try {
-      const client = prepareMysqlClient(kubectl, cluster, { member: pod }) ?? [];
-      const output = kubectl.run(client, TOP_SQL);
-      reports.push(`${pod} lags behind the group.\n`, renderTop(output));
-      members.push(parseTop(output));
-    } catch (error) {
-      if (!(error instanceof KubectlError)) throw error;
-      members.push({ name: pod, error: error.message });
-      reports.push(`${pod} lags behind the group, and cannot be queried: ${error.message}\n`);
-    }
-  }
-  return { text: reports.join("\n"), data: { members } };
 }
 
 function noMemberOnline(name: string): PluginCommandResult {

@@ -9,7 +9,7 @@ import { listBackups } from "./backup/list.ts";
 import { backUp } from "./backup/now.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
 import { terminalWarning } from "./cli/terminal.ts";
-import { annotate, connect, getCluster, top } from "./cluster-commands.ts";
+import { annotate, connect, getCluster } from "./cluster-commands.ts";
 import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { defineLifecycleCommand } from "./lifecycle.ts";
@@ -17,6 +17,7 @@ import { LOGS_COMMAND } from "./logs.ts";
 import { setPrimary } from "./primary.ts";
 import { REPORT_COMMAND } from "./report/definition.ts";
 import { STATUS_COMMAND } from "./status.ts";
+import { top } from "./top/top.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 import { VERSION_COMMAND } from "./version.ts";
 import { WAIT_FLAGS } from "./wait.ts";
@@ -52,13 +53,13 @@ export const PLUGIN_COMMANDS: Commands = {
   }),
   "top": defineCommand({
     args: ["CLUSTER"],
-    summary: "Show the costliest statements and the lock waits",
+    summary: "Show what runs, what waits, and what takes space",
     flags: { ...MEMBER_FLAGS, ...OUTPUT_FLAG },
     examples: {
-      "Inspect the primary and any lagging members": "top main",
+      "Inspect all members": "top main",
       "Inspect one member": "top main --member main-2",
     },
-    run: top,
+    run: (kubectl, [name = ""], flags) => top(kubectl, getCluster(kubectl, name), flags),
   }),
   "logs": LOGS_COMMAND,
   "restart": defineLifecycleCommand("restart"),

@@ -11,6 +11,17 @@ import { BoundedTextBuffer, STDERR_LIMIT_BYTES } from "../mysql/exec.ts";
 export class KubectlError extends Error {
   override readonly name = "KubectlError";
   readonly code = "KUBECTL";
+  /** What kubectl had written to its standard output. It is private, so that no log shows it. */
+  readonly #output: string;
+
+  constructor(message?: string, output = "") {
+    super(message);
+    this.#output = output;
+  }
+
+  get output(): string {
+    return this.#output;
+  }
 }
 
 /** True if a repeated read may succeed. */
@@ -43,10 +54,17 @@ const MAX_OUTPUT_BYTES = 64 << 20;
 
 export class Kubectl {
   readonly #flags: readonly string[];
+  readonly #timeoutMs: number;
 
   /** `flags`, such as --namespace and --context, are passed to every call. */
-  constructor(flags: readonly string[]) {
+  constructor(flags: readonly string[], timeoutMs = 0) {
     this.#flags = flags;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Limits each call of `run`. kubectl's --request-timeout does not limit a command in a Pod. */
+  withTimeout(timeoutMs: number): Kubectl {
+    return new Kubectl(this.#flags, timeoutMs);
   }
 
   /** Runs kubectl and returns its standard output. @throws KubectlError */
@@ -55,10 +73,14 @@ export class Kubectl {
       input,
       encoding: "utf8",
       maxBuffer: MAX_OUTPUT_BYTES,
+      ...this.#timeoutMs > 0 && { timeout: this.#timeoutMs },
     });
+    if (error !== undefined && "code" in error && error.code === "ETIMEDOUT") {
+      throw new KubectlError(`no answer within ${this.#timeoutMs / 1000} s`, stdout);
+    }
     if (error !== undefined) throw new KubectlError(`cannot start kubectl: ${error.message}`);
     if (status !== 0) {
-      throw new KubectlError(stderr.trim() || `kubectl ${args[0]}: exit code ${status}`);
+      throw new KubectlError(stderr.trim() || `kubectl ${args[0]}: exit code ${status}`, stdout);
     }
     return stdout;
   }

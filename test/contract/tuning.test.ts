@@ -18,10 +18,9 @@ import { whySettingIsForbidden } from "../../src/mysql/config/enforced-settings.
 import { COLLECTION_VARIABLE } from "../../src/mysql/config/garbage-collection.ts";
 import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
 import { openSession } from "../../src/mysql/session.ts";
-import { renderTop, TOP_SQL } from "../../src/plugin/top.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { findingsOf, pollTask, settleTask } from "../unit/agent/poll-task.ts";
-import { openTestSession, withSession } from "./mysql-session.ts";
+import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(300_000);
 const GIB = 2 ** 30;
@@ -286,43 +285,6 @@ await t.test("a variable and its cap are raised together", async (t) => {
   await offer("innodb_io_capacity = 30000", "innodb_io_capacity_max = 40000");
   t.ok(await approve());
   t.equal(await valueOf("innodb_io_capacity"), "30000");
-});
-
-await t.test("top shows row and metadata lock waits with the blocking connection", async (t) => {
-  await server.query("CREATE DATABASE shop");
-  await server.query("CREATE TABLE shop.t (id INT PRIMARY KEY, n INT)");
-  await server.query("INSERT INTO shop.t VALUES (1, 0)");
-  const sessions = await Promise.all([0, 1, 2].map(() => openTestSession(server, systemClock)));
-  t.teardown(() => sessions.forEach((session) => session.close()));
-  const [holder, writer, changer] = sessions as [typeof sessions[0], ...typeof sessions];
-  const [{ id } = {}] = await holder.query("SELECT CONNECTION_ID() id");
-  await holder.query("BEGIN");
-  // InnoDB records no lock for this row until another transaction waits for it.
-  await holder.query("INSERT INTO shop.t VALUES (2, 0)");
-  const top = async (): Promise<string> => {
-    const lines: string[] = [];
-    for (const statement of TOP_SQL.split(";").filter((one) => one.trim() !== "")) {
-      const rows = await server.query(statement);
-      if (rows[0]) {
-        lines.push(
-          ...[Object.keys(rows[0]), ...rows.map(Object.values)].map((row) => row.join("\t")),
-        );
-      }
-    }
-    return renderTop(`${lines.join("\n")}\n`);
-  };
-  writer?.query("UPDATE shop.t SET n = 424242", [], 60_000).catch(() => {});
-  await until(
-    "a row lock",
-    async () => new RegExp(`row +shop.t +${id} +root +UPDATE`).test(await top()),
-  );
-  await changer?.query("SET lock_wait_timeout = 60");
-  changer?.query("ALTER TABLE shop.t ADD m INT", [], 60_000).catch(() => {});
-  await until(
-    "a metadata lock",
-    async () => new RegExp(`metadata +shop.t +${id} `).test(await top()),
-  );
-  t.notMatch(await top(), "424242");
 });
 
 await t.test("a restarted agent does not shrink the caches before it has read its Pod", async (t) => {

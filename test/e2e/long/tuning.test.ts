@@ -77,7 +77,7 @@ await undisturbed("slow queries are logged, and top names them", async (t) => {
     return /not logged.*'afterwards'/s.test(await kubectl(logs)) || "none";
   });
   const { stdout, stderr } = await runPlugin(namespace, ["top", "main"]);
-  t.match(stdout + stderr, /^Costliest statements.*\nTOTAL .*SELECT `SLEEP`.*lock waits.*none/s);
+  t.match(stdout + stderr, /lock waits.*none.*\nCostliest statements.*\nTOTAL .*SELECT `SLEEP`/s);
   t.notMatch(stdout, "needle", "without the data");
   await patchSpec(database, { logs: null });
   await waitFor("the end of the log", 30_000, everyServerHas("@@slow_query_log", "0"));
