@@ -35,7 +35,8 @@ export class ChangeRanking {
 
   /** @throws TerminalError if a complete list gets too long */
   add(change: ArchivedChange, isMatch: boolean, size = change.rows): void {
-    const key = [change.kind, change.mayCascade, change.transactions > 1, isMatch].join();
+    const { isUndo, kind, mayCascade, transactions } = change;
+    const key = [kind, mayCascade, isUndo, transactions > 1, isMatch].join();
     const kept = this.#byKind.get(key) ?? [];
     this.#byKind.set(key, kept);
     // Size per minute, so that an application's steady work does not displace a burst.
@@ -48,7 +49,7 @@ export class ChangeRanking {
       return;
     }
     kept.splice(kept.findLastIndex((one) => one.weight <= weight) + 1, 0, entry);
-    if (kept.length <= (change.kind === "DDL" ? MAX_STATEMENTS : MAX_CHANGES_PER_KIND)) return;
+    if (kept.length <= (kind === "DDL" ? MAX_STATEMENTS : MAX_CHANGES_PER_KIND)) return;
     const [dropped] = kept.splice(findSmallestOfBusiestTables(kept), 1);
     for (const table of dropped?.change.tables ?? []) this.#omittedTables.add(table);
     this.#omitted++;
@@ -58,8 +59,21 @@ export class ChangeRanking {
     const changes = [...this.#byKind.values()].flat().map(({ change }) => change).sort((a, b) =>
       Date.parse(a.time) - Date.parse(b.time) || GTID_ORDER.compare(a.gtid, b.gtid)
     );
-    return { changes, omitted: this.#omitted, omittedTables: [...this.#omittedTables].sort() };
+    const omittedTables = [...this.#omittedTables].sort();
+    return { changes: markAlteredLater(changes), omitted: this.#omitted, omittedTables };
   }
+}
+
+/** An undo refuses rows whose table was altered or renamed since. A dropped table has none left. */
+function markAlteredLater(oldestFirst: readonly ArchivedChange[]): ArchivedChange[] {
+  const altered = new Set<string>();
+  return oldestFirst.toReversed().map((change): ArchivedChange => {
+    const { needsCopy, statement = "", tables } = change;
+    if (needsCopy === "AltersTable") tables.forEach((table) => altered.add(table));
+    if (needsCopy || statement.startsWith("DROP TABLE")) return change;
+    const isAltered = tables.some((table) => altered.has(table));
+    return isAltered ? { ...change, needsCopy: "AlteredLater" } : change;
+  }).reverse();
 }
 
 /** Routine work on one table must not displace the only change of another. */

@@ -66,7 +66,7 @@ function changesPace(before: Transactions, after: Transactions): boolean {
   return pause > MAX_PAUSE_MS || bordersOn(earlier, later) || bordersOn(later, earlier);
 }
 
-class Run {
+export class Run {
   readonly #options: RunOptions;
   readonly #totals = new RowTotals();
   #gtids: GtidSet | undefined = new GtidSet();
@@ -114,7 +114,8 @@ class Run {
       gtid: formatGtid(this.#first.gtid),
       ...this.#gtids && { gtids: String(this.#gtids) },
       transactions: this.#transactions,
-      ...this.#totals.change ?? this.#first.change,
+      ...this.#first.change,
+      ...this.#totals.change,
       ...this.#hasSeveralSessions && { hasSeveralSessions: true },
       ...this.#isPartial && { isPartial: true },
     });

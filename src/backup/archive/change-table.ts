@@ -1,5 +1,6 @@
 // Pure: the result of a search as text. GTID sets and lists of tables are never shortened.
 
+import type { SearchSummary } from "../../api/backup/search-summary.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { ROW_CHANGES } from "../../mysql/archive/changes.ts";
 import { durationOf, LIST_TOO_LONG } from "./change-ranking.ts";
@@ -15,6 +16,10 @@ const MAX_POD_LOG_BYTES = 6 << 20;
 /** The archive's checkpoints have whole seconds. */
 const RECENT_MS = 2_000;
 const NO_SET = "(too scattered)";
+const UNDO_MARK = "[undo]";
+const COPY_MARK = "[copy only]";
+/** A termination message holds 4 KiB. */
+const MAX_SUMMARY_SET_LENGTH = 3_000;
 
 /** Names and statements are user text, which must not control the terminal. */
 const printable = (text: string): string => text.replace(/[\s\p{Cc}]+/gu, " ");
@@ -41,17 +46,29 @@ function describeChange(change: ArchivedChange): string {
   ].filter(Boolean).join("");
 }
 
+function markOf({ isUndo, needsCopy }: ArchivedChange): string {
+  if (isUndo) return `${UNDO_MARK} `;
+  return needsCopy ? `${COPY_MARK} ` : "";
+}
+
+function describeLoad({ gtids, isPartial, time, transactions }: ArchivedChange): string {
+  const extent = isPartial ? " within the searched period" : "";
+  return `From ${time}, one session dropped and created tables, as a dump file does.\n` +
+    `To revert that as a whole, use its ${transactions} transactions${extent}: ${
+      gtids ?? `${NO_SET}; add --all`
+    }`;
+}
+
 function listNotes(search: ChangeSearch): string[] {
   const { beginsLater, changes, omitted, omittedTables, problems, since, until } = search;
+  const start = beginsLater ? "the start of the archive" : since;
   const more = omittedTables.length - MAX_OMITTED_TABLES;
   const tables = printable(omittedTables.slice(0, MAX_OMITTED_TABLES).join(", ")) +
     (more > 0 ? ` and ${more} more` : "");
   const reachesEnd = ({ endTime, isPartial, transactions }: ArchivedChange): boolean =>
     transactions > 1 && !isPartial && Date.parse(endTime) > Date.parse(until ?? "") - RECENT_MS;
   return [
-    `Searched from ${since} to ${until ?? "the end of the archive"}.`,
-    beginsLater &&
-    "The archive begins later than that. An earlier Cluster of this name has its own folder:\nfind it with backup list, and search it with backup changes.",
+    `Searched from ${start} to ${until ?? "the end of the archive"}.`,
     "The log may omit rows that a foreign key's CASCADE or SET NULL changed; look for the parent table.",
     omitted > 0 &&
     `${omitted} smaller or older changes are left out, in ${tables}. --all lists them.`,
@@ -63,6 +80,11 @@ function listNotes(search: ChangeSearch): string[] {
     `${NO_SET}: the GTID set is too long. Add --all, with --match or a shorter period.`,
     changes.some(({ hasSeveralSessions }) => hasSeveralSessions) &&
     "A run from several sessions may include other clients' writes. --each lists its transactions.",
+    changes.some(({ isUndo }) => isUndo) &&
+    `${UNDO_MARK}: an undo wrote this to repair a mistake. Reverting it repeats the mistake.`,
+    changes.some(({ isUndo, needsCopy }) => needsCopy && !isUndo) &&
+    `${COPY_MARK}: undo --apply cannot revert this kind of change, or the table was altered since.`,
+    ...search.loads?.map(describeLoad) ?? [],
     ...problems.map((problem) => `Warning: the list is incomplete, because ${problem}.`),
   ].flatMap((note) => note || []);
 }
@@ -74,7 +96,7 @@ export function formatChanges(search: ChangeSearch): string {
       change.time,
       change.gtids ?? NO_SET,
       printable(change.tables.join()),
-      describeChange(change),
+      markOf(change) + describeChange(change),
     ]),
   ];
   const widths = [0, 1, 2].map((column) =>
@@ -88,6 +110,20 @@ export function formatChanges(search: ChangeSearch): string {
     "",
     ...listNotes(search),
   ].join("\n");
+}
+
+export function summarizeSearch(search: ChangeSearch): SearchSummary {
+  const { archivedGtids, beginsLater = false, changes, until } = search;
+  const mistakes = changes.filter(({ isUndo }) => !isUndo);
+  const fits = (archivedGtids ?? "").length <= MAX_SUMMARY_SET_LENGTH;
+  return {
+    canApply: mistakes.some(({ needsCopy }) => !needsCopy),
+    needsCopy: mistakes.some(({ needsCopy }) => needsCopy),
+    beginsLater,
+    archiveEnd: archivedGtids === undefined
+      ? undefined
+      : { until, gtids: fits ? archivedGtids : undefined },
+  };
 }
 
 /** JSON takes one line. @throws TerminalError if a rotation could cut off the list's beginning */

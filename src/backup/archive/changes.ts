@@ -11,12 +11,9 @@ import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { parseTypedPeriod } from "../../base/typed-time.ts";
-import {
-  type ChangeTransaction,
-  type LoggedChange,
-  scanChanges,
-} from "../../mysql/archive/changes.ts";
+import { type LoggedChange, scanChanges } from "../../mysql/archive/changes.ts";
 import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
+import { LoadFinder } from "./change-loads.ts";
 import { ChangeRanking } from "./change-ranking.ts";
 import { type ArchivedChange, MAX_PAUSE_MS, RunFinder } from "./change-runs.ts";
 import { readChunks } from "./download-logs.ts";
@@ -28,8 +25,12 @@ export type ChangeSearch = {
   readonly beginsLater?: boolean;
   /** The requested end, or the newest checkpoint if that is earlier. Later changes may be missing. */
   readonly until: string | undefined;
+  /** The archive's transactions. Absent if the requested period ends before the archive does. */
+  readonly archivedGtids?: string | undefined;
   /** Oldest first. */
   readonly changes: readonly ArchivedChange[];
+  /** The loaded dump files, each with all of its transactions. They overlap `changes`. */
+  readonly loads?: readonly ArchivedChange[];
   /** How many smaller changes and older statements are left out. */
   readonly omitted: number;
   readonly omittedTables: readonly string[];
@@ -58,6 +59,7 @@ type SearchOptions = CliBackupStorage & {
 
 /** How many ranges a listed GTID set may have. */
 const MAX_RANGES = { ranked: 1_000, all: 250_000 };
+const MAX_LOADS = 5;
 
 /** A dropped database matches the names of its tables. */
 function matches({ statement = "", tables }: LoggedChange, text: string): boolean {
@@ -86,18 +88,27 @@ export async function findChanges(
     // A cascade may have reached the table that the user looks for.
     if (isMatch || change.mayCascade) ranking.add(change, isMatch);
   };
+  const loads: ArchivedChange[] = [];
+  const onLoad = (load: ArchivedChange): void => {
+    if (isWhole && matches(load, match)) loads.push(load);
+  };
   const problems: string[] = [];
   let archivedUntil: string | undefined;
+  let archivedGtids: string | undefined;
   let beginsLater = true;
   for (const { epoch } of epochs) {
     const index = await readArchiveIndex({ store, root, epoch }, signal);
     const { head, logs } = index;
     beginsLater &&= !logs.some((log) => beganBefore(log, period.from));
     archivedUntil = head && "gtids" in head && head.completeUntil || head?.until;
+    archivedGtids = head && "gtids" in head ? head.gtids : undefined;
     if (Date.parse(head?.until ?? "") < period.from) continue;
     const maxRanges = all ? MAX_RANGES.all : MAX_RANGES.ranked;
     const runs = new RunFinder({ ...period, each: each || !isWhole, maxRanges, onChange });
-    const visit = (transaction: ChangeTransaction): void => {
+    const finder = new LoadFinder({ ...period, each, maxRanges, onChange: onLoad });
+    const visit: Visit = (start, transaction, origin) => {
+      if (origin) finder.add(start, transaction, origin);
+      if (transaction === undefined) return;
       const { change, parts = [change], shape } = transaction;
       if (!isWhole) {
         return parts.filter((part) => part.kind !== "INSERT" && matches(part, match))
@@ -111,13 +122,18 @@ export async function findChanges(
     const [from, to] = [period.from - MAX_PAUSE_MS, period.to + MAX_PAUSE_MS];
     problems.push(...await searchHistory(index, { ...options, from, to, visit }, signal));
     runs.end();
+    finder.end();
   }
   const endsEarlier = period.to < (archivedUntil ? Date.parse(archivedUntil) : Infinity);
   return {
     since: (isWhole ? formatExactTime : formatTime)(period.from),
     beginsLater,
     until: endsEarlier ? formatExactTime(period.to) : archivedUntil,
+    archivedGtids: endsEarlier ? undefined : archivedGtids,
     ...ranking.result,
+    loads: loads.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)).slice(
+      all ? 0 : -MAX_LOADS,
+    ),
     problems,
   };
 }
@@ -125,10 +141,11 @@ export async function findChanges(
 const beganBefore = ({ folder }: ArchivedLog, time: number): boolean =>
   folder < archivedLogFolderBound(folder.slice(0, folder.lastIndexOf("/")), formatTime(time));
 
+type Visit = Parameters<typeof scanChanges>[1];
 type HistoryOptions = SearchOptions & {
   readonly from: number;
   readonly to: number;
-  readonly visit: (transaction: ChangeTransaction) => void;
+  readonly visit: Visit;
 };
 
 /** Visits each transaction once, although the logs of two primaries overlap. Returns the problems. */
@@ -159,9 +176,9 @@ async function searchHistory(
       }
     };
     try {
-      await scanChanges(read(), ({ gtid }, transaction) => {
-        seen.add(gtid);
-        if (transaction) visit(transaction);
+      await scanChanges(read(), (start, transaction, origin) => {
+        seen.add(start.gtid);
+        visit(start, transaction, origin);
       }, ({ committedAt, gtid }) => committedAt >= from && committedAt <= to && !seen.has(gtid));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;

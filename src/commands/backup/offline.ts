@@ -16,6 +16,8 @@ import type { Logger } from "../../base/log.ts";
 import type { OfflineBackupCommand } from "../config.ts";
 import { REPLAY_MYSQLD_OPTIONS } from "../../controllers/jobs/restore-job.ts";
 
+const EARLIER_CLUSTER_NOTE = "An earlier Cluster of this name has its own folder; see backup list.";
+
 type Deps = { readonly log: Logger; readonly clock: Clock; readonly env?: StorageOptions["env"] };
 
 /**
@@ -38,7 +40,8 @@ export async function runOfflineBackupCommand(
     if (command.type === "backupChanges") {
       const root = storageRootOfBackup(command.config.location);
       const found = await findChanges({ ...command.config, ...access, ...deps, root }, signal);
-      return json ? JSON.stringify(found, null, 2) : formatChanges(found);
+      if (json) return JSON.stringify(found, null, 2);
+      return formatChanges(found) + (found.beginsLater ? `\n${EARLIER_CLUSTER_NOTE}` : "");
     }
     const options = {
       ...command.config,

@@ -25,7 +25,7 @@ import { loadDump } from "../../backup/dump/load-dump.ts";
 import type { GroupConnectionOptions } from "../../backup/group.ts";
 import { inspectBackup } from "../../backup/inspect.ts";
 import { markBackup } from "../../backup/mark.ts";
-import { formatChangesForPodLog } from "../../backup/archive/change-table.ts";
+import { formatChangesForPodLog, summarizeSearch } from "../../backup/archive/change-table.ts";
 import { findChanges } from "../../backup/archive/changes.ts";
 import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
@@ -172,7 +172,7 @@ async function choose(options: BackupOptions & Deps, signal: AbortSignal): Promi
 }
 
 /** The list is too long for a termination message, so `kubectl mysql changes` reads the Pod's log. */
-async function search(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
+async function search(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const found = await findChanges({ ...options, keys, store, root: options.path }, signal).finally(
@@ -180,6 +180,7 @@ async function search(options: BackupOptions & Deps, signal: AbortSignal): Promi
   );
   const text = formatChangesForPodLog(found, options.json);
   await new Promise((written) => process.stdout.write(text, written));
+  return JSON.stringify(summarizeSearch(found));
 }
 
 /** Reads the server version and options from the same configuration files that the members use. */

@@ -1,4 +1,4 @@
-// Summarises what each transaction of a binary log has changed. It returns no row values, and no
+// Summarises what each transaction of a binary log has changed. A change has no row values, and no
 // statement about accounts or servers, which can hold passwords.
 
 import { forEachEvent } from "./event-stream.ts";
@@ -17,6 +17,9 @@ import {
 } from "./events.ts";
 import { tokenize } from "../dump/lexer.ts";
 import { consumeQualifiedName, consumeStatementHead, consumeWords } from "./logged-statements.ts";
+import { isSystemDatabase } from "../dump/target.ts";
+import { changesNothingStored } from "./harmless-statements.ts";
+import { UNDO_BARRIER_TABLE } from "./replay-obstacles.ts";
 import {
   countRows,
   decodeTableMap,
@@ -39,7 +42,14 @@ export type LoggedChange = {
   readonly statement?: string;
   /** Set if foreign keys may have changed further rows, which the other fields leave out. */
   readonly mayCascade?: true;
+  /** Set if `undo --apply` has written it. */
+  readonly isUndo?: true;
+  /** Why `undo --apply` cannot revert it. */
+  readonly needsCopy?: "AltersTable" | "AlteredLater" | "OtherStatement" | "SystemTable" | "XA";
 };
+
+/** The session of any transaction, and its first statement, which may hold a password. */
+export type TransactionOrigin = { readonly session: string; readonly statement: string };
 
 export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
   readonly session: string;
@@ -51,8 +61,10 @@ export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
 };
 
 export const ROW_CHANGES: readonly RowChange[] = ["DELETE", "UPDATE", "INSERT"];
-const OBJECTS = /^(TABLES?|DATABASE|SCHEMA|VIEW|INDEX|TRIGGER|PROCEDURE|FUNCTION|EVENT)$/;
+const OBJECTS = /^(TABLES?|DATABASE|SCHEMA|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT)$/;
 const INTERNAL_TABLE = /^mysql(_innodb_cluster_metadata\w*)?(\.|$)/;
+/** An undo's savepoints and staging tables are named like its barrier. */
+const UNDO_SAVEPOINT = RegExp(`^SAVEPOINT [\`"]?${UNDO_BARRIER_TABLE}`);
 const MAX_TOKENS = 2_000;
 const MAX_STATEMENT_BYTES = 128 * 1024;
 /** An event above binlog_row_event_max_size, by default 8 KiB, has only one row. */
@@ -93,8 +105,9 @@ class TransactionSummary {
   readonly #maps = new Map<number, { name: string; map: TableMap; isParent: boolean }>();
   readonly #totals = new RowTotals();
   readonly #totalsByKind: Partial<Record<RowChange, RowTotals>> = {};
-  #session = "";
+  origin: TransactionOrigin | undefined;
   #ddl: LoggedChange | undefined;
+  readonly #marks: { isUndo?: true; needsCopy?: "SystemTable" | "XA" } = {};
 
   constructor(start: GtidEvent) {
     this.start = start;
@@ -107,30 +120,36 @@ class TransactionSummary {
       const map = decodeTableMap(event);
       const name = `${map.schema}.${map.table}`;
       this.#maps.set(map.id, { name, map, isParent: mapsParentTable(event) });
-    } else if (type === BINLOG_EVENT_TYPES.query && this.#session === "") {
-      this.#session = readSession(event);
-      this.#ddl = classifyDestructiveStatement(
-        decodeQueryEvent(event.subarray(0, MAX_STATEMENT_BYTES)),
-      );
+    } else if (type === BINLOG_EVENT_TYPES.query) {
+      const query = decodeQueryEvent(event.subarray(0, MAX_STATEMENT_BYTES));
+      if (UNDO_SAVEPOINT.test(query.text)) this.#marks.isUndo = true;
+      if (this.origin !== undefined) return;
+      this.origin = { session: readSession(event), statement: query.text };
+      if (query.text.startsWith("XA ")) this.#marks.needsCopy = "XA";
+      this.#ddl = classifyDestructiveStatement(query);
     }
   }
 
   get transaction(): ChangeTransaction | undefined {
-    const change = this.#ddl ?? this.#totals.change;
-    if (change === undefined) return undefined;
+    const unmarked = this.#ddl ?? this.#totals.change;
+    if (unmarked === undefined) return undefined;
+    const change = { ...unmarked, ...this.#marks };
     const names = [...new Set(Array.from(this.#maps.values(), ({ name }) => name))];
     const own = change.counts.filter(({ table }) => table === names[0]);
     const kinds = new Set((own.length > 0 ? own : change.counts).map(({ kind }) => kind));
-    const shape = [...[...kinds].sort(), ...names.sort()].join("\0");
+    const shape = [...[...kinds].sort(), ...names.sort(), change.isUndo, change.needsCopy].join(
+      "\0",
+    );
     const { committedAt, gtid } = this.start;
     const totals = Object.values(this.#totalsByKind);
     const split = totals.length > 1 && { parts: totals.flatMap((one) => one.change ?? []) };
-    return { gtid, committedAt, session: this.#session, shape, change, ...split };
+    return { gtid, committedAt, session: this.origin?.session ?? "", shape, change, ...split };
   }
 
   #addRows(event: Buffer, kind: RowChange): void {
     const table = this.#maps.get(readTableId(event));
     if (table === undefined) throw new RangeError("a row event names no table");
+    if (isSystemDatabase(table.map.schema)) this.#marks.needsCopy = "SystemTable";
     if (INTERNAL_TABLE.test(table.name)) return;
     const rows = (event.length < MAX_EVENT_BYTES ? countRows : countRowsUpToCut)(event, table.map);
     for (const totals of [this.#totals, this.#totalsByKind[kind] ??= new RowTotals()]) {
@@ -153,12 +172,16 @@ function countRowsUpToCut(event: Buffer, map: TableMap): number {
 }
 
 /**
- * Calls `visit` for each complete transaction of a log. `transaction` is set if it has changed user
- * data and `isWanted` accepts it. @throws like forEachEvent
+ * Calls `visit` for each complete transaction of a log. If `isWanted` accepts it, `origin` is set,
+ * and also `transaction` if it has changed user data. @throws like forEachEvent
  */
 export function scanChanges(
   chunks: AsyncIterable<Buffer>,
-  visit: (start: GtidEvent, transaction: ChangeTransaction | undefined) => void,
+  visit: (
+    start: GtidEvent,
+    transaction: ChangeTransaction | undefined,
+    origin?: TransactionOrigin,
+  ) => void,
   isWanted: (start: GtidEvent) => boolean = () => true,
 ): Promise<void> {
   let summary: TransactionSummary | undefined;
@@ -169,7 +192,7 @@ export function scanChanges(
       isSkipped = !isWanted(summary.start);
     } else if (!isSkipped) summary?.add(event, type);
   };
-  const onEnd = (): void => summary && visit(summary.start, summary.transaction);
+  const onEnd = (): void => summary && visit(summary.start, summary.transaction, summary.origin);
   return forEachEvent(chunks, onEvent, MAX_EVENT_BYTES, onEnd);
 }
 
@@ -185,15 +208,16 @@ export function classifyDestructiveStatement(
   const object = verb === "TRUNCATE" ? "TABLE" : tokens.shift()?.word ?? "";
   // The agents alter every event after a switchover, and an event's body can hold any statement.
   if (!OBJECTS.test(object) || verb === "ALTER" && object === "EVENT") return undefined;
-  if (object === "INDEX") tokens.splice(0, 2);
+  if (changesNothingStored({ text })) return undefined;
   consumeWords(tokens, "IF", "EXISTS");
+  const isDatabase = object === "DATABASE" || object === "SCHEMA";
   const tables = [];
   do {
     const named = consumeQualifiedName(tokens, schema);
-    tables.push(/DATABASE|SCHEMA/.test(object) ? named.name : `${named.schema}.${named.name}`);
+    tables.push(isDatabase ? named.name : `${named.schema}.${named.name}`);
   } while (consumeWords(tokens, ",") || consumeWords(tokens, "TO"));
   if (tables.every((name) => INTERNAL_TABLE.test(name))) return undefined;
-  return {
+  const change: LoggedChange = {
     kind: "DDL",
     tables,
     bytes: 0,
@@ -201,4 +225,11 @@ export function classifyDestructiveStatement(
     counts: [],
     statement: text.replace(" /* generated by server */", ""),
   };
+  if (tables[0]?.includes(`.${UNDO_BARRIER_TABLE}_`)) return { ...change, isUndo: true };
+  const isTable = object.startsWith("TABLE");
+  if ((verb === "DROP" || verb === "TRUNCATE") && (isTable || isDatabase)) {
+    const hasSystemTable = tables.some((name) => isSystemDatabase(name.split(".")[0] ?? ""));
+    return hasSystemTable ? { ...change, needsCopy: "SystemTable" } : change;
+  }
+  return { ...change, needsCopy: isTable ? "AltersTable" : "OtherStatement" };
 }

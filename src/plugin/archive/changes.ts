@@ -1,17 +1,20 @@
 // `kubectl mysql changes`: runs a Job that searches the archive, and prints its log.
 
+import { searchSummarySchema } from "../../api/backup/search-summary.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { describeDisabledFeature } from "../../api/disabled-features.ts";
 import { formatExactTime } from "../../base/clock.ts";
+import { parseJson } from "../../base/json.ts";
 import { parseTypedPeriod } from "../../base/typed-time.ts";
 import type { PluginCommandResult } from "../cli/command.ts";
 import { KubectlError } from "../kubectl.ts";
+import { listArchiveWarnings, listUndoAdvice } from "./changes-advice.ts";
 import {
   createJob,
   deleteJob,
   observeJob,
   optional,
   poll,
+  readExecutedGtids,
   type UndoIo,
   USAGE_EXIT_CODE,
 } from "./io.ts";
@@ -40,6 +43,7 @@ export function planSearch(
   readonly args: readonly string[];
   readonly fallback?: readonly string[];
   readonly notice: string;
+  readonly from: number;
 } {
   const period = parseTypedPeriod(since, until, now);
   if ("problem" in period) throw new KubectlError(period.problem);
@@ -56,6 +60,7 @@ export function planSearch(
     ],
     ...!(until || all || each || output) && { fallback: plain },
     notice: `Searching from ${from} to ${to || "the end of the archive"}.`,
+    from: period.from,
   };
 }
 
@@ -65,24 +70,25 @@ export async function listChanges(
   cluster: Cluster,
   flags: SearchFlags,
 ): Promise<PluginCommandResult> {
-  const { args, fallback, notice } = planSearch(flags, io.clock.now());
-  const undo = `kubectl mysql undo ${cluster.metadata.name}`;
+  const { args, fallback, from, notice } = planSearch(flags, io.clock.now());
   io.progress(notice);
-  let log = await runSearch(io, cluster, args);
-  let advice = `To revert a line: ${undo} GTIDS --apply`;
-  if (log === undefined && fallback) {
+  const executed = flags.until ? undefined : optional(() => readExecutedGtids(io, cluster));
+  let result = await runSearch(io, cluster, args);
+  let summary = searchSummarySchema.safeParse(parseJson(result?.message ?? "")).data;
+  if (result === undefined && fallback) {
     io.progress(`Warning: ${OLDER_IMAGE}, so the list has only single transactions.`);
-    log = await runSearch(io, cluster, fallback);
-    advice = `To get the data from just before a change: ${undo} GTID`;
+    result = await runSearch(io, cluster, fallback);
+    summary = { canApply: false, needsCopy: true, beginsLater: false };
   }
-  if (log === undefined) {
+  if (result === undefined) {
     throw new KubectlError(
       `${OLDER_IMAGE}: upgrade the operator${fallback ? "" : ", or use only --since and --match"}`,
     );
   }
-  const obstacle = describeDisabledFeature("archive", cluster.status?.disabledFeatures);
-  if (obstacle !== undefined) advice = `undo is not available. ${obstacle}`;
-  return { text: `${log}${advice}\n`, data: flags.output && parseResult(log) };
+  const warnings = listArchiveWarnings(cluster, { executed, from, summary });
+  if (flags.output) warnings.forEach((warning) => io.progress(warning));
+  const footer = [...warnings, ...listUndoAdvice(cluster, summary)].map((line) => `${line}\n`);
+  return { text: result.log + footer.join(""), data: flags.output && parseResult(result.log) };
 }
 
 /** A Pod's log also has the container's error output. */
@@ -94,12 +100,12 @@ function parseResult(log: string): unknown {
   );
 }
 
-/** Returns the Job's log, or undefined if its image does not know the flags. */
+/** Returns undefined if the Job's image does not know the flags. */
 async function runSearch(
   io: UndoIo,
   cluster: Cluster,
   args: readonly string[],
-): Promise<string | undefined> {
+): Promise<{ readonly log: string; readonly message: string | undefined } | undefined> {
   const { clock, jobs, kubectl, progress } = io;
   const { name } = cluster.metadata;
   const rendered = jobs.renderSearchJob(cluster, kubectl.get("statefulset", name), args);
@@ -111,13 +117,13 @@ async function runSearch(
   io.onInterrupt(cleanUp);
   // Once its Pod has started, the Job's own deadline limits the wait.
   const deadline = clock.monotonic() + START_TIMEOUT_MS;
-  const { exitCode, failure, log, state } = await poll(io, () => {
+  const { exitCode, failure, log, message, state } = await poll(io, () => {
     const seen = observeJob(io, job, -1);
     if (seen.obstacle) progress(`Job ${job.metadata.name} waits: ${seen.obstacle}`);
     const isBlocked = seen.obstacle && clock.monotonic() > deadline;
     return seen.state !== "running" || isBlocked ? seen : undefined;
   }).finally(cleanUp);
-  if (state === "succeeded") return log;
+  if (state === "succeeded") return { log, message };
   if (exitCode === USAGE_EXIT_CODE) return undefined;
   throw new KubectlError(
     state === "failed"

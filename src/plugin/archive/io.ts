@@ -10,7 +10,7 @@ import { parseJson } from "../../base/json.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import { type LastWarning, terminalConfirm, terminalWarning } from "../cli/terminal.ts";
 import { wrap } from "../cli/wrap.ts";
-import { type Kubectl, KubectlError } from "../kubectl.ts";
+import { isTransient, type Kubectl, KubectlError } from "../kubectl.ts";
 import { prepareMysqlClient } from "../mysql-client.ts";
 
 /** The operator's code for Jobs, which the plugin's entry point supplies. */
@@ -41,6 +41,8 @@ export type UndoJobs = {
 export type JobState = {
   readonly state: "running" | "succeeded" | "failed";
   readonly failure?: string | undefined;
+  /** The termination message of a success. */
+  readonly message?: string | undefined;
   readonly obstacle?: string | undefined;
   /** The Pod, and the last of its containers that has started to run the operator's program. */
   readonly pod?: string | undefined;
@@ -105,9 +107,7 @@ export async function poll<T>({ clock, progress }: UndoIo, read: () => T | undef
       if (result !== undefined) return result;
       answeredAt = clock.monotonic();
     } catch (error) {
-      const isTransient = error instanceof KubectlError &&
-        !/\((NotFound|Forbidden)\)/.test(error.message);
-      if (!isTransient || clock.monotonic() - answeredAt > OUTAGE_TIMEOUT_MS) throw error;
+      if (!isTransient(error) || clock.monotonic() - answeredAt > OUTAGE_TIMEOUT_MS) throw error;
       progress(`Retrying: ${error.message}`);
     }
   }

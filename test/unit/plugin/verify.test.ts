@@ -112,7 +112,7 @@ t.test("the effect of --keep on the recovery window is announced in advance", as
   const ioFor = (spec: object) => ({
     read: () => {
       const verification = { ...OLD, state: "Different", tie, request: `${steps.length}` };
-      return { metadata: { name: "m" }, spec, status: { verification } } as Cluster;
+      return { metadata: { name: "m" }, spec, status: { verification } } as never;
     },
     annotate: () => steps.push("annotate"),
     progress: (line: string) => steps.push(line),

@@ -10,7 +10,9 @@ const ROWS: Record<string, string | undefined> = {
   "TRUNCATE TABLE x.a": "x.a",
   "RENAME TABLE a TO b, c TO a": "db.a,db.b,db.c,db.a",
   "ALTER TABLE a DROP b, DROP c": "db.a",
-  "DROP INDEX i ON a": "db.a",
+  "DROP INDEX i ON a": undefined,
+  "/*!40000 ALTER TABLE `a` DISABLE KEYS */": undefined,
+  "ALTER TABLE a ADD INDEX (b)": undefined,
   "DROP SCHEMA x": "x",
   "ALTER USER a IDENTIFIED WITH p AS 'hash'": undefined,
   "ALTER SERVER s OPTIONS (PASSWORD 'x')": undefined,
@@ -22,5 +24,23 @@ const ROWS: Record<string, string | undefined> = {
 t.test("classifyDestructiveStatement()", async (t) => {
   for (const [text, expected] of Object.entries(ROWS)) {
     t.equal(classifyDestructiveStatement({ schema: "db", text })?.tables.join(), expected, text);
+  }
+});
+
+t.test("a statement is marked if undo --apply cannot revert it", async (t) => {
+  const causes = {
+    "DROP TABLE a, b": undefined,
+    "TRUNCATE a": undefined,
+    "DROP DATABASE x": undefined,
+    "ALTER TABLE a DROP COLUMN b": "AltersTable",
+    "ALTER TABLE a TRUNCATE PARTITION p0": "AltersTable",
+    "RENAME TABLE a TO b": "AltersTable",
+    "DROP VIEW v": "OtherStatement",
+    "ALTER DATABASE x READ ONLY = 1": "OtherStatement",
+    "DROP TABLE a, mysql.b": "SystemTable",
+    "DROP DATABASE sys": "SystemTable",
+  };
+  for (const [text, cause] of Object.entries(causes)) {
+    t.equal(classifyDestructiveStatement({ schema: "db", text })?.needsCopy, cause, text);
   }
 });

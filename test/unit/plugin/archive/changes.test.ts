@@ -97,6 +97,31 @@ t.test("a search outlasts an outage of the API server, and deletes its Job", asy
   t.strictSame([world.created, world.job], [1, undefined]);
 });
 
+t.test("a rejected login is not retried", async (t) => {
+  const world = new World([]);
+  world.stateOf = () => {
+    throw new KubectlError("error: You must be logged in to the server (Unauthorized)");
+  };
+  await t.rejects(world.list({}), /Unauthorized/);
+  t.notMatch(world.output, "Retrying");
+});
+
+t.test("the Job's summary decides the last lines", async (t) => {
+  const world = new World([]);
+  const summary = {
+    canApply: false,
+    needsCopy: true,
+    beginsLater: false,
+    archiveEnd: { until: "T" },
+  };
+  world.stateOf = () => ({ terminated: { exitCode: 0, message: JSON.stringify(summary) } });
+  const { text } = await world.list({});
+  t.match(text, /Changes after T are not archived yet[^]*For a copy/);
+  t.notMatch(text, "--apply");
+  await world.list({ output: "json" });
+  t.match(world.output, "Changes after T", "a script's user is told too");
+});
+
 t.test("a failed or blocked Job is reported and deleted", async (t) => {
   const world = new World([]);
   world.stateOf = () => ({ terminated: { exitCode: 3, message: "no logs" } });
@@ -112,7 +137,10 @@ t.test("the image of release 0.4.0 runs a plain search, and no other", async (t)
   world.stateOf = (args) => ({
     terminated: { exitCode: args.some((arg) => /^--(runs|all|each|json)/.test(arg)) ? 2 : 0 },
   });
-  t.match((await world.list({ match: "orders" })).text, /undo main GTID\n$/);
+  t.match(
+    (await world.list({ match: "orders" })).text,
+    /\nFor a copy .* undo main GTIDS --follow\n$/,
+  );
   t.match(world.output, /only single transactions/);
   await t.rejects(world.list({ until: "1h" }), /older than this plugin.*only --since and --match/);
 });
