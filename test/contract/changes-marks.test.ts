@@ -51,8 +51,8 @@ t.test("the marks of a search", { timeout }, async (t) => {
     t.equal((await stage.undo(`${inserted},${dropped}`)).outcome, "Applied");
     const found = await search("", true);
     const text = formatChanges(found);
-    t.match(text, /shop.note +\[undo\] DELETE, 2 rows/);
-    t.match(text, /\[undo\] RENAME TABLE/);
+    t.match(text, /shop.note +DELETE, 2 rows.* \[undo\]\n/);
+    t.match(text, /RENAME TABLE .* \[undo\]\n/);
     const mistakes = found.changes.filter(({ isUndo }) => !isUndo).slice(1);
     t.strictSame(mistakes.map(({ gtids }) => gtids), [inserted, dropped]);
     t.notMatch(text, "[copy only]");
@@ -101,7 +101,7 @@ t.test("the marks of a search", { timeout }, async (t) => {
       found.changes.map(({ kind, needsCopy }) => `${kind} ${needsCopy}`),
       ["INSERT AlteredLater", "DDL AltersTable", "UPDATE XA", "DELETE undefined"],
     );
-    t.match(formatChanges(found), "[copy only] ALTER TABLE");
+    t.match(formatChanges(found), "DROP COLUMN b [copy only]");
     const { archiveEnd, canApply } = summarizeSearch(found);
     t.ok(canApply);
     t.equal(String(new GtidSet(archiveEnd?.gtids)), String(new GtidSet(await stage.executed())));

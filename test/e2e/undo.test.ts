@@ -43,6 +43,12 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
       list = await succeed(`changes main --match ${table}`);
       return line.test(list) || list;
     });
+    t.match(list, /GTIDS --apply\n/);
+    t.notMatch(
+      list,
+      /not archived yet|backup list/,
+      "the primary was read, and the Cluster is new",
+    );
     return line.exec(list)?.[1] ?? "";
   };
 
@@ -52,6 +58,10 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
   await apply(backup(database, "first", { storageProvider }));
   await waitUntilComplete(database, ["mysqlbackups", "first"], STEP_MS);
   await succeed("connect main", script("shop"));
+  const top = await succeed("top main");
+  t.match(top, /Largest databases, on main-\d:\n.*\nshop /);
+  t.notMatch(top, /GROUP_REPLICATION|not available|cannot be queried/);
+  t.comment(top);
   const before = await readShop(await primaryOf(database));
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 1 });
   const { failed } = await writer.report();

@@ -47,8 +47,8 @@ function describeChange(change: ArchivedChange): string {
 }
 
 function markOf({ isUndo, needsCopy }: ArchivedChange): string {
-  if (isUndo) return `${UNDO_MARK} `;
-  return needsCopy ? `${COPY_MARK} ` : "";
+  if (isUndo) return ` ${UNDO_MARK}`;
+  return needsCopy ? ` ${COPY_MARK}` : "";
 }
 
 function describeLoad({ gtids, isPartial, time, transactions }: ArchivedChange): string {
@@ -96,7 +96,7 @@ export function formatChanges(search: ChangeSearch): string {
       change.time,
       change.gtids ?? NO_SET,
       printable(change.tables.join()),
-      markOf(change) + describeChange(change),
+      describeChange(change) + markOf(change),
     ]),
   ];
   const widths = [0, 1, 2].map((column) =>
