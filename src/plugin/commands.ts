@@ -9,7 +9,7 @@ import { listBackups } from "./backup/list.ts";
 import { backUp } from "./backup/now.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
 import { terminalWarning } from "./cli/terminal.ts";
-import { annotate, connect, getCluster } from "./cluster-commands.ts";
+import { annotate, connect, getCluster, resolveClusterName } from "./cluster-commands.ts";
 import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { defineLifecycleCommand } from "./lifecycle.ts";
@@ -52,14 +52,15 @@ export const PLUGIN_COMMANDS: Commands = {
     run: connect,
   }),
   "top": defineCommand({
-    args: ["CLUSTER"],
+    args: ["[CLUSTER]"],
     summary: "Show what runs, what waits, and what takes space",
     flags: { ...MEMBER_FLAGS, ...OUTPUT_FLAG },
     examples: {
       "Inspect all members": "top main",
       "Inspect one member": "top main --member main-2",
     },
-    run: (kubectl, [name = ""], flags) => top(kubectl, getCluster(kubectl, name), flags),
+    run: (kubectl, [name], flags) =>
+      top(kubectl, getCluster(kubectl, resolveClusterName(kubectl, name)), flags),
   }),
   "logs": LOGS_COMMAND,
   "restart": defineLifecycleCommand("restart"),

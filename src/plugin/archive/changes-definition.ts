@@ -1,12 +1,12 @@
 // The command line of `kubectl mysql changes`.
 
 import { defineCommand, OUTPUT_FLAG } from "../cli/command.ts";
-import { getCluster } from "../cluster-commands.ts";
+import { getCluster, resolveClusterName } from "../cluster-commands.ts";
 import { listChanges } from "./changes.ts";
 import { createIo } from "./io.ts";
 
 export const CHANGES_COMMAND = defineCommand({
-  args: ["CLUSTER"],
+  args: ["[CLUSTER]"],
   summary: "List what dropped, deleted or overwrote data",
   description:
     "Searches the binary log archive. A run of similar transactions is one line, whose " +
@@ -25,6 +25,8 @@ export const CHANGES_COMMAND = defineCommand({
       "changes main --since 2026-01-02T14:00Z --until 2026-01-02T14:30Z --all",
     "Get the GTID sets for a script": "changes main --match orders -o json",
   },
-  run: async (kubectl, [name = ""], flags) =>
-    listChanges(await createIo(kubectl, flags), getCluster(kubectl, name), flags),
+  async run(kubectl, [name], flags) {
+    const cluster = getCluster(kubectl, resolveClusterName(kubectl, name));
+    return await listChanges(await createIo(kubectl, flags), cluster, flags);
+  },
 });

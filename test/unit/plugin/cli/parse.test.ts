@@ -108,6 +108,25 @@ t.test("an error names the mistake", async (t) => {
   }
 });
 
+t.test("only commands that read default to the namespace's Cluster", async (t) => {
+  const optional = Object.entries(PLUGIN_COMMANDS).filter(([, { args }]) =>
+    /^\[.*CLUSTER/.test(args[0] ?? "")
+  );
+  t.strictSame(optional.map(([name]) => name), [
+    "status",
+    "top",
+    "logs",
+    "backup list",
+    "changes",
+    "report",
+  ]);
+  const items = ["a", "b"].map((name) => ({ metadata: { name } }));
+  const kubectl = { get: () => ({ items }) } as unknown as Kubectl;
+  for (const [name, { run }] of optional.slice(1)) {
+    await t.rejects(async () => await run(kubectl, [], {}), /name one of the Clusters a, b/, name);
+  }
+});
+
 t.test("completion offers commands, flags, choices and files, also without a server", async (t) => {
   const rows = {
     "sta": "status start :4",
