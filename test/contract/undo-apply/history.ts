@@ -135,7 +135,8 @@ function listConflicts(live: Row[], right: Row[], links: Link[]): Conflict[] {
     }
     for (const { column, parent } of links.filter(({ child }) => child === table)) {
       const needed = find(minus(live, wrong), parent, column, ref);
-      if (!needed) continue;
+      // If the link is undamaged, SET NULL is a write to another column.
+      if (!needed || findRow(live, row.key)?.ref === ref) continue;
       add("missing parent", `DELETE FROM ${parent} WHERE id = ${needed.id}`, needed, row);
     }
   }
