@@ -80,6 +80,8 @@ t.test("the marks of a search", { timeout }, async (t) => {
       t.notMatch(formatChanges(found), "KEYS");
       t.equal((await search("shop.item")).loads?.length, 1);
       t.strictSame((await search("app.other")).loads, []);
+      const { message, outcome } = await stage.undo(String(loaded));
+      t.equal(outcome, "Applied", message);
     },
   );
 

@@ -61,7 +61,6 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
   const top = await succeed("top main");
   t.match(top, /Largest databases, on main-\d:\n.*\nshop /);
   t.notMatch(top, /GROUP_REPLICATION|not available|cannot be queried/);
-  t.comment(top);
   const before = await readShop(await primaryOf(database));
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 1 });
   const { failed } = await writer.report();
