@@ -19,6 +19,8 @@ const REMEDIES: typeof CONFLICTS = {
   LaterChild: "give that row another parent; deleting the row DISCARDS a later write",
   NeedsSkippedRow: "resolve the conflict of that row",
 };
+const SAME_VALUE_WARNING = "Warning: if such a change, or a REPLACE, wrote the damaged value on " +
+  "purpose, the binary log does not show that, and the value is reverted";
 const ER_CHECK_CONSTRAINT_VIOLATED = 3819;
 
 export function renderUndoPlan({ objects, skipped = [], tables, warnings }: UndoReport): string {
@@ -29,6 +31,7 @@ export function renderUndoPlan({ objects, skipped = [], tables, warnings }: Undo
   return renderLines([
     ...align(["TABLE", "INSERT", "UPDATE", "DELETE", "ALREADY UNDONE"], rows),
     ...merges,
+    ...merges.length > 0 ? [SAME_VALUE_WARNING] : [],
     ...objects.map((object) => `Restores ${object}`),
     ...listConflicts("SKIPPED BECAUSE", skipped),
     ...warnings.map((warning) => `Warning: ${warning}`),

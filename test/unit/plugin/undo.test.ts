@@ -274,7 +274,10 @@ t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) =
   const world = Object.assign(new World(), { steps, afterAnswer });
   const { code, text = "" } = await world.undo(flags);
   t.strictSame([code, text.match(/id = \d+/g)?.length], [5, 300]);
-  t.match(world.output, /Keeps later changes to other columns in 2 of the rows of shop.orders/);
+  t.match(
+    world.output,
+    /Keeps later changes to other columns in 2 of the rows of shop.orders\nWarning: .* REPLACE/,
+  );
   const args = world.created[0]?.spec.template.spec?.containers[0]?.args ?? [];
   const env = { POD_NAMESPACE: "db", POD_UID: "u", MYSQL_CLUSTER_NAME: "main" };
   t.match(parseCommandLine({ args, env, readFile: () => undefined }), {
