@@ -215,7 +215,7 @@ for (const { change, isInPlace, name, obstacle, refusal, sizes = [1, 3] } of ROW
         await waitFor("the platform's words", WAIT_MS, async () => {
           const { conditions = [] } = (await world.cluster(namespace)).status ?? {};
           const { message = "" } = conditions.find(({ type }) => type === "Applied") ?? {};
-          return refusal.words.test(message) && /keep running unchanged/.test(message) || message;
+          return refusal.words.test(message) && /keep running/.test(message) || message;
         });
         const identify = ({ metadata, spec }: Pod) => [
           metadata.uid,

@@ -17,7 +17,7 @@ import type { RestartBlocker, Rollout } from "./rolling-restart.ts";
 const MIN_MEMBERS_WITHOUT_PREFLIGHT = 3;
 
 export function describeRefusedReplacement({ words }: PlatformRefusal): string {
-  return `The members keep running unchanged, because Kubernetes would refuse a new Pod: ${words}. ` +
+  return `The members keep running as they are now, because Kubernetes would refuse a new Pod: ${words}. ` +
     "Remove that obstacle or revert the change, and delete no member's Pod until then";
 }
 
