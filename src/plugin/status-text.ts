@@ -141,7 +141,7 @@ export function renderWindow(window: RecoveryWindow | undefined): string {
   if (window === undefined) return "";
   const { earliest, latest } = window;
   return earliest === undefined
-    ? `Recovery window: none until a new backup is taken; binary logs are archived up to ${latest}`
+    ? `Recovery window: none until the archive has found a new backup; binary logs are archived up to ${latest}`
     : `Recovery window: ${earliest} to ${latest}`;
 }
 

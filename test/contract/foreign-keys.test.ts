@@ -166,12 +166,18 @@ t.test("a history with logs of both kinds", { timeout }, async (t) => {
   }, AbortSignal.timeout(timeout));
   const deletions = found.changes.filter(({ kind }) => kind === "DELETE");
   t.strictSame(
-    [...new Set(deletions.map(({ mayCascade = false, tables }) => `${tables} ${mayCascade}`))],
-    ["family.children,family.parents false", "family.parents true"],
+    [
+      ...new Set(
+        deletions.map(({ isOtherTable = false, mayCascade = false, tables }) =>
+          `${tables} ${mayCascade} ${isOtherTable}`
+        ),
+      ),
+    ],
+    ["family.children,family.parents false false", "family.parents true true"],
     "a search for the child table finds the deletions of both kinds",
   );
   t.match(
     formatChanges(found),
-    /family.parents +DELETE, \d+ rows in \d+ transactions .*, plus any cascades/,
+    /family.parents +DELETE, \d+ rows in \d+ transactions .*, plus any cascades \[other table\]/,
   );
 });

@@ -291,6 +291,7 @@ await test("more than 10,000 rows are not skipped", async (t) => {
   t.match(await stage.undo(gtids, { skipConflicts: true }), {
     outcome: "Refused",
     message: /over 10000 rows/,
+    skipped: undefined,
   });
   await write("UPDATE t SET phone = 2 WHERE id = 2");
   t.match(await stage.undo(gtids, { skipConflicts: true }), {

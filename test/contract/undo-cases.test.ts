@@ -234,6 +234,8 @@ await t.test("a set that was partly undone gets the right remedy", { timeout }, 
     outcome: "Conflicts",
     warnings: [/leave those out/],
   });
+  const dryRun = { skipConflicts: true, confirm: () => Promise.resolve(false) };
+  t.match(await stage.undo(`${first},${second}`, dryRun), { warnings: [/leave those out/] });
   t.match(await stage.undo(first), { outcome: "Applied" });
   t.strictSame(await read(), right);
 });

@@ -20,6 +20,8 @@ export type ArchivedChange = LoggedChange & {
   readonly hasSeveralSessions?: true;
   /** Set if the run continues outside the searched period. The other fields leave that part out. */
   readonly isPartial?: true;
+  /** Set if it does not match the search, and is listed only because it may have cascaded. */
+  readonly isOtherTable?: true;
 };
 
 export type RunOptions = {

@@ -18,6 +18,7 @@ const RECENT_MS = 2_000;
 const NO_SET = "(too scattered)";
 const UNDO_MARK = "[undo]";
 const COPY_MARK = "[copy only]";
+const OTHER_MARK = "[other table]";
 /** A termination message holds 4 KiB. */
 const MAX_SUMMARY_SET_LENGTH = 3_000;
 
@@ -46,8 +47,9 @@ function describeChange(change: ArchivedChange): string {
   ].filter(Boolean).join("");
 }
 
-function markOf({ isUndo, needsCopy }: ArchivedChange): string {
+function markOf({ isOtherTable, isUndo, needsCopy }: ArchivedChange): string {
   if (isUndo) return ` ${UNDO_MARK}`;
+  if (isOtherTable) return ` ${OTHER_MARK}`;
   return needsCopy ? ` ${COPY_MARK}` : "";
 }
 
@@ -84,6 +86,8 @@ function listNotes(search: ChangeSearch): string[] {
     `${UNDO_MARK}: an undo wrote this to repair a mistake. Reverting it repeats the mistake.`,
     changes.some(({ isUndo, needsCopy }) => needsCopy && !isUndo) &&
     `${COPY_MARK}: undo --apply cannot revert this kind of change, or the table was altered since.`,
+    changes.some(({ isOtherTable }) => isOtherTable) &&
+    `${OTHER_MARK}: this does not match. It matters only if a foreign key leads to your table.`,
     ...search.loads?.map(describeLoad) ?? [],
     ...problems.map((problem) => `Warning: the list is incomplete, because ${problem}.`),
   ].flatMap((note) => note || []);

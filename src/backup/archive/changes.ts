@@ -86,7 +86,8 @@ export async function findChanges(
     if (change.kind === "INSERT" && !all && match === "") return;
     const isMatch = matches(change, match);
     // A cascade may have reached the table that the user looks for.
-    if (isMatch || change.mayCascade) ranking.add(change, isMatch);
+    if (isMatch) ranking.add(change, true);
+    else if (change.mayCascade) ranking.add({ ...change, isOtherTable: true }, false);
   };
   const loads: ArchivedChange[] = [];
   const onLoad = (load: ArchivedChange): void => {

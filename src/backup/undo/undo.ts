@@ -89,6 +89,7 @@ export async function undoTransactions(
       signal,
     );
   } catch (error) {
+    if (report.outcome === "Planned") delete report.skipped;
     if (error instanceof BeyondArchiveError) report.isBeyondArchive = true;
     failure = signal.aborted ? "the Job was stopped" : describeFailure(error);
   }
@@ -184,16 +185,16 @@ async function run(
     report,
     onStep,
   });
-  await revert.check();
-  if (report.tables.some(({ done }) => done > 0)) {
-    report.warnings.push(
-      "an earlier run or a later write has already reverted some rows, which stay as they are now",
-    );
-  }
-  if (report.conflictCount > 0 && mistake.hasEarlierRun) {
+  await revert.check().finally(() => {
+    if (!mistake.hasEarlierRun || report.conflictCount === 0 && !report.skipped) return;
     report.warnings.push(
       "an earlier undo has written to these tables. If it undid only some of these transactions, " +
         "leave those out and repeat the command, before you change any row",
+    );
+  });
+  if (report.tables.some(({ done }) => done > 0)) {
+    report.warnings.push(
+      "an earlier run or a later write has already reverted some rows, which stay as they are now",
     );
   }
   const checked = await readExecutedGtids(live);

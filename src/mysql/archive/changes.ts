@@ -227,7 +227,7 @@ export function classifyDestructiveStatement(
   };
   if (tables[0]?.includes(`.${UNDO_BARRIER_TABLE}_`)) return { ...change, isUndo: true };
   const isTable = object.startsWith("TABLE");
-  if ((verb === "DROP" || verb === "TRUNCATE") && (isTable || isDatabase)) {
+  if (verb === "DROP" || verb === "TRUNCATE") {
     const hasSystemTable = tables.some((name) => isSystemDatabase(name.split(".")[0] ?? ""));
     return hasSystemTable ? { ...change, needsCopy: "SystemTable" } : change;
   }

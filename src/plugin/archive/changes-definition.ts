@@ -10,7 +10,9 @@ export const CHANGES_COMMAND = defineCommand({
   summary: "List what dropped, deleted or overwrote data",
   description:
     "Searches the binary log archive. A run of similar transactions is one line, whose " +
-    'GTID set you can pass to undo. A time is an age such as 1h30m, a date, or "2026-01-02 14:30 UTC".',
+    'GTID set you can pass to undo. A time is an age such as 1h30m, a date, or "2026-01-02 14:30 UTC". ' +
+    "--match also lists other tables whose foreign keys may have cascaded; in JSON, such an " +
+    "entry has isOtherTable.",
   flags: {
     since: { value: "TIME|AGE", help: "Where the search starts (default: 24h)" },
     until: { value: "TIME|AGE", help: "Where the search ends (default: the end of the archive)" },

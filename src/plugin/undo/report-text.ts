@@ -42,11 +42,6 @@ export function renderUndoPlan({ objects, skipped = [], tables, warnings }: Undo
 export function renderUndoResult(report: UndoReport, plan: UndoReport | undefined): string {
   const { conflictCount, conflicts, message, skipped = [], tables, warnings } = report;
   const unlisted = conflictCount - conflicts.length;
-  const kinds = new Set([...skipped, ...conflicts].map(({ kind }) => kind));
-  const advice = [...kinds].map((kind) => `If ${CONFLICTS[kind]}, ${REMEDIES[kind]}.`);
-  if (conflictCount > 0) {
-    advice.unshift("To revert the other rows and keep every later write, add --skip-conflicts.");
-  }
   return renderLines([
     ...align(
       ["TABLE", "ROWS WRITTEN"],
@@ -55,10 +50,23 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
     ...listConflicts("SKIPPED BECAUSE", skipped),
     ...listConflicts("CONFLICT", conflicts),
     ...unlisted > 0 ? [`and ${unlisted} more`] : [],
-    ...advice,
+    ...listAdvice(report),
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
     ...wrap(message).split("\n"),
   ]);
+}
+
+function listAdvice({ conflicts, outcome }: UndoReport): string[] {
+  // Once rows are written, a larger set of GTIDs would conflict with the undo's own writes.
+  if (outcome === "AppliedInPart") {
+    return [
+      "The skipped rows still have the mistake. Correct them by hand, with values from a copy.",
+    ];
+  }
+  if (conflicts.length === 0) return [];
+  const skip = "To revert the other rows and leave these as they are, use --skip-conflicts.";
+  const kinds = outcome === "Conflicts" ? new Set(conflicts.map(({ kind }) => kind)) : [];
+  return [skip, ...[...kinds].map((kind) => `If ${CONFLICTS[kind]}, ${REMEDIES[kind]}.`)];
 }
 
 function listConflicts(title: string, conflicts: readonly UndoConflict[]): string[] {

@@ -160,6 +160,16 @@ export const CASES: Readonly<Record<string, Case>> = {
     ],
     mistake: ["DROP DATABASE app"],
   },
+  "dropped views and stored programs": {
+    setup: [
+      ...FAMILY,
+      "CREATE VIEW v AS SELECT id FROM p",
+      "CREATE FUNCTION f () RETURNS INT DETERMINISTIC RETURN 1",
+      "CREATE TRIGGER a BEFORE INSERT ON p FOR EACH ROW SET NEW.n = 1",
+      "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM c",
+    ],
+    mistake: ["DROP VIEW v", "DROP FUNCTION f", "DROP TRIGGER a", "DROP EVENT nightly"],
+  },
   "a dropped database with a column that was computed in another time zone": {
     setup: zoned("+05:30"),
     mistake: ["DROP DATABASE app"],

@@ -259,7 +259,7 @@ t.test("advice that discards a later write says so, after the harmless way out",
     .map((kind) => ({ table: "shop.orders", key: "id = 7", kind }));
   const steps = [{ log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 }];
   const { text = "" } = await Object.assign(new World(), { steps }).undo(APPLY);
-  t.match(text, /add --skip-conflicts\.\n(If .* DISCARDS .*\n){3}/);
+  t.match(text, /use --skip-conflicts\.\n(If .* DISCARDS .*\n){3}/);
 });
 
 t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) => {
@@ -274,6 +274,7 @@ t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) =
   const world = Object.assign(new World(), { steps, afterAnswer });
   const { code, text = "" } = await world.undo(flags);
   t.strictSame([code, text.match(/id = \d+/g)?.length], [5, 300]);
+  t.strictSame([/by hand/.test(text), /add .* to the GTIDs/.test(text)], [true, false]);
   t.match(
     world.output,
     /Keeps later changes to other columns in 2 of the rows of shop.orders\nWarning: .* REPLACE/,

@@ -35,7 +35,7 @@ t.test("a statement is marked if undo --apply cannot revert it", async (t) => {
     "ALTER TABLE a DROP COLUMN b": "AltersTable",
     "ALTER TABLE a TRUNCATE PARTITION p0": "AltersTable",
     "RENAME TABLE a TO b": "AltersTable",
-    "DROP VIEW v": "OtherStatement",
+    "DROP VIEW v": undefined,
     "ALTER DATABASE x READ ONLY = 1": "OtherStatement",
     "DROP TABLE a, mysql.b": "SystemTable",
     "DROP DATABASE sys": "SystemTable",
