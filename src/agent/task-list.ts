@@ -13,6 +13,7 @@ export { ApplierGapRecorder } from "./tasks/archive/applier-gap.ts";
 export { ArchiveChecker } from "./tasks/archive/archive-checker.ts";
 export { BinlogArchiver } from "./tasks/archive/archive.ts";
 export { ChoiceRecorder } from "./tasks/archive/choice-recorder.ts";
+export { BlockedWritesObserver } from "./tasks/blocked-writes.ts";
 export { BlockingClientCloser } from "./tasks/blocking-clients.ts";
 export { CertificateReloader } from "./tasks/certificates.ts";
 export { CopiedEventObserver } from "./tasks/restore/copied-events.ts";

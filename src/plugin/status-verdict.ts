@@ -74,6 +74,7 @@ const WRITE_RISKS: readonly string[] = [
   "ConnectionsExhausted",
   "TooManyConnections",
   "DnsUnavailable",
+  "MemberUnreachable",
   "NoReport",
   "SplitBrain",
   "DiskFull",
@@ -155,6 +156,7 @@ function classifyWrites(
   if (available.reason === "StandbyOnline") return "Standby";
   if (available.status === "False") return "Failing";
   if (available.reason !== "PrimaryOnline") return "Unknown";
+  if (problems.some(({ reason }) => reason === "WritesBlocked")) return "Failing";
   const isAtRisk = problems.some(({ meaning, reason }) =>
     WRITE_RISKS.includes(reason) || meaning === UNKNOWN_REASON.meaning
   );

@@ -21,6 +21,7 @@ import { columns, renderClusterStatus } from "./status-text.ts";
 import { assessCluster, type Evidence, listEventsOf } from "./status-verdict.ts";
 
 const MAX_EVENTS = 10;
+const LAG_TIMEOUT = "3s";
 const POLL_INTERVAL_MS = 2_000;
 
 const FLAGS = {
@@ -102,18 +103,20 @@ function readStatus(
   return { text: [columns(rows), ...notShown, ""].join("\n"), data: { items: assessed, notShown } };
 }
 
-function readDetails(kubectl: Kubectl, cluster: Cluster, flags: StatusFlags): PluginCommandResult {
-  const evidence = readEvidence(kubectl, [cluster], []);
-  const assessment = assessCluster(cluster, evidence);
+function readDetails(kubectl: Kubectl, first: Cluster, flags: StatusFlags): PluginCommandResult {
   const { notShown: lagErrors, optional } = createOptionalReader();
-  const { namespace = "" } = cluster.metadata;
-  const pods = (cluster.status?.instances ?? []).filter(({ state }) => state === "Online");
+  const { namespace = "" } = first.metadata;
+  const pods = (first.status?.instances ?? []).filter(({ state }) => state === "Online");
   const lag = new Map(optional("Lag", () =>
     pods.map(({ name }): [string, number] => {
       const path = `/api/v1/namespaces/${namespace}/pods/${name}:${AGENT_PORT}/proxy/metrics`;
-      const text = kubectl.run(["get", "--raw", path]);
+      const text = kubectl.run(["get", "--raw", path, `--request-timeout=${LAG_TIMEOUT}`]);
       return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
     })));
+  // A member that did not answer may have just failed, so the first status may be outdated.
+  const cluster = lagErrors.length > 0 ? getCluster(kubectl, first.metadata.name) : first;
+  const evidence = readEvidence(kubectl, [cluster], []);
+  const assessment = assessCluster(cluster, evidence);
   const events = listEventsOf(cluster, evidence).slice(-MAX_EVENTS);
   const notShown = [...lagErrors, ...evidence.notShown];
   const details = { assessment, lag, events, missing: notShown, isVerbose: flags.verbose };

@@ -104,6 +104,25 @@ await test("no payment of a constant writer is lost", async (t) => {
   t.equal(await read("t", "SUM(phone = id), SUM(cents)"), `300,${paid}`);
 });
 
+await test("a batch that waits for one row soon gives the others back", async (t) => {
+  const gtids = await setUp(WALLETS, ERASE);
+  await asRoot(stage.primary, async (idler) => {
+    await idler.query("BEGIN");
+    await idler.query("SELECT 1 FROM app.t WHERE id = 3 FOR UPDATE");
+    const payMeanwhile = async () => {
+      const waits = "SELECT 1 FROM performance_schema.data_lock_waits";
+      const signal = AbortSignal.timeout(120_000);
+      while ((await idler.query(waits)).length === 0) signal.throwIfAborted();
+      await write("SET innodb_lock_wait_timeout = 4", PAY).finally(() => idler.query("COMMIT"));
+    };
+    let paid: Promise<void> | undefined;
+    const report = await stage.undo(gtids, { onStep: () => void (paid ??= payMeanwhile()) });
+    await paid;
+    t.match(report, { outcome: "Applied" });
+  });
+  t.equal(await read(), "1,111,150 2,222,200 3,333,300");
+});
+
 const CONFLICTS = {
   "the same column": ["UPDATE t SET phone = '9', cents = 0 WHERE id = 1"],
   "a column that changed back": [
@@ -212,6 +231,23 @@ await test("a generated column in an unknown time zone is not computed again", a
   t.equal(await read("t", "id, a, b, day"), "1,1,7,2020-01-01 2,0,7,2021-01-01");
 });
 
+await test("a column that a trigger computes with is not reverted alone", async (t) => {
+  const gtids = await setUp(
+    [
+      "CREATE TABLE t (id INT PRIMARY KEY, price INT, count INT, total INT, note CHAR(1))",
+      "INSERT INTO t VALUES (1, 10, 1, 10, 'a'), (2, 10, 1, 10, 'a')",
+      "CREATE TRIGGER a BEFORE UPDATE ON t FOR EACH ROW SET NEW.total = NEW.price * NEW.count",
+    ],
+    "UPDATE t SET price = 0 WHERE id = 1",
+    "UPDATE t SET note = '' WHERE id = 2",
+  );
+  await write("UPDATE t SET count = 5");
+  t.strictSame(list((await stage.undo(gtids, { skipConflicts: true })).skipped), [
+    "t id = 1: RowChanged",
+  ]);
+  t.equal(await read(), "1,0,5,0,a 2,10,5,50,a");
+});
+
 await test("a repeated run keeps what happened after the first", async (t) => {
   const gtids = await setUp(WALLETS, ERASE);
   // Version 0.5.0 wrote whole rows with this mark. Its run has stopped after one row.
@@ -221,6 +257,13 @@ await test("a repeated run keeps what happened after the first", async (t) => {
   await write(PAY, "UPDATE t SET phone = NULL WHERE id = 1");
   t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 3, applied: 0 }] });
   t.equal(await read(), "1,,200 2,222,200 3,,1");
+  await write("UPDATE t SET phone = 'own' WHERE id = 2");
+  await stage.undo(await write("UPDATE t SET cents = 0"));
+  t.match(
+    await stage.undo(gtids),
+    { outcome: "Applied", tables: [{ done: 3 }] },
+    "after another undo",
+  );
 });
 
 await test("two mistakes in different columns are undone in any order", async (t) => {

@@ -92,6 +92,14 @@ await test("a dump with the same definitions is undone as a whole", async (t) =>
   });
 });
 
+await test("the plan warns that a later child of a loaded row gets another parent", async (t) => {
+  const { gtids } = await loadDump(SAME);
+  await write("INSERT INTO part VALUES (9, 2)");
+  t.match(await stage.undo(gtids, { confirm: () => Promise.resolve(false) }), {
+    warnings: [/keys of app.item return to other rows; rows of app.part .* another parent/],
+  });
+});
+
 await test("it is also undone after its tables were dropped", async (t) => {
   const { gtids, right } = await loadDump(SAME);
   await write(

@@ -3,6 +3,7 @@
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
 import { events } from "../../src/api/kinds.ts";
+import { assessCluster } from "../../src/plugin/status-verdict.ts";
 import { safety } from "../safety.ts";
 import { groupStart, HEAL_MS, untilApplied, untilRestarted } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
@@ -173,6 +174,30 @@ t.test("blocking clients", async (t) => {
     await patchSpec({ replicationLag: { closeBlockingClientsAfterSeconds: 2 } });
     await untilWarning(member, lock.id, "closeBlockingClientsAfterSeconds");
     await untilApplied(primary, [member]);
+  });
+
+  await t.test("status says so if a client blocks the primary's writes", async (t) => {
+    const [primary] = await roles();
+    const untilVerdict = (expected: RegExp) =>
+      waitFor(String(expected), HEAL_MS, async () => {
+        const cluster = (await world.client.of(clusters).get(ref, LIMIT))!;
+        const unread = { pods: undefined, events: [], schedules: [], leases: [] };
+        const { problems, summary } = assessCluster(cluster, { ...unread, now: Date.now() });
+        const text = `${summary} ${problems.map(({ message }) => message)}`;
+        return expected.test(text) || text;
+      });
+    const admin = await stage.connect(primary, "root");
+    for (
+      const [block, advice, unblock] of [
+        ["SET GLOBAL read_only = ON", "read_only = OFF", "SET GLOBAL read_only = OFF"],
+        ["FLUSH TABLES WITH READ LOCK", `KILL ${admin.threadId} `, "UNLOCK TABLES"],
+      ] as const
+    ) {
+      await admin.query(block);
+      await t.resolves(untilVerdict(RegExp(`^Writes fail. Action needed.*${advice}`)), block);
+      await admin.query(unblock);
+      await t.resolves(untilVerdict(/^Writes work/), unblock);
+    }
   });
 
   t.strictSame(await stage.lostRows(), [], safety("no acknowledged row is missing"));

@@ -36,6 +36,7 @@ export const FINDING_REASONS = {
     "the standby site is broken or lags, so losing this site would lose writes",
   ),
   ConnectionsExhausted: act("a member has reached max_connections and refuses new clients"),
+  WritesBlocked: act("a client has set read_only on the primary, or holds its global read lock"),
   SettingOverridden: act(
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   ),
@@ -122,6 +123,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   CopiedEventsRunning: "warning",
   PeerNotFollowing: "degraded",
   ConnectionsExhausted: "degraded",
+  WritesBlocked: "degraded",
   SettingOverridden: "unapplied",
   RootPasswordDiffers: "unapplied",
   SwitchoverBlocked: "unapplied",

@@ -16,6 +16,7 @@ import {
   searchOldImages,
   type Values,
 } from "./lookup.ts";
+import { canMerge } from "./merge.ts";
 import type { Mistake } from "./mistake.ts";
 import { type Group, hasExactKey, type PlannedRow, refreshRows } from "./plan.ts";
 import {
@@ -260,7 +261,8 @@ export class GroupCheck {
     const warning = `keys of ${due.table.label} return to other rows; rows of ${labelOf(child)} ` +
       "that the mistake did not change keep their values, and so may get another parent";
     // A primary key that has passed to another row looks like an update of that row.
-    if (due.table.hasChangedKeys && !this.#context.isWriting) {
+    const mayHavePassed = due.table.hasChangedKeys || !canMerge(due.table);
+    if (mayHavePassed && !this.#context.isWriting) {
       const { lasting } = await this.#match(staying, child, quoteAll(columns));
       if (lasting.size > 0) this.warnings.add(warning);
     }

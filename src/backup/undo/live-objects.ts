@@ -35,7 +35,10 @@ export class LiveObjects {
       const name = describeObject(object);
       if (dropped === undefined) {
         if (!matches(holdsSameRows)) {
-          throw new TerminalError(`${name} was altered since the mistake`);
+          throw new TerminalError(
+            `${name} was altered since the mistake. If it only got a unique or functional index, ` +
+              "drop that index, and repeat the command",
+          );
         }
       } else if (found === undefined || isStagedTrigger(found.statement, dropped)) {
         missing.push(object);

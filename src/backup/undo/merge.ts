@@ -7,7 +7,7 @@ import { generationOf, parseTable } from "../../mysql/dump/syntax.ts";
 import { planZones, UTC } from "../../mysql/dump/write/zones.ts";
 import { isRejection, sqlErrno } from "../../mysql/session.ts";
 import { rowHashSql } from "../../mysql/verify/table-sql.ts";
-import { decideMerge, type Digest } from "./merge-decision.ts";
+import { decideMerge, type Digest, listColumnsOfSetter } from "./merge-decision.ts";
 import { HASH, listSql, type Part, SEQ, type TrackedTable } from "./tables.ts";
 import { CHANGES, WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
@@ -28,6 +28,9 @@ type Shape = {
   readonly dependsOnZone: boolean;
 };
 
+const BEFORE_UPDATE_SQL = `SELECT CONVERT(ACTION_STATEMENT USING utf8mb4) body
+  FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?
+    AND ACTION_TIMING = 'BEFORE' AND EVENT_MANIPULATION = 'UPDATE'`;
 const STRICT_MODE = "STRICT_ALL_TABLES,ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO";
 
 /** False if the mistake may have given a key to another row, whose values then only look updated. */
@@ -57,6 +60,7 @@ function parseShape({ columns, definition }: TrackedTable): Shape {
  */
 export async function mergeUpdates(work: Workspace, table: TrackedTable): Promise<string[]> {
   const shape = parseShape(table);
+  const opaque = await findOpaqueColumns(work, table, shape);
   const [rewritten, unaffected]: [string[], string[]] = [[], []];
   const merges: { last: LoggedImage; reverted: readonly Part[] }[] = [];
   const split = (digest: string | null): Digest | undefined => digest?.split(",");
@@ -66,11 +70,10 @@ export async function mergeUpdates(work: Workspace, table: TrackedTable): Promis
     const later = images.map(({ digest }) => digest.split(","));
     const merge = decideMerge(split(last.oldDigest), split(last.newDigest), later);
     const reverted = shape.plain.filter((_, at) => merge?.reverted.includes(at));
-    // The time zone in which MySQL would compute the merged row is unknown.
-    const isUnknown = shape.dependsOnZone && reverted.some((one) => shape.inputs.includes(one));
-    const isMerged = merge !== undefined && !isUnknown;
+    const isMerged = merge !== undefined && !reverted.some((one) => opaque.includes(one));
     if (isMerged) merges.push({ last, reverted });
-    (isMerged && !merge.isRewritten ? unaffected : rewritten).push(id);
+    if (!isMerged || merge.isRewritten) rewritten.push(id);
+    if (isMerged && merge.isUnaffected) unaffected.push(id);
   }
   for (const group of Map.groupBy(merges, ({ reverted }) => listSql(reverted)).values()) {
     await writeImages(
@@ -84,6 +87,22 @@ export async function mergeUpdates(work: Workspace, table: TrackedTable): Promis
     `UPDATE ${CHANGES} SET isRewritten = TRUE WHERE ${selectChanges(table, rewritten)}`,
   );
   return unaffected;
+}
+
+/**
+ * Returns the columns whose effect on the rest of a row cannot be computed again: those in a trigger
+ * that sets values, and the inputs of expressions that depend on the writer's time zone.
+ */
+async function findOpaqueColumns(
+  { scratch }: Workspace,
+  { name, schema }: TrackedTable,
+  { dependsOnZone, inputs, plain }: Shape,
+): Promise<Part[]> {
+  const triggers = await scratch.query(BEFORE_UPDATE_SQL, [schema, name]);
+  const named = new Set(triggers.flatMap(({ body }) => listColumnsOfSetter(String(body))));
+  return plain.filter((one) =>
+    named.has(one.name.toLowerCase()) || dependsOnZone && inputs.includes(one)
+  );
 }
 
 async function readLoggedImages(

@@ -41,8 +41,8 @@ const HISTOGRAMS_SQL =
   `SELECT TABLE_NAME tbl, COLUMN_NAME name FROM information_schema.COLUMN_STATISTICS
   WHERE SCHEMA_NAME = ? AND ? IN ('', TABLE_NAME)`;
 const CREATION_ORDER = ["DATABASE", "FUNCTION", "PROCEDURE", "TABLE", "TRIGGER", "VIEW", "EVENT"];
-/** The applications' statements queue behind one that waits for a metadata lock. */
-export const LOCK_TIMEOUTS = "lock_wait_timeout = 5, innodb_lock_wait_timeout = 5";
+/** The applications' statements queue behind a waiting statement, and behind its batch's locks. */
+export const LOCK_TIMEOUTS = "lock_wait_timeout = 5, innodb_lock_wait_timeout = 1";
 
 export const describeObject = (object: ObjectName): string => `${object.kind} ${labelOf(object)}`;
 

@@ -48,14 +48,17 @@ type OpenBatch = {
   readonly needsLaterRows: boolean;
 };
 
+export const ER_LOCK_WAIT_TIMEOUT = 1205;
 const MAX_LISTED_CONFLICTS = 100;
 /** The report lists them all, in one line of the Pod's log. */
 const MAX_SKIPPED_ROWS = 10_000;
 const MAX_PASSES = 32;
 /** A duplicate key, which the next check names, a lock wait timeout and a deadlock. */
-const RACES = [1062, 1205, 1213];
+const RACES = [1062, ER_LOCK_WAIT_TIMEOUT, 1213];
 const MAX_ATTEMPTS = 10;
 const RETRY_DELAY_MS = 500;
+/** The applications catch up in this time, after a batch has held its locks in vain. */
+const LOCK_RETRY_DELAY_MS = 4_000;
 const IMAGES = { insert: ["old"], update: ["new", "old"], delete: ["new"] } as const;
 /** It changes nothing, but no transaction overtakes DDL on a secondary. */
 const BARRIER_SQL = `DROP TABLE IF EXISTS mysql.${UNDO_BARRIER_TABLE}`;
@@ -222,7 +225,10 @@ export class Revert {
         if (attempt === MAX_ATTEMPTS || !RACES.includes(errno)) throw error;
         log.warn("another transaction is in the way", { step, errno });
         await live.query("ROLLBACK");
-        await clock.sleep(RETRY_DELAY_MS, signal);
+        await clock.sleep(
+          errno === ER_LOCK_WAIT_TIMEOUT ? LOCK_RETRY_DELAY_MS : RETRY_DELAY_MS,
+          signal,
+        );
       }
     }
   }

@@ -27,7 +27,7 @@ import {
   sortForCreation,
 } from "./objects.ts";
 import { type BatchLimits, writePlan } from "./plan.ts";
-import { assertTakesWrites, Revert } from "./revert.ts";
+import { assertTakesWrites, ER_LOCK_WAIT_TIMEOUT, Revert } from "./revert.ts";
 import { planCreations } from "./staging.ts";
 import { readForeignKeys } from "./tables.ts";
 import { createWorkspace, prepareSession, type Workspace } from "./workspace.ts";
@@ -54,7 +54,6 @@ export type UndoOptions = {
 const BATCH_ROWS = 2_000;
 const BATCH_BYTES = 2 << 20;
 const MAX_PACKET_BYTES = 1 << 30;
-const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 /** Every failure is returned as a report, which tells what was written. */
 export async function undoTransactions(
@@ -104,7 +103,8 @@ function describeFailure(error: unknown): string {
   ).replace(/\. To restore later writes, use a later backup/, "");
   const errno = sqlErrno(error);
   if (errno === ER_LOCK_WAIT_TIMEOUT) {
-    return "another client holds a lock that the undo needs; end its transaction or session";
+    return "another client holds a lock that the undo needs. Find its transaction with " +
+      "kubectl mysql top, and end it";
   }
   return errno === undefined ? text : `MySQL error ${errno}: ${text}`;
 }

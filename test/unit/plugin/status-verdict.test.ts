@@ -74,6 +74,10 @@ check("a reason that covers two cases follows the situation", {
     { spec: { ...state("a standby that follows").spec, stopped: true }, pods: [], minutes: 900 },
     /^No writes, because it is stopped\. No action needed\.$/,
   ],
+  "a member that its peers cannot reach": [
+    { edit: ({ status }) => status!.warnings = [{ reason: "MemberUnreachable", message: "port" }] },
+    /^Writes may fail\. Action needed: MemberUnreachable/,
+  ],
   "an agent that cannot report": [
     { pods: group({ refusal: { podUid: "u", error: "denied" } }, 1) },
     /^Writes may fail\. Action needed: NoReport/,

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import type { PluginCommandResult } from "../../../src/plugin/cli/command.ts";
-import type { Kubectl } from "../../../src/plugin/kubectl.ts";
+import { type Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
 import { STATUS_COMMAND } from "../../../src/plugin/status.ts";
 import { healthy, statusOf } from "../controllers/cluster/status/builders.ts";
 import { group } from "./staged-status.ts";
@@ -38,4 +38,16 @@ t.test("status judges each of several Clusters by the Pods of its own namespace"
     /^db\/main: +Writes work.*\nother\/main: +It is unknown.*\n$/,
   );
   await t.rejects(run([main], ["main"], all), /takes no Cluster name/);
+});
+
+t.test("status waits briefly for a silent member, and then reads the Cluster again", async (t) => {
+  let current = main;
+  const get = (kind: string): object => kind.startsWith("mysqlclusters") ? current : { items: [] };
+  const run = (args: string[]): never => {
+    t.ok(args.includes("--request-timeout=3s"));
+    current = { ...healthy, status: statusOf([]) };
+    throw new KubectlError("timed out");
+  };
+  const { data } = await STATUS_COMMAND.run({ get, run } as unknown as Kubectl, ["main"], {});
+  t.has(data, { status: { onlineMembers: 0 }, notShown: ["Lag not shown: timed out"] });
 });

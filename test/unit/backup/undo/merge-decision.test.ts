@@ -1,10 +1,10 @@
 // Which later updates an undo keeps. Each letter is the hash of one column.
 
 import t from "tap";
-import { decideMerge } from "../../../../src/backup/undo/merge-decision.ts";
+import { decideMerge, listColumnsOfSetter } from "../../../../src/backup/undo/merge-decision.ts";
 
-const kept = { reverted: [0], isRewritten: false };
-const rewritten = { reverted: [0], isRewritten: true };
+const kept = { reverted: [0], isRewritten: false, isUnaffected: true };
+const rewritten = { reverted: [0], isRewritten: true, isUnaffected: false };
 
 /** The row before and after the mistake, and then before and after each later update. */
 const CASES: Record<string, [string, object | undefined]> = {
@@ -13,10 +13,15 @@ const CASES: Record<string, [string, object | undefined]> = {
   "the same column": ["ab xb  xb yb", rewritten],
   "the same column, and back": ["ab xb  xb yb  yb xb", rewritten],
   "the same column back, in a later portion of the log": ["ab xb  yb xb", rewritten],
+  "another column, after the same one": ["ab xb  yb yc", { ...rewritten, isUnaffected: true }],
   "both columns": ["ab xb  xb yc", rewritten],
   "an unlogged write before the first update": ["ab xb  xc xd", undefined],
   "an unlogged write between two updates": ["ab xb  xb xc  xd xe", undefined],
-  "a mistake in two columns": ["abc xyc  xyc xyd", { reverted: [0, 1], isRewritten: false }],
+  "a mistake in two columns": ["abc xyc  xyc xyd", {
+    reverted: [0, 1],
+    isRewritten: false,
+    isUnaffected: true,
+  }],
   "a row that the mistake inserted": ["- xb  xb xc", undefined],
 };
 
@@ -28,5 +33,18 @@ t.test("updates are merged only if they continue the row that the mistake left",
       expected,
       title,
     );
+  }
+});
+
+t.test("a trigger's columns count only if it may set one", async (t) => {
+  const cases = {
+    "SET NEW.total = NEW.Price * new.`the qty`": ["total", "price", "the qty"],
+    "IF OLD.größe > 1 THEN SET @a = 1, NEW.b := 2; END IF": ["größe", "b"],
+    "CALL fill(NEW.a)": ["a"],
+    "INSERT INTO audit VALUES (OLD.a, NEW.a, 'SET NEW.a = 1')": [],
+    "IF NEW.a = 0 THEN SIGNAL SQLSTATE '45000'; END IF": [],
+  };
+  for (const [body, expected] of Object.entries(cases)) {
+    t.strictSame(listColumnsOfSetter(body), expected, body);
   }
 });

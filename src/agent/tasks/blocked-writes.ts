@@ -1,0 +1,78 @@
+// Warns if a client keeps a healthy primary from taking writes. The agent leaves that alone, because
+// it may be maintenance or a backup.
+
+import type { Finding } from "../../api/agent/findings.ts";
+import type { Session } from "../../mysql/session.ts";
+import { isPrimary } from "../decide/facts.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
+import {
+  isLostConnection,
+  type ServerView,
+  siteRoleOf,
+  type SiteRoleOption,
+  type Task,
+  type TaskDeclaration,
+} from "./task.ts";
+
+type Options = SiteRoleOption & { readonly local: Pick<LocalServerObserver, "open"> };
+
+/** A request for the global read lock blocks writes even while it waits. */
+const BLOCK_SQL = `SELECT @@global.read_only isReadOnly, @@global.super_read_only isFenced,
+  (SELECT MIN(t.PROCESSLIST_ID) FROM performance_schema.metadata_locks l
+     JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
+    WHERE l.OBJECT_TYPE = 'GLOBAL' AND l.LOCK_TYPE = 'SHARED') holder`;
+/** A dump takes the lock for a moment, and a promotion passes through read_only. */
+const MIN_OBSERVATIONS = 3;
+
+export class BlockedWritesObserver implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "blocked-writes",
+    runsOn: "online",
+    whilePaused: "run",
+    writes: [],
+    intervalMs: 2_500,
+    activity: "checking that the primary takes writes",
+  };
+  readonly isExpected = isLostConnection;
+  readonly #options: Options;
+  #observations = 0;
+  #message = "";
+  #session: Session | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get findings(): readonly Finding[] {
+    if (this.#observations < MIN_OBSERVATIONS) return [];
+    return [{ reason: "WritesBlocked", message: this.#message }];
+  }
+
+  /** A standby is read-only on purpose, and the report has a field for super_read_only. */
+  isNeeded({ local: { member } }: ServerView): boolean {
+    return isPrimary(member) && !member.superReadOnly && siteRoleOf(this.#options) === "active";
+  }
+
+  async run(): Promise<void> {
+    if (this.#session?.broken !== false) this.#session = await this.#options.local.open();
+    const [row = {}] = await this.#session.query(BLOCK_SQL);
+    let message: string | undefined;
+    if (row.holder) {
+      message = `all writes wait, because connection ${row.holder} has asked for the global read ` +
+        `lock, as FLUSH TABLES WITH READ LOCK does. Let it finish, or run KILL ${row.holder} there`;
+    } else if (Number(row.isReadOnly) === 1 && Number(row.isFenced) === 0) {
+      message = "the primary rejects the applications' writes, because read_only is ON. " +
+        "Unless that is intended, run SET GLOBAL read_only = OFF there";
+    }
+    this.#observations = message === undefined ? 0 : this.#observations + 1;
+    this.#message = message ?? "";
+  }
+
+  standDown(): void {
+    this.#observations = 0;
+  }
+
+  close(): void {
+    this.#session?.close();
+  }
+}
