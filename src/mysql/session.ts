@@ -150,12 +150,12 @@ export class Session {
   }
 
   /** Runs one statement; `values` replace its question marks. @throws SqlError */
-  async query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
+  query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
     const encode = <T>(one: T): T | string =>
       this.#options.isBinary && typeof one === "string" ? toBinaryText(one) : one;
     // With an empty array instead of null, mysql2 would still parse placeholders.
     const given = values.length === 0 ? null : values.map(encode);
-    return await this.#run((done) => this.#connection.query(encode(sql), given, done), timeoutMs);
+    return this.#run((done) => this.#connection.query(encode(sql), given, done), timeoutMs);
   }
 
   /** Sends a command of the protocol. A packet is valid only during its call. @throws SqlError */
