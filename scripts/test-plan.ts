@@ -214,7 +214,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         ),
       },
       // These come later, because `disk` cordons nodes.
-      { ...PARALLEL_E2E, files: e2e("history", "disk", "pause") },
+      { ...PARALLEL_E2E, files: e2e("history", "disk", "pause", "maintenance") },
       // These assert time limits, which other files' load would break.
       { ...SERIAL_E2E, files: e2e("certificates", "backup") },
       // `rbac` reads the audit log, so the files before it must use every permission.

@@ -1888,6 +1888,43 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 2592000
+                maintenanceWindow:
+                  type: object
+                  description: "When a rolling restart, a MySQL upgrade or an agent upgrade may begin. Healing, live changes and requested restarts never wait. Default: at any time."
+                  required:
+                    - start
+                    - duration
+                  properties:
+                    days:
+                      type: array
+                      description: "The weekdays on which the window opens. Default: every day."
+                      minItems: 1
+                      maxItems: 7
+                      items:
+                        type: string
+                        enum:
+                          - Sunday
+                          - Monday
+                          - Tuesday
+                          - Wednesday
+                          - Thursday
+                          - Friday
+                          - Saturday
+                    start:
+                      type: string
+                      description: The local time at which the window opens, such as "02:00".
+                      maxLength: 5
+                      pattern: ^([01]?\d|2[0-3]):[0-5]\d$
+                    duration:
+                      type: string
+                      description: For how long work may begin, such as 4h or 1h30m. It may cross midnight.
+                      maxLength: 7
+                      pattern: ^([1-9]\d?h([0-5]?\dm)?|[1-9]\d{1,2}m)$
+                    timeZone:
+                      type: string
+                      description: "An IANA time zone, such as Europe/Berlin. Default: UTC."
+                      minLength: 1
+                      maxLength: 64
                 verifySchedule:
                   type: string
                   description: "When to compare the members' data: a cron expression in UTC, such as \"0 3 * * 0\", or \"@every 24h\". A comparison reads every row. Default: only on request."
@@ -2425,6 +2462,21 @@ spec:
                     message:
                       type: string
                       description: Why the preflight check has not passed.
+                maintenance:
+                  type: object
+                  description: Set while work waits for spec.maintenanceWindow, or has begun in it.
+                  properties:
+                    waiting:
+                      type: array
+                      description: The work that waits for the window.
+                      items:
+                        type: string
+                    until:
+                      type: string
+                      description: When the window opens for that work.
+                    begunFor:
+                      type: string
+                      description: The spec.version of a rollout that has begun, and so continues after the window.
                 history:
                   type: array
                   description: The last 20 changes of the instances' states, oldest first.

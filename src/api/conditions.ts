@@ -139,6 +139,7 @@ const OPERATOR_REASONS = {
   InvalidConfig: act("mysqld would not start with the my.cnf in spec.config"),
   SettingIgnored: act("a server setting in the spec or my.cnf is ignored"),
   RestartNeeded: act("a change takes effect only after a member restarts"),
+  MaintenancePending: information("a restart or upgrade waits for spec.maintenanceWindow"),
   ResizePending: waitUpTo(15, "an in-place CPU or memory resize is waiting for the node"),
   VolumeExpansionPending: waitUpTo(15, "a volume has not reached its requested size"),
   SidecarNotReady: act("a container other than mysqld and the agent keeps a member's Pod unready"),

@@ -123,6 +123,8 @@ export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
  * as the annotation "set-primary".
  */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
+/** On a Cluster, set by the user: opens the maintenance window until no work is left. */
+export const START_MAINTENANCE_ANNOTATION = "mysql.oracle.com/start-maintenance";
 /**
  * On a Cluster, set by the operator: the name of the primary's Pod. It is set when a rolling
  * restart is about to restart that Pod. The primary's agent reacts by reporting whether a

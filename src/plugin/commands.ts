@@ -14,6 +14,7 @@ import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
 import { defineLifecycleCommand } from "./lifecycle.ts";
 import { LOGS_COMMAND } from "./logs.ts";
+import { MAINTAIN_COMMAND } from "./maintain.ts";
 import { setPrimary } from "./primary.ts";
 import { REPORT_COMMAND } from "./report/definition.ts";
 import { STATUS_COMMAND } from "./status.ts";
@@ -64,6 +65,7 @@ export const PLUGIN_COMMANDS: Commands = {
   }),
   "logs": LOGS_COMMAND,
   "restart": defineLifecycleCommand("restart"),
+  "maintain": MAINTAIN_COMMAND,
   "stop": defineLifecycleCommand("stop"),
   "start": defineLifecycleCommand("start"),
   "primary": defineCommand({

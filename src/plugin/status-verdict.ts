@@ -223,7 +223,9 @@ function listConditionProblems(cluster: Cluster, now: number): Problem[] {
     if (!isUnhealthy(condition) && declared !== UNKNOWN_REASON && reason !== "Paused") return [];
     if (type === "Stalled" && condition.status === "True") declared = act(declared.meaning);
     if (type === "Progressing" && reason === "Stopped") declared = waitUpTo(15, declared.meaning);
-    if (declared.level === "information" && reason !== "Paused") return [];
+    if (declared.level === "information" && !["Paused", "MaintenancePending"].includes(reason)) {
+      return [];
+    }
     const isOutage = type === "Available" && !hasNoGroupOnPurpose(cluster);
     if (isOutage && declared.level === "wait") {
       declared = waitUpTo(MAX_OUTAGE_MINUTES, declared.meaning);

@@ -10,6 +10,7 @@ import {
   FORCE_SWITCHOVER_ANNOTATION,
   GROUP_ANNOTATION,
   POWERED_OFF_ANNOTATION,
+  START_MAINTENANCE_ANNOTATION,
 } from "../labels.ts";
 
 const groupRecordSchema = z.object({
@@ -34,7 +35,12 @@ export function findEarlierGroup(cluster: Cluster): string | undefined {
   return findInheritedRecord(cluster)?.groupName;
 }
 
-const WAIVERS = [APPROVE_PLAN_ANNOTATION, FORCE_SWITCHOVER_ANNOTATION, POWERED_OFF_ANNOTATION];
+const WAIVERS = [
+  APPROVE_PLAN_ANNOTATION,
+  FORCE_SWITCHOVER_ANNOTATION,
+  POWERED_OFF_ANNOTATION,
+  START_MAINTENANCE_ANNOTATION,
+];
 
 /**
  * The annotations that waive a safety check, although the Cluster has never had a group. They were

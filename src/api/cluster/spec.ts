@@ -28,6 +28,7 @@ import {
   ipAllowlistSchema,
   servicesSchema,
 } from "./network-fields.ts";
+import { maintenanceWindowSchema } from "./maintenance.ts";
 import { replicaSchema } from "./replica-fields.ts";
 import { logsSchema, volumeAutoExpansionSchema } from "./tuning-fields.ts";
 import {
@@ -196,6 +197,7 @@ const fields = {
   server: extension.serverExtensionsSchema.optional(),
   serviceAccountMetadata: extension.serviceAccountMetadataSchema.optional(),
   replica: replicaSchema.optional(),
+  maintenanceWindow: maintenanceWindowSchema.optional(),
   // Stored data up to 0.5.0: the field may have any text, which must not block other changes.
   verifySchedule: withValidationRules(z.string(), [], [{
     cel: "(oldSelf.hasValue() && oldSelf.value() == self) || self.matches(" +

@@ -8,6 +8,7 @@
 // second group.
 
 import { z } from "zod";
+import { maintenanceStatusSchema } from "./maintenance.ts";
 import {
   CLUSTER_CONDITION_TYPES,
   conditionsSchema,
@@ -206,6 +207,7 @@ export const clusterStatusSchema = z.object({
   )
     .optional(),
   trial: preflightStatusSchema.optional(),
+  maintenance: maintenanceStatusSchema.optional(),
   history: z.array(stateChangeSchema).max(32).meta({
     description: "The last 20 changes of the instances' states, oldest first.",
     "x-kubernetes-list-type": "atomic",

@@ -19,13 +19,10 @@ import {
 } from "./operations/in-place/expand-volumes.ts";
 import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
 import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
-import {
-  applyPlatformRefusals,
-  describeRefusedReplacement,
-  pendingAgentUpgrade,
-} from "./operations/platform-refusals.ts";
+import { describeRefusedReplacement, pendingAgentUpgrade } from "./operations/platform-refusals.ts";
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
-import { planRestartPreflightCheck } from "./operations/preflight.ts";
+import { planMaintenance } from "./operations/maintenance.ts";
+import { planRollout } from "./operations/rollout.ts";
 import {
   findStuckOutdatedPods,
   type OutdatedPod,
@@ -34,11 +31,7 @@ import {
 import { pendingResizes, planNextPodResize } from "./operations/in-place/resize-resources.ts";
 import { awaitsProtection, planMemberProtection } from "./operations/protect-members.ts";
 import { planRestoreAnnotationRemoval } from "./operations/restore-hold.ts";
-import {
-  planNextMemberRestart,
-  planRollingRestart,
-  type Rollout,
-} from "./operations/rolling-restart.ts";
+import { planNextMemberRestart, type Rollout } from "./operations/rolling-restart.ts";
 import { pendingScaleUp } from "./operations/scale-up.ts";
 import {
   planSwitchoverCheckRequest,
@@ -46,7 +39,6 @@ import {
   planTakeOverFromStrandedPrimary,
 } from "./operations/switchover.ts";
 import {
-  pauseRolloutIfSidecarUnready,
   planDisablingPublishNotReadyAddresses,
   unreadySidecarWarnings,
 } from "./operations/unready-sidecars.ts";
@@ -67,6 +59,9 @@ type OperationInput = {
   readonly preflightActions: readonly KubeWrite[];
   readonly outdated: readonly OutdatedPod[];
   readonly rollout: Rollout | undefined;
+  /** The restart that would run without a maintenance window. */
+  readonly needed: Rollout | undefined;
+  readonly awaitsWindow: boolean;
 };
 
 type OperationStep = {
@@ -147,8 +142,8 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "change server variables without a restart",
     isDisruptive: true,
-    plan: ({ snapshot, instances, rollout }) => {
-      const actions = planLiveSettings(snapshot, instances, rollout);
+    plan: ({ awaitsWindow, instances, needed, rollout, snapshot }) => {
+      const actions = planLiveSettings(snapshot, instances, rollout ?? needed, awaitsWindow);
       return { actions, isInProgress: actions.length > 0 };
     },
   },
@@ -165,22 +160,24 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "resize CPU and memory in place",
     isDisruptive: true,
-    plan: ({ snapshot, instances }) => {
+    plan: ({ awaitsWindow, instances, snapshot }) => {
       if (snapshot.platformRefusals?.replacement !== undefined) {
         return { actions: [], isInProgress: true, needsPolling: true };
       }
       const template = ownedStatefulSet(snapshot)?.spec.template;
       const actions = template === undefined
         ? []
-        : planNextPodResize(instances, template, snapshot);
+        : planNextPodResize(instances, template, snapshot, awaitsWindow);
       return { actions, isInProgress: actions.length > 0 };
     },
   },
   {
     name: "upgrade agents in place",
     isDisruptive: true,
-    plan: ({ snapshot, instances }) => ({
-      actions: snapshot.platformRefusals?.agentImage ? [] : planAgentUpgrade(snapshot, instances),
+    plan: ({ awaitsWindow, instances, snapshot }) => ({
+      actions: snapshot.platformRefusals?.agentImage
+        ? []
+        : planAgentUpgrade(snapshot, instances, awaitsWindow),
     }),
   },
   {
@@ -244,11 +241,13 @@ function planSteps(input: OperationInput): OperationStep[] {
   return steps;
 }
 
-type OperationsPlan = Pick<ClusterPlan, "actions" | "outdated" | "rollout" | "trial" | "waits"> & {
-  readonly needsPolling: boolean;
-  /** Why a resize is refused. A rolling restart has its own blocker. */
-  readonly refusals: readonly string[];
-};
+type OperationsPlan =
+  & Pick<ClusterPlan, "actions" | "maintenance" | "outdated" | "rollout" | "trial" | "waits">
+  & {
+    readonly needsPolling: boolean;
+    /** Why a resize is refused. A rolling restart has its own blocker. */
+    readonly refusals: readonly string[];
+  };
 
 export function planClusterOperations(
   snapshot: ClusterSnapshot,
@@ -257,19 +256,8 @@ export function planClusterOperations(
 ): OperationsPlan {
   const { cluster, members } = effective.context;
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);
-  const needed = effective.stopping === undefined
-    ? pauseRolloutIfSidecarUnready(
-      planRollingRestart(snapshot, instances, effective.isMidUpgrade),
-      instances,
-    )
-    : undefined;
-  const { actions: preflightActions, blocker, trial } = applyPlatformRefusals(
-    snapshot,
-    needed,
-    planRestartPreflightCheck(snapshot, needed),
-  );
-  const refusedResize = needed === undefined ? snapshot.platformRefusals?.replacement : undefined;
-  const rollout = needed && blocker !== undefined ? { ...needed, blocker } : needed;
+  const { needed, preflightActions, rollout, trial } = planRollout(snapshot, effective, instances);
+  const refusedResize = rollout === undefined ? snapshot.platformRefusals?.replacement : undefined;
   const outdated = findStuckOutdatedPods(snapshot);
   const steps = planSteps({
     snapshot,
@@ -280,13 +268,17 @@ export function planClusterOperations(
     preflightActions,
     outdated,
     rollout,
+    needed,
+    awaitsWindow: effective.gate?.isOpen === false,
   });
+  const actions = steps.flatMap((step) => step.actions);
+  const maintenance = planMaintenance({ snapshot, effective, instances, needed, rollout, actions });
   const waits = findPendingOperations(snapshot, instances);
   if (refusedResize?.isTransient) {
     waits.push({ reason: "ResizePending", message: describeRefusedReplacement(refusedResize) });
   }
   return {
-    actions: steps.flatMap(({ actions }) => actions),
+    actions: [...actions, ...maintenance.actions],
     outdated,
     refusals: refusedResize?.isTransient === false
       ? [describeRefusedReplacement(refusedResize)]
@@ -294,6 +286,7 @@ export function planClusterOperations(
     ...(waits.length > 0 && { waits }),
     ...(rollout !== undefined && { rollout }),
     ...(trial !== undefined && { trial }),
+    ...(maintenance.status && { maintenance: maintenance.status }),
     needsPolling: steps.some(({ needsPolling }) => needsPolling) || waits.length > 0 ||
       rollout !== undefined || effective.stopping?.reason === "Restoring" ||
       dependsOnUnwatchedObjects(snapshot),

@@ -96,7 +96,12 @@ function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): Cl
         effective,
         prerequisites,
       );
-      const recheckAfterMs = needsPolling ? POLL_INTERVAL_MS : options.resyncMs;
+      const { start = Infinity, end = Infinity } = effective.gate?.window ?? {};
+      const windowChangesInMs = (start > snapshot.now ? start : end) - snapshot.now;
+      const recheckAfterMs = Math.min(
+        needsPolling ? POLL_INTERVAL_MS : options.resyncMs,
+        windowChangesInMs,
+      );
       return options.featureSteps.reduce<FullPlan>(
         (plan, { amendPlan }) => amendPlan?.(snapshot, plan) ?? plan,
         {

@@ -7,6 +7,7 @@ import {
   POD_SPEC_HASH_ANNOTATION,
 } from "../../../api/labels.ts";
 import type { Instance } from "./instances.ts";
+import { isAppliedByRestart } from "./server-settings.ts";
 
 type Template = StatefulSet["spec"]["template"];
 
@@ -31,9 +32,18 @@ export function differsAtMostInSettings({ metadata }: Pod, template: Template): 
     isSame(HASH_WITHOUT_MYSQLD_ANNOTATION) && isSame(RESTARTED_AT_ANNOTATION);
 }
 
-/** True unless the member is known to need a restart. Its agent may not have checked yet. */
-export function mayTakeSettingsLive({ pod, report, state }: Instance, template: Template): boolean {
+/**
+ * True unless the member is known to need a restart. Its agent may not have checked yet. With
+ * `awaitsWindow`, pending settings are applied even though the Pod will be restarted later.
+ */
+export function mayTakeSettingsLive(
+  { pod, report, state }: Instance,
+  template: Template,
+  awaitsWindow = false,
+): boolean {
+  const goesAhead = awaitsWindow && report?.pending?.some(isAppliedByRestart) === true;
   const isCapable = report?.liveSettings === "possible" || report?.liveSettings === "unchecked";
   return isCapable && state === "Online" && pod !== undefined &&
-    pod.metadata.deletionTimestamp === undefined && differsAtMostInSettings(pod, template);
+    pod.metadata.deletionTimestamp === undefined &&
+    (goesAhead || differsAtMostInSettings(pod, template));
 }

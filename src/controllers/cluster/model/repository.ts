@@ -59,3 +59,18 @@ function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
 function isOracleImage(image: string | undefined): boolean {
   return /\/community-server[:@][^/]*$/.test(image ?? "");
 }
+
+/** The images as the template named them. Running Pods up to 0.2.0: they do not record that. */
+export function listServerImagesOfPods(pods: readonly Pod[]): string[] {
+  return pods.flatMap(({ metadata, spec }) =>
+    metadata.annotations?.[SERVER_IMAGE_ANNOTATION] ?? spec.containers.find(({ name }) =>
+      name === "mysql"
+    )?.image ?? []
+  );
+}
+
+/** Returns the image's tag, ignoring a registry port and a digest. */
+export function tagOf(image: string): string {
+  const last = image.split("@")[0]?.split("/").at(-1) ?? "";
+  return last.split(":")[1] ?? "";
+}

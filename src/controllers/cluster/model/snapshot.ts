@@ -144,6 +144,8 @@ export type ClusterSnapshot = FeatureFacts & {
    * while a Pod fails to start; otherwise the list is empty.
    */
   readonly configChanges: readonly ConfigMapTimestamps[];
+  /** With a maintenance window: when a certificate expires that Pods mount and the spec has replaced. */
+  readonly replacedCertificateExpiry?: number | undefined;
   /** The Pods with the Cluster's label, unordered. */
   readonly pods: readonly Pod[];
   /** The latest report of each agent, by Pod name. */

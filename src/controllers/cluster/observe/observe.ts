@@ -40,6 +40,7 @@ import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
 import { namesOfClaimsToRead } from "../operations/in-place/expand-volumes.ts";
 import {
   checkReferencedObjects,
+  fetchReplacedCertificateExpiry,
   type ReferenceCheckContext,
   type SecretReferenceCheckContext,
 } from "./references.ts";
@@ -195,6 +196,7 @@ export async function readClusterSnapshot(
     nodes: new Map([...nodes, ...restart.nodes]),
     zones,
     preflightPod: restart.preflightPod,
+    replacedCertificateExpiry: await fetchReplacedCertificateExpiry(observer.client, pods, reading),
   };
 }
 

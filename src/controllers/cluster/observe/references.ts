@@ -1,5 +1,6 @@
 // Checks the Secrets, ConfigMaps and claims that a Cluster's spec refers to and its Pods mount.
 
+import { X509Certificate } from "node:crypto";
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { configMapText } from "../../../api/config-map-text.ts";
 import {
@@ -7,6 +8,7 @@ import {
   configMaps,
   type PersistentVolumeClaim,
   persistentVolumeClaims,
+  type Pod,
   type Secret,
   secrets,
   type StatefulSet,
@@ -57,6 +59,35 @@ export async function checkReferencedObjects(
       : [...missing, unsharedClaimMessage],
     userText,
   };
+}
+
+/** Nothing may renew the certificate of an earlier spec.sslSecret. An unreadable one counts as expired. */
+export async function fetchReplacedCertificateExpiry(
+  client: KubeClient,
+  pods: readonly Pod[],
+  { signal, spec }: ReferenceCheckContext,
+): Promise<number | undefined> {
+  if (spec.maintenanceWindow === undefined) return undefined;
+  const mounted = pods.flatMap((pod) =>
+    pod.spec.volumes?.find(({ name }) => name === "ssl")?.secret?.secretName ?? []
+  );
+  let earliest: number | undefined;
+  for (const name of new Set(mounted.filter((one) => one !== spec.sslSecret?.name))) {
+    const secret = await client.of(secrets).get(
+      { namespace: pods[0]?.metadata.namespace, name },
+      signal,
+    );
+    earliest = Math.min(earliest ?? Infinity, parseExpiry(secret?.data?.["tls.crt"] ?? ""));
+  }
+  return earliest;
+}
+
+function parseExpiry(base64: string): number {
+  try {
+    return Date.parse(new X509Certificate(Buffer.from(base64, "base64")).validTo);
+  } catch {
+    return 0;
+  }
 }
 
 function referencesOf(spec: ClusterSpec): SpecObjectReference[] {

@@ -2,6 +2,7 @@
 // from which the status is derived.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
+import type { MaintenanceStatus } from "../../../api/cluster/maintenance.ts";
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import type { PendingOperation } from "../model/snapshot.ts";
@@ -33,6 +34,7 @@ export type ClusterPlan = {
   readonly trial?: PreflightStatus;
   /** Changes that are waiting for Kubernetes, such as a volume expansion. */
   readonly waits?: readonly PendingOperation[];
+  readonly maintenance?: MaintenanceStatus;
   /** Set if only a new copy of its source repairs this standby. */
   readonly reclone?: RecloneOffer | undefined;
   /** Reconcile again after this time, even if no watch event arrives. */

@@ -20,16 +20,21 @@ import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
+import { decideMaintenanceGate, type MaintenanceGate } from "../model/maintenance.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
 import { chooseServerImageRepository } from "../model/repository.ts";
 import { mustStartOnlyFirstMember } from "./restore-hold.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
-import { checkVersionChange } from "./version-in-use.ts";
+import { checkVersionChange, findWaitingVersionChange } from "./version-in-use.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
   "spec.archive is set, but without Backups no point-in-time recovery is possible, " +
   `and archived binary logs are never pruned. ${BACKUPS_DISABLED_MESSAGE}`;
+
+const UNKNOWN_TIME_ZONE_REFUSAL =
+  "spec.maintenanceWindow.timeZone is unknown, so the window never " +
+  "opens. Use an IANA name such as Europe/Berlin";
 
 export type EffectiveSpecSettings = RenderSettings & {
   /** True if the operator was started without the `--mysql-server-image` flag. */
@@ -59,6 +64,9 @@ export type EffectiveSpec = {
   readonly isMidUpgrade?: boolean;
   /** A warning, set if spec.archive is configured while Backups are disabled. */
   readonly backupsDisabled?: string;
+  readonly gate?: MaintenanceGate;
+  /** `spec.version`, while it waits for the maintenance window. */
+  readonly waitingVersion?: string;
 };
 
 export function computeEffectiveSpec(
@@ -84,8 +92,14 @@ export function computeEffectiveSpec(
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
   const repository = chooseServerImageRepository(snapshot, spec, flag);
-  const kept = checkVersionChange(snapshot, repository, spec.version);
-  if (kept !== undefined) refusals.push(kept.refusal);
+  const refused = checkVersionChange(snapshot, repository, spec.version);
+  if (refused !== undefined) refusals.push(refused.refusal);
+  const gate = decideMaintenanceGate(snapshot);
+  if (gate !== undefined && gate.window === undefined) refusals.push(UNKNOWN_TIME_ZONE_REFUSAL);
+  const waiting = gate?.mayChangeVersion === false
+    ? findWaitingVersionChange(snapshot, repository, spec.version)
+    : undefined;
+  const kept = waiting ?? refused;
   const context = {
     cluster,
     spec: kept === undefined ? spec : { ...spec, version: kept.version },
@@ -105,7 +119,9 @@ export function computeEffectiveSpec(
     refusals,
     ...(scaleDown !== undefined && stop === undefined && { scaleDown }),
     ...(stop !== undefined && { stopping: stop }),
-    ...(kept?.isMidUpgrade && { isMidUpgrade: true }),
+    ...(refused?.isMidUpgrade && { isMidUpgrade: true }),
+    ...(gate && { gate }),
+    ...(waiting && !refused && { waitingVersion: spec.version }),
     ...(settings.areBackupsDisabled && spec.archive &&
       { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS_WARNING }),
   };

@@ -76,19 +76,28 @@ export function planNextMemberRestart(
   }];
 }
 
+/** With `awaitsWindow`, it plans only what never waits: requests, repairs, and live settings. */
 export function planRollingRestart(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
   isMidUpgrade = false,
+  awaitsWindow = false,
 ): Rollout | undefined {
   const statefulSet = ownedStatefulSet(snapshot);
   if (statefulSet === undefined) return undefined;
-  const outdated = instances.flatMap((instance) => {
+  const all = instances.flatMap((instance) => {
     const why = reasonToRestart(instance.pod, instance.report, statefulSet);
     return instance.pod === undefined || why === undefined
       ? []
       : [{ instance, pod: instance.pod, why }];
   }).toSorted((a, b) => restartPriority(a.instance) - restartPriority(b.instance));
+  const { template } = statefulSet.spec;
+  const urgent = all.filter(({ instance, pod }) =>
+    isRestartRequested(pod, template) || instance.state !== "Online" && isFailing(instance)
+  );
+  const live = all.filter(({ instance }) => mayTakeSettingsLive(instance, template, awaitsWindow));
+  let outdated = all;
+  if (awaitsWindow) outdated = urgent.length > 0 ? urgent : live;
   if (outdated.length === 0) return undefined;
   const members = outdated.map(({ pod, why }) => ({ pod, why }));
   // The user changed spec.version in the middle of an upgrade, and the operator refused the change.
@@ -101,9 +110,7 @@ export function planRollingRestart(
     };
   }
   const { replicas = 0 } = statefulSet.spec;
-  const isLive = outdated.every(({ instance }) =>
-    mayTakeSettingsLive(instance, statefulSet.spec.template)
-  );
+  const isLive = outdated.every((one) => live.includes(one)) && urgent.length === 0;
   const refusal = findInvalidSetting(snapshot, instances) ??
     (isLive ? undefined : findRestartRefusal(snapshot, instances, outdated[0]?.pod));
   if (refusal !== undefined) return { members, blocker: { kind: "refused", message: refusal } };
@@ -161,7 +168,6 @@ export function reasonToRestart(
   { spec }: StatefulSet,
 ): string | undefined {
   const own = annotationsOf(pod);
-  const wanted = annotationsOf(spec.template);
   if (pod === undefined || own[POD_SPEC_HASH_ANNOTATION] === undefined) return undefined;
   const refused = report?.liveSettings === "impossible"
     ? report.needRestart?.filter(isAppliedByRestart) ?? []
@@ -169,11 +175,14 @@ export function reasonToRestart(
   if (refused.length > 0) return `this change of ${refused.join(", ")} needs a restart`;
   const change = classifyPodChange(pod, spec.template);
   if (change === "settings" || change === "restart") return "its Pod spec was changed";
-  if (wanted[RESTARTED_AT_ANNOTATION] !== own[RESTARTED_AT_ANNOTATION]) {
-    return "a restart was requested";
-  }
+  if (isRestartRequested(pod, spec.template)) return "a restart was requested";
   const settings = report?.pending?.filter(isAppliedByRestart) ?? [];
   return settings.length === 0 ? undefined : `settings were changed: ${settings.join(", ")}`;
+}
+
+function isRestartRequested(pod: Pod, template: StatefulSet["spec"]["template"]): boolean {
+  return annotationsOf(pod)[RESTARTED_AT_ANNOTATION] !==
+    annotationsOf(template)[RESTARTED_AT_ANNOTATION];
 }
 
 /** The sort key for the restart order, lowest first. Members that are not ONLINE come first. */

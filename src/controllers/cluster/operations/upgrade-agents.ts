@@ -43,12 +43,12 @@ type TargetImage = { readonly named: string; readonly image: string };
 export function planAgentUpgrade(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
+  awaitsWindow = false,
 ): KubeWrite[] {
   const { parsed } = snapshot;
-  const template = ownedStatefulSet(snapshot)?.spec.template;
-  const image = template && agentOf(template.spec)?.image;
-  if (image === undefined || instances.length < 2) return [];
-  const named = template?.metadata?.annotations?.[AGENT_IMAGE_ANNOTATION] ?? image;
+  const wanted = findTargetImage(snapshot, instances);
+  if (wanted === undefined) return [];
+  const { image, named } = wanted;
   const target = { named, image: snapshot.admittedAgentImage ?? image };
   const members = instances.filter((one): one is Member => one.pod !== undefined);
   const old = members.filter(({ pod }) => isOutdated(pod, { named, image }));
@@ -66,7 +66,7 @@ export function planAgentUpgrade(
     members.every(({ pod, report, state }) =>
       state === "Online" && !isCopying(report) && !isAgentRestarting(pod)
     );
-  if (!areAllHealthy) return [];
+  if (!areAllHealthy || awaitsWindow) return [];
   const primaries = members.filter(({ report }) => report?.role === "primary");
   const isMulti = parsed.ok && parsed.spec.multiPrimary;
   if (!isMulti && primaries.length !== 1) return [];
@@ -80,6 +80,24 @@ export function planAgentUpgrade(
     secondaries.find(({ name, report }) => !findUnfitness(name, report, snapshot.cluster.status)) ??
       secondaries[0];
   return candidate === undefined ? [] : requestSwitchover(candidate.name, snapshot);
+}
+
+function findTargetImage(
+  snapshot: ClusterSnapshot,
+  instances: readonly Instance[],
+): TargetImage | undefined {
+  const template = ownedStatefulSet(snapshot)?.spec.template;
+  const image = template && agentOf(template.spec)?.image;
+  if (image === undefined || instances.length < 2) return undefined;
+  return { image, named: template?.metadata?.annotations?.[AGENT_IMAGE_ANNOTATION] ?? image };
+}
+
+export function hasOutdatedAgents(
+  snapshot: ClusterSnapshot,
+  instances: readonly Instance[],
+): boolean {
+  const target = findTargetImage(snapshot, instances);
+  return target !== undefined && instances.some(({ pod }) => pod && isOutdated(pod, target));
 }
 
 /**

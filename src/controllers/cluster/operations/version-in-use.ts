@@ -15,7 +15,7 @@ import type { KubeWrite } from "../../write/apply.ts";
 import { isBeingDeleted } from "../model/claims.ts";
 import type { Instance } from "../model/instances.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
-import { serverImageOfStatefulSet } from "../model/repository.ts";
+import { listServerImagesOfPods, serverImageOfStatefulSet, tagOf } from "../model/repository.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import {
   reportedServerVersions,
@@ -51,6 +51,29 @@ export function checkVersionChange(
   const refusal = `spec.version ${wanted}: ${why}. The members keep the image ${image}; ` +
     `set spec.version back to ${version}`;
   return { image, version, refusal, isMidUpgrade: reported.length > 1 };
+}
+
+/**
+ * Returns the image to keep while the change to `wanted` waits for the maintenance window. The Pods
+ * decide, because a window may have ended after the StatefulSet got the new image.
+ */
+export function findWaitingVersionChange(
+  snapshot: ClusterSnapshot,
+  repository: string,
+  wanted: string,
+): Pick<KeptVersion, "image" | "version"> | undefined {
+  const recorded = listRecordedVersions(snapshot);
+  const ofPods = listServerImagesOfPods(snapshot.pods);
+  const hasAllPods = ofPods.length >= (ownedStatefulSet(snapshot)?.spec.replicas ?? 0);
+  const image = (hasAllPods ? ofPods[0] : undefined) ??
+    findImageInUse(snapshot, repository, recorded.at(-1));
+  if (image === undefined || tagOf(image) === wanted) return undefined;
+  // No member has ever started with a mistyped version, so its correction is a repair.
+  const mayBeMistyped = recorded.length > 0 && !recorded.includes(tagOf(image));
+  if (mayBeMistyped && reportedServerVersions(snapshot.reports.values()).length === 0) {
+    return undefined;
+  }
+  return { image, version: tagOf(image) };
 }
 
 /** Undefined for a Cluster without data, which may change to any version. */
@@ -121,10 +144,4 @@ export function describeMissingUpdates(instances: readonly Instance[]): string[]
     return `${name} runs MySQL ${version}, so the image ${image} lacks the update that its tag ` +
       "names. Use a repository that has the right build, or correct spec.version";
   });
-}
-
-/** Returns the image's tag, ignoring a registry port and a digest. */
-function tagOf(image: string): string {
-  const last = image.split("@")[0]?.split("/").at(-1) ?? "";
-  return last.split(":")[1] ?? "";
 }

@@ -43,6 +43,8 @@ export function describeAgentVersions({ instances, plan, stored }: AgentVersionI
     return (stored?.warnings ?? []).filter(({ reason }) => reason === "AgentVersionDiffers")
       .map(({ message }) => message);
   }
+  // The condition Applied says when they are replaced.
+  if (plan.effective.gate?.isOpen === false && instances.length > 1) return [];
   const versions = [...new Set(differing.map(({ version }) => version))].toSorted().join(" and ");
   const remedy = instances.length === 1
     ? "A single member keeps its agent until its Pod is recreated. Request a rolling restart when a short outage is acceptable"

@@ -32,7 +32,7 @@ import {
   type ReconcileOutcome,
   shutdownInEffect,
 } from "./member-health.ts";
-import { describePendingChanges } from "./pending-changes.ts";
+import { describePendingChanges, findPendingChanges } from "./pending-changes.ts";
 import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,
@@ -44,8 +44,10 @@ import {
   describeSupersededSettings,
   describeUpdateInProgress,
   doesPlanUpdateStatefulSet,
+  isRestartDeferred,
 } from "./progress.ts";
-import { describeIgnoredMysqldSettings } from "../model/server-settings.ts";
+import { describeIgnoredMysqldSettings, isAppliedByRestart } from "../model/server-settings.ts";
+import { describeMaintenance } from "../operations/maintenance.ts";
 import { describeBlockedSwitchover } from "../operations/switchover.ts";
 import {
   describeAllowedVersions,
@@ -300,7 +302,10 @@ function applied(
   if (verdict.state !== "free") return no(verdict.reason, verdict.message);
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
-  const pending = describePendingChanges(snapshot, rollout);
+  const maintenance = describeMaintenance(snapshot, plan.maintenance);
+  const isDeferred = isRestartDeferred(plan) &&
+    findPendingChanges(snapshot).changes.every(isAppliedByRestart);
+  const pending = isDeferred ? undefined : describePendingChanges(snapshot, rollout);
   const ignored = describeIgnoredMysqldSettings(snapshot);
   const switchover = describeBlockedSwitchover(snapshot, instances);
   const withReason = (
@@ -318,6 +323,7 @@ function applied(
     ...withReason("Updating", describePendingGroupSettings(snapshot)),
     ...withReason("Updating", describeResizingBufferPools(instances)),
     ...withReason("Updating", pending === undefined ? describeSupersededSettings(snapshot) : []),
+    ...withReason("MaintenancePending", maintenance),
   ];
   const message = instances.some(({ pod }) => pod !== undefined)
     ? ["The spec is applied to every member", ...describeLoweredMemory(snapshot)].join(". ")

@@ -6,7 +6,7 @@
 import { hashLiveGroupSettings } from "../../../api/agent/group-settings.ts";
 import { serverMemoryOf } from "../../../api/agent/sizing.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
-import { persistentVolumeClaims } from "../../../api/kinds.ts";
+import { persistentVolumeClaims, type Pod, type PodTemplateSpec } from "../../../api/kinds.ts";
 import { APPLY_SETTINGS_ANNOTATION } from "../../../api/labels.ts";
 import { formatBinaryQuantity, quantityValue } from "../../../api/quantity.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
@@ -69,13 +69,26 @@ export function describeUpdateInProgress(
   if (
     plan.actions.some(({ body, resource }) => resource === persistentVolumeClaims && body?.spec)
   ) return "Larger volumes are being requested";
-  return describeResize(snapshot) ?? describeSupersededSettings(snapshot)[0] ??
+  return describeResize(snapshot, plan) ?? describeSupersededSettings(snapshot)[0] ??
     describePendingGroupSettings(snapshot)[0];
 }
 
-function describeResize(snapshot: ClusterSnapshot): string | undefined {
+/** True while any Pod that needs a restart only waits for the maintenance window. */
+export const isRestartDeferred = ({ maintenance, rollout }: ClusterPlan): boolean =>
+  maintenance?.waiting !== undefined && rollout === undefined;
+
+function isBeingUpdated(
+  pod: Pod,
+  template: PodTemplateSpec | undefined,
+  plan: ClusterPlan,
+): boolean {
+  const change = classifyPodChange(pod, template);
+  return isRestartDeferred(plan) ? change === "resize" : change !== "none";
+}
+
+function describeResize(snapshot: ClusterSnapshot, plan: ClusterPlan): string | undefined {
   const template = ownedStatefulSet(snapshot)?.spec.template;
-  const resized = snapshot.pods.filter((pod) => classifyPodChange(pod, template) !== "none");
+  const resized = snapshot.pods.filter((pod) => isBeingUpdated(pod, template, plan));
   const names = resized.map(({ metadata }) => metadata.name).join(", ");
   // Naming this step also changes the Cluster, which makes the agent read its Pod without delay.
   // InnoDB cannot cancel a resize, so one can still be running after the change was reverted.
@@ -140,11 +153,11 @@ export function describeResizingBufferPools(instances: readonly Instance[]): str
 /** Names the Pods that were created from another spec and have not been updated in place yet. */
 export function describeOutdatedPods(
   { pods }: ClusterSnapshot,
-  { effective }: ClusterPlan,
+  plan: ClusterPlan,
 ): string[] {
-  const template = effective?.statefulSet.spec.template;
+  const template = plan.effective?.statefulSet.spec.template;
   const names = pods.filter((pod) =>
-    pod.metadata.deletionTimestamp === undefined && classifyPodChange(pod, template) !== "none"
+    pod.metadata.deletionTimestamp === undefined && isBeingUpdated(pod, template, plan)
   ).map(({ metadata }) => metadata.name).sort();
   return names.length === 0 ? [] : [`The changed spec is not yet applied to ${names.join(", ")}`];
 }

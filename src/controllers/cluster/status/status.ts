@@ -110,6 +110,11 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     replica: replica?.status,
     now,
   });
+  // A rollout that has begun goes on after a pause, or after the spec is corrected.
+  const begunFor = plan.verdict.state === "free"
+    ? undefined
+    : cluster.status?.maintenance?.begunFor;
+  const maintenance = begunFor === undefined ? plan.maintenance : { begunFor };
   const warnings = problems.map(({ effect: _effect, ...warning }) => warning);
   const summary = { members, instances, online, primaries, archiving, replica, problems };
   const conditions = deriveConditions(outcome, summary);
@@ -133,6 +138,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(plans.length > 0 && { plans }),
     ...(warnings.length > 0 && { warnings }),
     ...(plan.trial !== undefined && { trial: plan.trial }),
+    ...(maintenance !== undefined && { maintenance }),
     ...(stopped !== undefined && { stopped }),
     ...(recoveryWindow !== undefined && { recoveryWindow }),
     ...(replica?.status !== undefined && { replica: replica.status }),

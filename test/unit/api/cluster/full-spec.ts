@@ -36,6 +36,7 @@ export const fullSpec = {
     podSelector: { matchLabels: { c: "d" } },
   }],
   verifySchedule: "0 3 * * 0",
+  maintenanceWindow: { days: ["Sunday"], start: "02:00", duration: "2h", timeZone: "UTC" },
   certificateNames: ["db.example.com", "*.example.com", "203.0.113.7", "2001:db8::1"],
   ipAllowlist: ["10.0.0.0/8", "2001:db8::1"],
   version: "9.7.4-2",

@@ -24,6 +24,7 @@ export function planLiveSettings(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
   rollout: Rollout | undefined,
+  awaitsWindow = false,
 ): KubeWrite[] {
   const { configHash } = snapshot;
   const template = ownedStatefulSet(snapshot)?.spec.template;
@@ -31,7 +32,8 @@ export function planLiveSettings(
   const hashes = specHashesOf(template);
   return instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-    if (report?.liveSettings === undefined || !differsAtMostInSettings(pod, template)) return [];
+    const needsRestart = !differsAtMostInSettings(pod, template);
+    if (report?.liveSettings === undefined || needsRestart && !awaitsWindow) return [];
     const own = pod.metadata.annotations ?? {};
     if (report.pendingBy !== configHash) {
       if (own[ANNOUNCED_SETTINGS_ANNOTATION] === configHash) return [];
@@ -41,6 +43,7 @@ export function planLiveSettings(
     // Such a Pod must stay outdated, so that the change keeps being refused.
     if (report.pending?.some(changePreventsRejoin)) return [];
     if (!report.pending?.some(isAppliedByRestart)) {
+      if (needsRestart) return [];
       const isMarked = own[POD_SPEC_HASH_ANNOTATION] === hashes[POD_SPEC_HASH_ANNOTATION];
       const annotations = { ...hashes, [APPLY_SETTINGS_ANNOTATION]: null };
       return isMarked ? [] : annotate(pod, annotations, `${name} has the desired settings`);

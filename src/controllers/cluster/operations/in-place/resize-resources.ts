@@ -12,6 +12,7 @@ import {
   type StatefulSet,
 } from "../../../../api/kinds.ts";
 import {
+  HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   MEMORY_TARGET_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
@@ -56,22 +57,38 @@ const FALL_BACK_TO_RESTART_PATCH = {
   metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
 };
 
+/** Such a Pod matches no spec, so it is resized again if the user reverts all changes. */
+const NO_SPEC = "resized";
+const RESIZED_AHEAD_PATCH = {
+  metadata: {
+    annotations: { [POD_SPEC_HASH_ANNOTATION]: NO_SPEC, [HASH_WITHOUT_MYSQLD_ANNOTATION]: NO_SPEC },
+  },
+};
+
 /** True if an in-place resize is enough to make the Pod match the StatefulSet's template. */
 export function canBeResizedInPlace(pod: Pod, template: Template): boolean {
-  const hashWithoutResources = pod.metadata.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION];
-  return hashWithoutResources !== undefined &&
-    hashWithoutResources === template.metadata?.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION] &&
+  return pod.metadata.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION] ===
+      template.metadata?.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION] &&
+    canTakeResources(pod, template);
+}
+
+function canTakeResources(pod: Pod, template: Template): boolean {
+  return pod.metadata.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined &&
     (findPodResizeCondition(pod)?.reason !== "Infeasible" || resourcesDiffer(pod, template)) &&
     compareResources(pod, template).every(({ current, desired }) =>
       resourceKeys(current) === resourceKeys(desired)
     );
 }
 
-/** Plans the next write of the resize, for one Pod at a time. */
+/**
+ * Plans the next write of the resize, for one Pod at a time. With `awaitsWindow`, it also resizes the
+ * Pods that will be restarted later.
+ */
 export function planNextPodResize(
   instances: readonly Instance[],
   template: Template,
   { now, overruled }: Pick<ClusterSnapshot, "now" | "overruled">,
+  awaitsWindow = false,
 ): KubeWrite[] {
   const withdrawals = instances.flatMap(({ pod }) =>
     pod ? planTargetWithdrawal(pod, template) : []
@@ -84,13 +101,17 @@ export function planNextPodResize(
     resourcesDiffer(pod, template) && overruled?.get(kindAndNameOf(pod)) !== desiredHash;
   const [next] = instances.flatMap((instance) => {
     const { pod } = instance;
-    if (pod === undefined || !canBeResizedInPlace(pod, template)) return [];
+    if (pod === undefined) return [];
+    const candidate = { instance, pod, order: restartSortKey(instance) };
+    if (!canBeResizedInPlace(pod, template)) {
+      const isDue = needsResizeRequest(pod) || findPodResizeCondition(pod) ||
+        isServerResizing(instance);
+      return awaitsWindow && canTakeResources(pod, template) && isDue ? [candidate] : [];
+    }
     // True if the desired resources changed again before the kubelet finished an earlier resize.
     const hasUnfinishedResize = findPodResizeCondition(pod) !== undefined &&
       needsResizeRequest(pod);
-    return hasOutdatedHash(pod, template) || hasUnfinishedResize
-      ? [{ instance, pod, order: restartSortKey(instance) }]
-      : [];
+    return hasOutdatedHash(pod, template) || hasUnfinishedResize ? [candidate] : [];
   }).toSorted((a, b) => a.order - b.order);
   if (next === undefined) return [];
   const { instance, pod } = next;
@@ -98,6 +119,14 @@ export function planNextPodResize(
   const { name } = pod.metadata;
   if (needsResizeRequest(pod)) {
     if (findMemberWithoutPod(instances) && needsMoreRoom(pod, template)) return [];
+    const isMarked = pod.metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] === NO_SPEC;
+    if (!canBeResizedInPlace(pod, template) && !isMarked) {
+      return [{
+        ...change,
+        body: RESIZED_AHEAD_PATCH,
+        reason: `${name} is resized before its restart`,
+      }];
+    }
     const step = decideShrinkStep(pod, instance, template);
     if (step === "wait") return [];
     if (step === "announce") {

@@ -1,0 +1,40 @@
+// Decides whether spec.maintenanceWindow lets disruptive work begin or go on.
+
+import { findWindow, type Period } from "../../../api/cluster/maintenance.ts";
+import { START_MAINTENANCE_ANNOTATION } from "../../../api/labels.ts";
+import { listServerImagesOfPods, tagOf } from "./repository.ts";
+import type { ClusterSnapshot } from "./snapshot.ts";
+
+export type MaintenanceGate = {
+  /** False while rolling restarts and agent upgrades wait. */
+  readonly isOpen: boolean;
+  /** False while the members keep their MySQL version, even in a Pod that is recreated. */
+  readonly mayChangeVersion: boolean;
+  /** The open or the next window. Undefined if its time zone is unknown. */
+  readonly window: Period | undefined;
+};
+
+/** A certificate must outlast the window by this time, because the restart may be held up. */
+const CERTIFICATE_MARGIN_MS = 86_400_000;
+
+/** Returns undefined for a Cluster without a window, or without a group. */
+export function decideMaintenanceGate(snapshot: ClusterSnapshot): MaintenanceGate | undefined {
+  const { cluster: { metadata, status }, now, parsed, pods } = snapshot;
+  if (!parsed.ok || status?.bootstrap?.at === undefined) return undefined;
+  const { maintenanceWindow, stopped, version } = parsed.spec;
+  if (maintenanceWindow === undefined) return undefined;
+  const window = findWindow(maintenanceWindow, now);
+  const begunFor = status.maintenance?.begunFor;
+  // A stopped Cluster may be started after the window.
+  const isInWindow = window !== undefined && window.start <= now && !stopped;
+  const isMixed = new Set(listServerImagesOfPods(pods).map(tagOf)).size > 1;
+  const mayChangeVersion = isInWindow || isMixed || begunFor === version ||
+    metadata.annotations?.[START_MAINTENANCE_ANNOTATION] !== undefined;
+  const { replacedCertificateExpiry = Infinity } = snapshot;
+  const isUrgent = replacedCertificateExpiry < (window?.end ?? Infinity) + CERTIFICATE_MARGIN_MS;
+  return {
+    isOpen: mayChangeVersion || begunFor !== undefined || isUrgent,
+    mayChangeVersion,
+    window,
+  };
+}

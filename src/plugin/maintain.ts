@@ -1,0 +1,50 @@
+// `kubectl mysql maintain`: starts the work that waits for the maintenance window.
+
+import type { Cluster } from "../api/cluster/cluster.ts";
+import { START_MAINTENANCE_ANNOTATION } from "../api/labels.ts";
+import { defineCommand, YES_FLAG } from "./cli/command.ts";
+import { type LastWarning, terminalWarning } from "./cli/terminal.ts";
+import { wrap } from "./cli/wrap.ts";
+import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
+import { type Kubectl, KubectlError } from "./kubectl.ts";
+
+export const MAINTAIN_COMMAND = defineCommand({
+  args: ["CLUSTER"],
+  summary: "Start the work that waits for the maintenance window",
+  description: "The operator then restarts or upgrades the members one at a time, and switches " +
+    "the primary over. An upgrade to another MySQL series cannot be undone.",
+  flags: YES_FLAG,
+  examples: { "Start now": "maintain main" },
+  async run(kubectl, [name = ""], { yes }) {
+    return {
+      text: `${await startMaintenance(kubectl, name, yes ? undefined : terminalWarning())}\n`,
+    };
+  },
+});
+
+/** @throws KubectlError */
+export async function startMaintenance(
+  kubectl: Kubectl,
+  name: string,
+  warn: LastWarning | undefined,
+): Promise<string> {
+  const { metadata, spec, status }: Cluster = getCluster(kubectl, name);
+  const subject = `${metadata.namespace}/${name}`;
+  const waiting = status?.maintenance?.waiting?.join(", and ");
+  const isCurrent = status?.observedGeneration === metadata.generation;
+  if (spec?.maintenanceWindow === undefined || waiting === undefined && isCurrent) {
+    return `Nothing waits for a maintenance window in ${subject}`;
+  }
+  const work = waiting ?? "whatever the latest spec needs";
+  if (warn !== undefined) {
+    if (!await warn(wrap(`${subject}: this starts ${work}.`), "Continue?")) {
+      throw new KubectlError(`the maintenance of ${subject} was not started`);
+    }
+    if (getCluster(kubectl, name).metadata.generation !== metadata.generation) {
+      throw new KubectlError(`the spec of ${subject} has changed meanwhile; repeat the command`);
+    }
+  }
+  const request = `${START_MAINTENANCE_ANNOTATION}=now`;
+  kubectl.run(["annotate", "--overwrite", CLUSTER_RESOURCE, name, request]);
+  return `Requested ${work}. Follow it with kubectl mysql status ${name} -n ${metadata.namespace} --watch`;
+}

@@ -1,0 +1,208 @@
+// What waits for the maintenance window, and what never does.
+
+import t from "tap";
+import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
+import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
+import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
+import {
+  AGENT_IMAGE_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+  START_MAINTENANCE_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
+import { RESTARTED_AT_ANNOTATION } from "../../../../../src/controllers/cluster/model/live-settings.ts";
+import type { ClusterSnapshot } from "../../../../../src/controllers/cluster/model/snapshot.ts";
+import { preflightHash } from "../../../../../src/controllers/cluster/operations/preflight.ts";
+import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
+import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "../builders.ts";
+import { verdict } from "../status/builders.ts";
+
+type Spec = Cluster["spec"] & object;
+
+/** NOW is 03:04:05. */
+const CLOSED = { start: "03:05", duration: "1h" };
+const OPEN = { start: "03:00", duration: "1h" };
+const OLD: Spec = {
+  ...DATA_VOLUME,
+  version: "9.7.4",
+  resources: { server: { requests: { cpu: "1" } } },
+};
+const RESTART: Spec = { priorityClassName: "high" };
+const UPGRADE: Spec = { version: "9.7.5" };
+
+const liveOf = (spec: Spec) => liveObjects(aCluster({ ...OLD, ...spec }, bootstrapped()));
+
+/** The Pod as the template of that spec creates it. */
+function made(pod: Pod, spec: Spec = {}, annotations = {}): Pod {
+  const { template } = (liveOf(spec).at(-1) as StatefulSet).spec;
+  const all = { ...template.metadata?.annotations, ...pod.metadata.annotations, ...annotations };
+  const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
+  for (const one of [...containerStatuses, ...initContainerStatuses]) {
+    Object.assign(one, { containerID: "first", started: true });
+  }
+  return { ...pod, metadata: { ...pod.metadata, annotations: all }, spec: template.spec };
+}
+const group = (report: Partial<InstanceReport> = {}, annotations = {}): Pod[] =>
+  [0, 1, 2].map((ordinal) => made(anOnlinePod(ordinal, 3, report), {}, annotations));
+
+type Stage = Partial<Pick<ClusterSnapshot, "configHash" | "pods" | "replacedCertificateExpiry">> & {
+  readonly spec?: Spec;
+  /** The spec that the StatefulSet has. By default it is `spec`. */
+  readonly applied?: Spec;
+  readonly status?: ClusterStatus;
+  readonly isRequested?: boolean;
+  readonly isUntested?: boolean;
+};
+
+function reconcile({ spec = {}, applied = spec, isRequested, isUntested, status, ...rest }: Stage) {
+  const build = (more: ClusterStatus) => {
+    const cluster = aCluster(
+      { ...OLD, maintenanceWindow: CLOSED, ...spec },
+      bootstrapped({ ...status, ...more }),
+    );
+    if (isRequested) cluster.metadata.annotations = { [START_MAINTENANCE_ANNOTATION]: "now" };
+    const live = liveOf(applied).map((object) =>
+      object.kind === "StatefulSet"
+        ? { ...object, status: { observedGeneration: object.metadata.generation } }
+        : object
+    );
+    return aSnapshot({ cluster, live, pods: group(), ...rest });
+  };
+  const first = build({});
+  const of = preflightHash(first, [...first.live.values()].at(-1) as StatefulSet);
+  const snapshot = isUntested ? first : build({ trial: { of, state: "Passed" } });
+  const plan = planCluster(snapshot, OPTIONS);
+  const writes = plan.actions.map(({ reason }) => reason).join("\n");
+  return { plan, writes, status: deriveClusterStatus({ snapshot, plan, now: NOW }) };
+}
+
+const OLD_AGENTS = group({ agentVersion: "0.5.0" }).map((pod): Pod => {
+  const initContainers = (pod.spec.initContainers ?? []).map((one) => ({ ...one, image: "old" }));
+  const annotations = { ...pod.metadata.annotations, [AGENT_IMAGE_ANNOTATION]: "old" };
+  return {
+    ...pod,
+    metadata: { ...pod.metadata, annotations },
+    spec: { ...pod.spec, initContainers },
+  };
+});
+
+t.test("outside the window, work waits and the Cluster is healthy", async (t) => {
+  const cases: [Stage, RegExp][] = [
+    [{ spec: RESTART }, /the restart of main-0, main-1, main-2/],
+    [{ spec: UPGRADE, applied: {} }, /the change to MySQL 9.7.5/],
+    [{ pods: OLD_AGENTS }, /the upgrade of the agents/],
+    [{
+      pods: group({ pending: ["back_log"], liveSettings: "impossible", needRestart: ["back_log"] }),
+    }, /back_log/],
+  ];
+  for (const [stage, work] of cases) {
+    const { plan, status, writes } = reconcile(stage);
+    t.equal(writes, "", String(work));
+    t.strictSame(
+      ["Ready", "Reconciling", "Stalled", "Applied"].map((type) => verdict(status, type)),
+      [
+        "True AllMembersOnline",
+        "False Stable",
+        "False AsExpected",
+        "False MaintenancePending",
+      ],
+    );
+    t.match(status.maintenance, { waiting: [work], until: "2026-01-02T03:05:00Z" });
+    t.notOk(status.warnings?.some(({ reason }) => reason === "AgentVersionDiffers"));
+    t.equal(plan.recheckAfterMs, 55_000, "the next reconcile is when the window opens");
+  }
+});
+
+t.test("it begins in the window or on request, and then finishes", async (t) => {
+  const starts: Record<string, Stage> = {
+    "in the window": { spec: { maintenanceWindow: OPEN } },
+    "on request": { isRequested: true },
+    "after it has begun": { status: { maintenance: { begunFor: "9.7.4" } } },
+  };
+  for (const [title, stage] of Object.entries(starts)) {
+    const restart = reconcile({ ...stage, spec: { ...stage.spec, ...RESTART } });
+    t.match(restart.writes, /main-2 is restarted/, title);
+    t.strictSame(restart.status.maintenance, { begunFor: "9.7.4" });
+    t.match(reconcile({ ...stage, pods: OLD_AGENTS }).writes, /main-2's agent is upgraded/, title);
+    t.equal(reconcile(stage).status.maintenance, undefined, "nothing is left");
+  }
+  t.equal(reconcile({ isRequested: true }).writes, "no maintenance is left");
+  t.notMatch(reconcile({ isRequested: true, spec: UPGRADE, applied: {} }).writes, /no maintenance/);
+});
+
+t.test("a recreated Pod gets a new version only once the upgrade may begin", async (t) => {
+  const upgraded = group().with(2, made(anOnlinePod(2), UPGRADE));
+  const cases: Record<string, [Stage, string]> = {
+    "a drain": [{ applied: {}, pods: group().slice(0, 2) }, "9.7.4"],
+    "a window that ended before the first restart": [{}, "9.7.4"],
+    "a restart that has begun for another change": [{
+      applied: {},
+      status: { maintenance: { begunFor: "9.7.4" } },
+    }, "9.7.4"],
+    "a stopped Cluster in the window": [{
+      applied: {},
+      pods: [],
+      spec: { stopped: true, maintenanceWindow: OPEN },
+      status: { stopped: "2026-01-01T00:00:00Z" },
+    }, "9.7.4"],
+    "the window": [{ applied: {}, spec: { maintenanceWindow: OPEN } }, "9.7.5"],
+    "a request": [{ applied: {}, isRequested: true }, "9.7.5"],
+    "an upgrade that has begun": [{ status: { maintenance: { begunFor: "9.7.5" } } }, "9.7.5"],
+    "an upgraded member, even without that record": [{ pods: upgraded }, "9.7.5"],
+  };
+  for (const [title, [stage, version]] of Object.entries(cases)) {
+    const { plan } = reconcile({ ...stage, spec: { ...stage.spec, ...UPGRADE } });
+    t.equal(plan.effective?.context.serverImage.split(":").at(-1), version, title);
+  }
+});
+
+t.test("these never wait, even beside a restart that does", async (t) => {
+  const down = {
+    state: "Down",
+    waiting: { reason: "ServerDown", message: "", since: "" },
+  } as const;
+  const live = { pending: ["max_connections"], pendingBy: "h", liveSettings: "possible" } as const;
+  const larger = { ...RESTART, resources: { server: { requests: { cpu: "2" } } } };
+  const marked = { [POD_SPEC_HASH_ANNOTATION]: "resized" };
+  const cases: Record<string, [Stage, RegExp]> = {
+    "a requested restart": [
+      { pods: group({}, { [RESTARTED_AT_ANNOTATION]: "earlier" }) },
+      /main-2 is restarted/,
+    ],
+    "a repair": [{ pods: group().with(1, made(aPod(1, { report: down }))) }, /main-1 is restarted/],
+    "a live setting": [
+      { pods: group({ ...live, pending: [...live.pending] }), configHash: "h" },
+      /main-2 applies the changed settings/,
+    ],
+    "a resize": [{ spec: larger }, /main-2 is resized before its restart/],
+    "its second step": [{ spec: larger, pods: group({}, marked) }, /main-2 is resized in place/],
+    "the preflight check": [{ isUntested: true }, /preflight check/],
+    "a certificate that would expire": [
+      { replacedCertificateExpiry: NOW + 7_200_000 },
+      /main-2 is restarted/,
+    ],
+  };
+  for (const [title, [stage, expected]] of Object.entries(cases)) {
+    const { status, writes } = reconcile({ spec: RESTART, ...stage });
+    t.match(writes, expected, title);
+    t.equal(status.maintenance?.begunFor, undefined, "it opens no window");
+  }
+  t.equal(reconcile({ spec: RESTART, replacedCertificateExpiry: NOW + 9e8 }).writes, "");
+});
+
+t.test("an unknown time zone is reported, and opens no window", async (t) => {
+  const { status, writes } = reconcile({
+    spec: { ...RESTART, maintenanceWindow: { ...OPEN, timeZone: "Berlin" } },
+  });
+  t.strictSame([verdict(status, "Ready"), writes], ["False ChangeRefused", ""]);
+});
