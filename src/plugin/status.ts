@@ -21,7 +21,7 @@ import { columns, renderClusterStatus } from "./status-text.ts";
 import { assessCluster, type Evidence, listEventsOf } from "./status-verdict.ts";
 
 const MAX_EVENTS = 10;
-const LAG_TIMEOUT = "3s";
+const LAG_TIMEOUT_MS = 5_000;
 const POLL_INTERVAL_MS = 2_000;
 
 const FLAGS = {
@@ -110,7 +110,7 @@ function readDetails(kubectl: Kubectl, first: Cluster, flags: StatusFlags): Plug
   const lag = new Map(optional("Lag", () =>
     pods.map(({ name }): [string, number] => {
       const path = `/api/v1/namespaces/${namespace}/pods/${name}:${AGENT_PORT}/proxy/metrics`;
-      const text = kubectl.run(["get", "--raw", path, `--request-timeout=${LAG_TIMEOUT}`]);
+      const text = kubectl.withTimeout(LAG_TIMEOUT_MS).run(["get", "--raw", path]);
       return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
     })));
   // A member that did not answer may have just failed, so the first status may be outdated.

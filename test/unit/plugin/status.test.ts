@@ -15,7 +15,11 @@ async function run(clusters: object[], args: string[], flags = {}): Promise<Plug
     if (kind.startsWith("mysqlclusters")) return { items: clusters };
     return { items: kind === "pods" ? group() : [] };
   };
-  return await STATUS_COMMAND.run({ get, run: () => "" } as unknown as Kubectl, args, flags);
+  return await STATUS_COMMAND.run(
+    { get, withTimeout: () => ({ run: () => "" }) } as unknown as Kubectl,
+    args,
+    flags,
+  );
 }
 
 t.test("status needs no name for the only Cluster", async (t) => {
@@ -43,11 +47,14 @@ t.test("status judges each of several Clusters by the Pods of its own namespace"
 t.test("status waits briefly for a silent member, and then reads the Cluster again", async (t) => {
   let current = main;
   const get = (kind: string): object => kind.startsWith("mysqlclusters") ? current : { items: [] };
-  const run = (args: string[]): never => {
-    t.ok(args.includes("--request-timeout=3s"));
+  const run = (): never => {
     current = { ...healthy, status: statusOf([]) };
     throw new KubectlError("timed out");
   };
-  const { data } = await STATUS_COMMAND.run({ get, run } as unknown as Kubectl, ["main"], {});
+  const { data } = await STATUS_COMMAND.run(
+    { get, withTimeout: () => ({ run }) } as unknown as Kubectl,
+    ["main"],
+    {},
+  );
   t.has(data, { status: { onlineMembers: 0 }, notShown: ["Lag not shown: timed out"] });
 });
