@@ -100,8 +100,9 @@ export class Revert {
     const { live, mistake, report } = this.#options;
     await mistake.readLiveLogs();
     const definitions = [...mistake.tables.values()].map(({ definition }) => definition);
-    await this.#objects.findMissing([...definitions, ...mistake.objects.dropped]);
-    this.#missing = await this.#objects.findMissing(sortForCreation(mistake.objects.dropped));
+    const { dropped } = mistake.objects;
+    const missing = new Set(await this.#objects.findMissing([...definitions, ...dropped]));
+    this.#missing = sortForCreation(dropped).filter((object) => missing.has(object));
     report.objects = this.#missing.map(describeObject);
     for (const [table, counter] of mistake.counters) {
       if (await readCounter(live, table) < counter) {

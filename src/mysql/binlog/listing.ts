@@ -28,9 +28,6 @@ const EVENTS_PER_PAGE = 5_000;
 const EVENTS_TIMEOUT_MS = 60_000;
 const UNLISTED = { type: UNLISTED_EVENT, info: "larger than max_allowed_packet, or damaged" };
 
-/** The listing cannot get past an event. */
-export class UnlistedEventError extends SqlError {}
-
 /**
  * The events inside a compressed transaction have no positions of their own. So a place in a log is
  * the offset of an event, and the number of rows to skip from there.
@@ -43,7 +40,7 @@ type Cursor = { readonly from: number; readonly skip: number; readonly payloadEn
  * The server cannot list an event above max_allowed_packet, although it writes such events, and no
  * session can raise its own limit. Only the file shows where such an event ends. With
  * `dataDirectory`, the listing yields UNLISTED_EVENT and continues.
- * @throws SqlError, which is an UnlistedEventError after all events before such an event
+ * @throws SqlError, for such an event only after all events before it
  */
 export async function* readBinaryLogEvents(
   session: Session,
@@ -70,7 +67,7 @@ export async function* readBinaryLogEvents(
       }
       const end = payloadEnd ?? await readEventEnd(dataDirectory, name, from);
       if (end === undefined) {
-        throw new UnlistedEventError(
+        throw new SqlError(
           `cannot list the event at offset ${from} of ${name}, which may exceed max_allowed_packet`,
           { errno: ER_ERROR_WHEN_EXECUTING_COMMAND, cause },
         );
