@@ -104,7 +104,7 @@ for (const [runtime, program] of Object.entries(RUNTIMES)) {
     }
   });
 
-  await t.test(`${runtime}: an unattended script goes on, also in the background`, async (t) => {
+  await t.test(`${runtime}: an unattended script continues, also in the background`, async (t) => {
     const piped = start(t, `${plugin} ${UNDO.line} 2>errors | tee log`);
     const wrapped = start(t, `timeout 100 ${plugin} ${APPROVE.line} | tee log`);
     const job = start(t, `set -m; ${plugin} ${UNDO.line} >log & wait $!`);

@@ -1,4 +1,4 @@
-// `undo --apply` on tables that applications go on writing to, with and without --skip-conflicts.
+// `undo --apply` on tables that applications keep writing to, with and without --skip-conflicts.
 
 import t, { type Test } from "tap";
 import type { UndoReport } from "../../src/api/backup/undo-report.ts";

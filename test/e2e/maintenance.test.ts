@@ -1,4 +1,4 @@
-// A Cluster outside its maintenance window: changes wait, while healing and live changes go on.
+// A Cluster outside its maintenance window: changes wait, while healing and live changes continue.
 
 import t from "tap";
 import { safety } from "../safety.ts";

@@ -15,7 +15,7 @@ const SETTINGS = "SET max_execution_time = 2000, lock_wait_timeout = 2, sql_mode
 const END_OF_QUERY = "end_of_query";
 const ERRORS_HEAD = "Level\tCode\tMessage\n";
 
-/** The client must run with --force, so that it goes on after an error. */
+/** The client must run with --force, so that it continues after an error. */
 export function renderScript(sections: readonly Section[]): string {
   const queries = sections.flatMap(({ queries }) => queries);
   return SETTINGS +

@@ -142,7 +142,7 @@ function renderNextStep(io: UndoIo, request: Request, { objects, outcome }: Undo
   return outcome === "Applied" ? drops : `${drops}${offerCopy(request)}\n`;
 }
 
-/** A Database reports the drop until somebody acknowledges it, even if its data is back. */
+/** A Database reports the drop until the user acknowledges it, even if its data is back. */
 function listOpenDrops({ kubectl }: UndoIo, { cluster }: Request): string {
   const databases = optional(() => kubectl.get<{ items: Database[] }>("mysqldatabases").items) ??
     [];

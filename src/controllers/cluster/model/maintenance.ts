@@ -1,4 +1,4 @@
-// Decides whether spec.maintenanceWindow lets disruptive work begin or go on.
+// Decides whether spec.maintenanceWindow lets disruptive work begin or continue.
 
 import { findWindow, type Period } from "../../../api/cluster/maintenance.ts";
 import { START_MAINTENANCE_ANNOTATION } from "../../../api/labels.ts";

@@ -110,7 +110,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     replica: replica?.status,
     now,
   });
-  // A rollout that has begun goes on after a pause, or after the spec is corrected.
+  // A rollout that has begun continues after a pause, or after the spec is corrected.
   const begunFor = plan.verdict.state === "free"
     ? undefined
     : cluster.status?.maintenance?.begunFor;
