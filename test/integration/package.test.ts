@@ -86,5 +86,5 @@ t.test("the plugin runs from the archive that the krew manifest names", async (t
   text("tar", "-xzf", join(release, archive), "-C", home);
   symlinkSync(join(home, bin), join(home, `kubectl-${metadata.name}`));
   const path = `PATH=${home}:${process.env["PATH"]}`;
-  t.match(text("env", path, kubectl, "mysql", "--help"), /status CLUSTER/);
+  t.match(text("env", path, kubectl, "mysql", "--help"), /^ +connect CLUSTER /m);
 });
