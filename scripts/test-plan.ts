@@ -241,6 +241,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "verify-tie",
         "lag",
         "memory",
+        "volume-move",
       ),
     }],
   },

@@ -264,9 +264,6 @@ spec:
                       type: object
                       description: The same fields as in the spec of a PersistentVolumeClaim.
                       x-kubernetes-validations:
-                        - rule: has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
-                          message: storageClassName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
-                          fieldPath: .storageClassName
                         - rule: has(self.accessModes) == has(oldSelf.accessModes) && (!has(self.accessModes) || self.accessModes == oldSelf.accessModes)
                           message: accessModes of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .accessModes
@@ -295,7 +292,7 @@ spec:
                               - ReadOnlyMany
                         resources:
                           type: object
-                          description: Size of the volume. Raising it expands the volumes online; they never shrink.
+                          description: Size of the volume. Raising it expands the volumes online.
                           x-kubernetes-validations:
                             - rule: "'storage' in self.requests && quantity(string(self.requests['storage'])).isGreaterThan(quantity('0'))"
                               message: the size of the volume is missing or zero; set requests.storage, for example 10Gi
@@ -333,6 +330,10 @@ spec:
                         storageClassName:
                           type: string
                           description: "StorageClass of the volume. An empty string means no class. Default: the Kubernetes cluster's default class."
+                          maxLength: 253
+                        volumeAttributesClassName:
+                          type: string
+                          description: "VolumeAttributesClass, which sets the disk's speed. Default: none."
                           maxLength: 253
                         volumeMode:
                           type: string
@@ -430,7 +431,7 @@ spec:
                               - ReadOnlyMany
                         resources:
                           type: object
-                          description: Size of the volume. Raising it expands the volumes online; they never shrink.
+                          description: Size of the volume. Raising it expands the volumes online.
                           x-kubernetes-validations:
                             - rule: "'storage' in self.requests && quantity(string(self.requests['storage'])).isGreaterThan(quantity('0'))"
                               message: the size of the volume is missing or zero; set requests.storage, for example 10Gi
@@ -468,6 +469,10 @@ spec:
                         storageClassName:
                           type: string
                           description: "StorageClass of the volume. An empty string means no class. Default: the Kubernetes cluster's default class."
+                          maxLength: 253
+                        volumeAttributesClassName:
+                          type: string
+                          description: "VolumeAttributesClass, which sets the disk's speed. Default: none."
                           maxLength: 253
                         volumeMode:
                           type: string
@@ -1004,6 +1009,25 @@ spec:
                           enum:
                             - Cluster
                             - Local
+                        trafficDistribution:
+                          type: string
+                          description: "Sends a client to a member in its zone or on its node, if the Service has one there. Before Kubernetes 1.34, use PreferClose for zones. Default: any member."
+                          enum:
+                            - PreferSameZone
+                            - PreferSameNode
+                            - PreferClose
+                    readable:
+                      type: object
+                      description: The Service NAME-readable.
+                      properties:
+                        trafficDistribution:
+                          type: string
+                          description: "Sends a client to a member in its zone or on its node, if the Service has one there. Before Kubernetes 1.34, use PreferClose for zones. Default: any member."
+                          enum:
+                            - PreferSameZone
+                            - PreferSameNode
+                            - PreferClose
+                      nullable: true
                 recovery:
                   type: object
                   description: How to handle failures that may lose data.
@@ -1987,6 +2011,9 @@ spec:
                 volumeSize:
                   type: string
                   description: Size of the data volumes, if they have outgrown the spec.
+                volumeClass:
+                  type: string
+                  description: StorageClass of the data volumes, until their move begins.
                 lastValidSpec:
                   type: string
                   description: The last valid spec, as JSON. Failover and recovery use it while the spec is invalid.

@@ -141,7 +141,8 @@ const OPERATOR_REASONS = {
   RestartNeeded: act("a change takes effect only after a member restarts"),
   MaintenancePending: information("a restart or upgrade waits for spec.maintenanceWindow"),
   ResizePending: waitUpTo(15, "an in-place CPU or memory resize is waiting for the node"),
-  VolumeExpansionPending: waitUpTo(15, "a volume has not reached its requested size"),
+  VolumeExpansionPending: waitUpTo(15, "a volume lacks its requested size or attributes class"),
+  VolumeMovePending: act("volumes must be replaced, which kubectl mysql move-volumes does"),
   SidecarNotReady: act("a container other than mysqld and the agent keeps a member's Pod unready"),
   BackupsDisabled: act(
     "the spec needs a Backup, but the operator was installed without the Backup CRD",

@@ -104,6 +104,8 @@ export const DIFFERING_ANNOTATION = "mysql.oracle.com/differing";
 export const NATIVE_FOREIGN_KEYS_ANNOTATION = "mysql.oracle.com/native-foreign-keys";
 /** On a data volume claim, set by the operator: the image tag of the last server that ran on it. */
 export const SERVER_VERSION_ANNOTATION = "mysql.oracle.com/server-version";
+/** On a data volume claim: the size that the spec had for it (cluster/volume-move.ts). */
+export const SPEC_SIZE_ANNOTATION = "mysql.oracle.com/spec-size";
 /**
  * On the temporary Pod that tests a spec change before a rolling restart: the hash of the change.
  */

@@ -9,11 +9,14 @@ import { formatResult, print } from "../plugin/cli/terminal.ts";
 import { PLUGIN_COMMANDS } from "../plugin/commands.ts";
 import { complete, COMPLETE_ARGUMENT } from "../plugin/completion.ts";
 import { Kubectl, KubectlError } from "../plugin/kubectl.ts";
+import type { VolumeMoveChecks } from "../plugin/volumes/steps.ts";
 
 const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/undo/jobs.ts");
+const loadVolumeMoveChecks = (): Promise<VolumeMoveChecks> =>
+  import("../controllers/cluster/volume-move-checks.ts");
 
 /** The code of other layers that commands receive with their flags. */
-const WIRING = { loadUndoJobs };
+const WIRING = { loadUndoJobs, loadVolumeMoveChecks };
 
 async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === COMPLETE_ARGUMENT) {

@@ -21,6 +21,7 @@ import { STATUS_COMMAND } from "./status.ts";
 import { top } from "./top/top.ts";
 import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 import { VERSION_COMMAND } from "./version.ts";
+import { MOVE_VOLUMES_COMMAND } from "./volumes/move.ts";
 import { WAIT_FLAGS } from "./wait.ts";
 
 const MEMBER_FLAGS = {
@@ -66,6 +67,7 @@ export const PLUGIN_COMMANDS: Commands = {
   "logs": LOGS_COMMAND,
   "restart": defineLifecycleCommand("restart"),
   "maintain": MAINTAIN_COMMAND,
+  "move-volumes": MOVE_VOLUMES_COMMAND,
   "stop": defineLifecycleCommand("stop"),
   "start": defineLifecycleCommand("start"),
   "primary": defineCommand({

@@ -27,6 +27,8 @@ function of(steps: Steps, value: unknown, path?: string): Change {
 
 function claimChanges(template: string): Change[] {
   const spec = `spec.${template}.spec`;
+  // Only the data volumes can move to another class.
+  const classPath = template === "volumeClaimTemplate" ? undefined : `${spec}.storageClassName`;
   // initFrom and volumeAutoExpansion need a volume.
   const { initFrom: _from, volumeAutoExpansion: _expansion, ...rest } = fullSpec;
   const { [template]: _, ...without } = rest as Record<string, unknown>;
@@ -34,8 +36,9 @@ function claimChanges(template: string): Change[] {
     { name: `${template} added`, before: without, after: fullSpec, path: `spec.${template}` },
     { name: `${template} removed`, before: fullSpec, after: without, path: `spec.${template}` },
     of([template, "metadata", "name"], "other", `spec.${template}.metadata.name`),
-    of([template, "spec", "storageClassName"], "slow", `${spec}.storageClassName`),
-    of([template, "spec", "storageClassName"], undefined, `${spec}.storageClassName`),
+    of([template, "spec", "storageClassName"], "slow", classPath),
+    of([template, "spec", "storageClassName"], undefined, classPath),
+    of([template, "spec", "volumeAttributesClassName"], "gold"),
     of([template, "spec", "accessModes"], ["ReadWriteOncePod"], `${spec}.accessModes`),
     of([template, "spec", "volumeName"], "another", `${spec}.volumeName`),
     of([template, "spec", "resources", "requests", "storage"], "9Gi"),

@@ -1,7 +1,10 @@
-// After a restore the first member's volume can be replaced, although the restore Job's finished Pod names its claim. On a real
-// API server, with the shipped permissions.
+// The operator's writes that concern volume claims, on a real API server and with the shipped
+// permissions.
 
 import t from "tap";
+import { persistentVolumes } from "../../fixtures/kubernetes/kinds.ts";
+import { findCondition } from "../../src/api/conditions.ts";
+import { clusters } from "../../src/api/group.ts";
 import { jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.ts";
 import { ALLOWED_CLIENT_LABEL } from "../../src/api/labels.ts";
 import { controllerRef } from "../../src/api/owner.ts";
@@ -57,4 +60,54 @@ t.test("a finished Job Pod is evicted when it holds a deleted claim", async (t) 
     return !left.includes("finished") && !left.includes("failed") || left.join();
   });
   t.strictSame((await names()).sort(), ["main-0", "of-no-job", "other-claim", "running"]);
+});
+
+t.test("a new attributes class reaches the claims, and Applied follows the driver", async (t) => {
+  const world = await World.start(t);
+  const claims = world.client.of(persistentVolumeClaims);
+  const namespace = await world.namespace("attributes");
+  world.operator(t);
+  const spec = { resources: { requests: { storage: "1Gi" } } };
+  await world.create(namespace, { members: 1, volumeClaimTemplate: { spec } });
+  const claim = { namespace, name: "data-main-0" };
+  // No storage driver runs here, so the test writes the claim's status.
+  const report = (status: object) =>
+    claims.patch(claim, { body: { status }, subresource: "status" }, LIMIT);
+  const request = (volumeAttributesClassName: string | null) => {
+    const body = { spec: { volumeClaimTemplate: { spec: { volumeAttributesClassName } } } };
+    return world.client.of(clusters).patch({ namespace, name: "main" }, { body }, LIMIT);
+  };
+  const until = (expected: RegExp) =>
+    waitFor(`Applied is ${expected}`, 60_000, async () => {
+      const { status } = await world.cluster(namespace);
+      const { message, reason } = findCondition(status?.conditions, "Applied") ?? {};
+      const requested = (await claims.get(claim, LIMIT))?.spec.volumeAttributesClassName;
+      return expected.test(`${requested} ${reason} ${message}`) ||
+        `${requested} ${reason} ${message}`;
+    });
+  await world.client.of(persistentVolumes).create({
+    ...{ apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "volume" } },
+    spec: {
+      accessModes: ["ReadWriteOnce"],
+      capacity: { storage: "1Gi" },
+      hostPath: { path: "/a" },
+    },
+  }, LIMIT);
+  await waitFor("a bound claim", 60_000, async () => {
+    const { phase = "no claim" } = (await claims.get(claim, LIMIT))?.status ?? {};
+    return phase === "Bound" || phase;
+  });
+
+  await request("typo");
+  await t.resolves(until(/^typo VolumeExpansionPending .*has not modified the volume yet/));
+  await report({
+    modifyVolumeStatus: { status: "Pending", targetVolumeAttributesClassName: "typo" },
+  });
+  await t.resolves(until(/^typo VolumeExpansionPending .*Check that it exists/));
+  await request(null);
+  await t.resolves(until(/^undefined AsExpected/), "the request is withdrawn");
+  await request("gold");
+  await t.resolves(until(/^gold VolumeExpansionPending .*has not modified the volume yet/));
+  await report({ currentVolumeAttributesClassName: "gold", modifyVolumeStatus: null });
+  await t.resolves(until(/^gold AsExpected/));
 });

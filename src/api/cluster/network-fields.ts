@@ -7,28 +7,35 @@ import { stringMapSchema, withValidationRules } from "../rule.ts";
 const ADDRESS_PATTERN = "^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(/[0-9]{1,3})?$";
 const addressOrBlock = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 
-const serviceSchema = (description: string) =>
-  z.object({
-    type: z.enum(["ClusterIP", "NodePort", "LoadBalancer"])
-      .describe("Type of the Service. Default: ClusterIP.")
-      .default("ClusterIP"),
-    annotations: stringMapSchema({ maxEntries: 32, maxLength: 4096 })
-      .describe("Annotations for the Service, for example to configure a cloud load balancer.")
-      .optional(),
-    loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(ADDRESS_PATTERN))).max(64)
-      .meta({ "x-kubernetes-list-type": "atomic" })
-      .describe("CIDR blocks that may use the load balancer. Default: all.").optional(),
-    externalTrafficPolicy: z.enum(["Cluster", "Local"]).describe(
-      'For NodePort and LoadBalancer. "Local" preserves the client\'s address for ' +
-        "ipAllowlist, but only the selected Pods' nodes answer. Default: Cluster.",
-    ).optional(),
-  }).describe(description).prefault({});
+const readServiceFields = {
+  trafficDistribution: z.enum(["PreferSameZone", "PreferSameNode", "PreferClose"]).describe(
+    "Sends a client to a member in its zone or on its node, if the Service has one there. " +
+      "Before Kubernetes 1.34, use PreferClose for zones. Default: any member.",
+  ).optional(),
+};
+
+const serviceSchema = z.object({
+  type: z.enum(["ClusterIP", "NodePort", "LoadBalancer"])
+    .describe("Type of the Service. Default: ClusterIP.")
+    .default("ClusterIP"),
+  annotations: stringMapSchema({ maxEntries: 32, maxLength: 4096 })
+    .describe("Annotations for the Service, for example to configure a cloud load balancer.")
+    .optional(),
+  loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(ADDRESS_PATTERN))).max(64)
+    .meta({ "x-kubernetes-list-type": "atomic" })
+    .describe("CIDR blocks that may use the load balancer. Default: all.").optional(),
+  externalTrafficPolicy: z.enum(["Cluster", "Local"]).describe(
+    'For NodePort and LoadBalancer. "Local" preserves the client\'s address for ' +
+      "ipAllowlist, but only the selected Pods' nodes answer. Default: Cluster.",
+  ).optional(),
+});
 
 export const servicesSchema = z.object({
-  primary: serviceSchema(
-    "The Service NAME-primary, which routes to the primary.",
-  ),
-  replicas: serviceSchema("The Service NAME-replicas, which routes to the ONLINE secondaries."),
+  primary: serviceSchema.describe("The Service NAME-primary, which routes to the primary.")
+    .prefault({}),
+  replicas: serviceSchema.extend(readServiceFields)
+    .describe("The Service NAME-replicas, which routes to the ONLINE secondaries.").prefault({}),
+  readable: z.object(readServiceFields).describe("The Service NAME-readable.").optional(),
 }).describe("The Services for clients. Default: ClusterIP Services.")
   .prefault({});
 

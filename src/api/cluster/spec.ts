@@ -126,6 +126,7 @@ const fields = {
     DEFAULT_BACKUP_VOLUME,
     "Legacy volume for temporary backup files, mounted into the agent container. Default: " +
       "none.",
+    ["storageClassName"],
   ).optional(),
   rootPasswordSecret: pod.localObjectReferenceSchema(
     'Secret whose entry "password" is root\'s password. A change needs no restart. ' +

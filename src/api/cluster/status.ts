@@ -164,6 +164,8 @@ export const clusterStatusSchema = z.object({
   ).optional(),
   volumeSize: z.string().describe("Size of the data volumes, if they have outgrown the spec.")
     .optional(),
+  volumeClass: z.string().describe("StorageClass of the data volumes, until their move begins.")
+    .optional(),
   lastValidSpec: z.string().describe(
     "The last valid spec, as JSON. Failover and recovery use it while the spec is invalid.",
   ).optional(),

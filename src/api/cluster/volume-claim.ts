@@ -1,8 +1,8 @@
 // The schema of `spec.volumeClaimTemplate` and `spec.backupVolumeClaimTemplate`.
 //
 // Kubernetes cannot change most fields of an existing claim. This schema rejects such a change too,
-// so the user gets an error at once. Only the size may change. The size may even be lowered, so
-// that the user can revert an increase that the storage class does not support.
+// so the user gets an error at once. The size may change, and so may the classes of the data volume.
+// A smaller size or another StorageClass needs new volumes (volume-move.ts).
 
 import { z } from "zod";
 import { RESERVED_VOLUME_NAMES } from "../names.ts";
@@ -40,7 +40,7 @@ const resourcesSchema = withValidationRules(
     remedy: "set requests.storage, for example 10Gi",
   }],
 ).describe(
-  "Size of the volume. Raising it expands the volumes online; they never shrink.",
+  "Size of the volume. Raising it expands the volumes online.",
 );
 
 const writable: ValidationRule<readonly string[]> = {
@@ -51,9 +51,9 @@ const writable: ValidationRule<readonly string[]> = {
 };
 
 /** Fields that are fixed once a claim exists. */
-const IMMUTABLE_FIELDS = ["storageClassName", "accessModes", "volumeName"] as const;
+const IMMUTABLE_FIELDS = ["accessModes", "volumeName"] as const;
 
-const fixedFields: readonly TransitionRule[] = IMMUTABLE_FIELDS.map((field) => ({
+const fixedFieldRule = (field: string): TransitionRule => ({
   // CEL's optional syntax (`self.?x == oldSelf.?x`) would be shorter, but the API server rejects it
   // because it estimates the cost as unbounded.
   cel: `has(self.${field}) == has(oldSelf.${field}) && ` +
@@ -61,28 +61,33 @@ const fixedFields: readonly TransitionRule[] = IMMUTABLE_FIELDS.map((field) => (
   at: field,
   message: `${field} of an existing volume cannot change`,
   remedy: `revert the change; ${NEW_CLUSTER_REMEDY}`,
-}));
+});
 
-const claimSpecSchema = withValidationRules(
-  z.looseObject({
-    accessModes: withValidationRules(z.array(z.enum(MODES)).min(1).max(4), [writable])
-      .meta({ "x-kubernetes-list-type": "atomic" })
-      .describe("How the volume is mounted. Default: [ReadWriteOnce].").default(["ReadWriteOnce"]),
-    resources: resourcesSchema,
-    storageClassName: z.string().max(253)
-      .describe(
-        "StorageClass of the volume. An empty string means no class. Default: the Kubernetes " +
-          "cluster's default class.",
-      )
-      .optional(),
-    volumeMode: z.literal("Filesystem").describe("Must be Filesystem.").optional(),
-    volumeName: z.string().max(253)
-      .describe("A pre-provisioned volume; useful only with one member.").optional(),
-    selector: z.looseObject({}).describe("Selects pre-provisioned volumes by label.").optional(),
-  }),
-  [],
-  fixedFields,
-).describe("The same fields as in the spec of a PersistentVolumeClaim.");
+const claimSpecSchema = (fixedFields: readonly string[]) =>
+  withValidationRules(
+    z.looseObject({
+      accessModes: withValidationRules(z.array(z.enum(MODES)).min(1).max(4), [writable])
+        .meta({ "x-kubernetes-list-type": "atomic" })
+        .describe("How the volume is mounted. Default: [ReadWriteOnce].").default([
+          "ReadWriteOnce",
+        ]),
+      resources: resourcesSchema,
+      storageClassName: z.string().max(253)
+        .describe(
+          "StorageClass of the volume. An empty string means no class. Default: the Kubernetes " +
+            "cluster's default class.",
+        )
+        .optional(),
+      volumeAttributesClassName: z.string().max(253)
+        .describe("VolumeAttributesClass, which sets the disk's speed. Default: none.").optional(),
+      volumeMode: z.literal("Filesystem").describe("Must be Filesystem.").optional(),
+      volumeName: z.string().max(253)
+        .describe("A pre-provisioned volume; useful only with one member.").optional(),
+      selector: z.looseObject({}).describe("Selects pre-provisioned volumes by label.").optional(),
+    }),
+    [],
+    [...fixedFields, ...IMMUTABLE_FIELDS].map(fixedFieldRule),
+  ).describe("The same fields as in the spec of a PersistentVolumeClaim.");
 
 const nameSchema = (defaultName: string) =>
   withValidationRules(
@@ -105,7 +110,11 @@ const nameSchema = (defaultName: string) =>
   ).default(defaultName);
 
 /** A PersistentVolumeClaim template whose name defaults to `defaultName`. */
-export const volumeClaimSchema = (defaultName: string, description: string) =>
+export const volumeClaimSchema = (
+  defaultName: string,
+  description: string,
+  fixedFields: readonly string[] = [],
+) =>
   z.object({
     apiVersion: z.string().max(64).describe(
       "Legacy field, which is ignored.",
@@ -120,7 +129,7 @@ export const volumeClaimSchema = (defaultName: string, description: string) =>
       annotations: stringMapSchema({ maxEntries: 32, maxLength: 4096 })
         .describe("Annotations of the claims.").optional(),
     }).describe("Name and labels of the claims.").prefault({}),
-    spec: claimSpecSchema,
+    spec: claimSpecSchema(fixedFields),
   }).describe(description);
 
 export type VolumeClaimTemplate = z.output<ReturnType<typeof volumeClaimSchema>>;

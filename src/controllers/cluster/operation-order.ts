@@ -19,6 +19,11 @@ import {
 } from "./operations/in-place/expand-volumes.ts";
 import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
 import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
+import {
+  pendingVolumeModifications,
+  planVolumeModification,
+} from "./operations/in-place/modify-volumes.ts";
+import { pendingVolumeMove } from "./operations/move-volumes.ts";
 import { describeRefusedReplacement, pendingAgentUpgrade } from "./operations/platform-refusals.ts";
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
 import { planMaintenance } from "./operations/maintenance.ts";
@@ -181,9 +186,11 @@ const OPERATIONS: readonly Operation[] = [
     }),
   },
   {
-    name: "expand volumes",
+    name: "expand volumes, and change their attributes class",
     plan: ({ snapshot, effective }) => {
-      const actions = planVolumeClaimExpansion(snapshot, effective.context.spec);
+      const expansion = planVolumeClaimExpansion(snapshot, effective.context.spec);
+      // A second patch of a claim would conflict with the first.
+      const actions = expansion.length > 0 ? expansion : planVolumeModification(snapshot);
       return { actions, needsPolling: actions.length > 0 };
     },
   },
@@ -308,12 +315,14 @@ function findPendingOperations(
   instances: readonly Instance[],
 ): PendingOperation[] {
   const template = ownedStatefulSet(snapshot)?.spec.template;
-  if (template === undefined) return [];
+  if (template === undefined) return pendingVolumeMove(snapshot);
   return [
     ...pendingResizes(instances, template, snapshot.now),
     ...pendingScaleUp(snapshot),
     ...pendingAgentUpgrade(snapshot),
+    ...pendingVolumeMove(snapshot),
     ...pendingVolumeExpansions(snapshot),
+    ...pendingVolumeModifications(snapshot),
     ...unreadySidecarWarnings(instances),
   ];
 }

@@ -30,7 +30,8 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
   if (claim === undefined) return [];
   const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
   const name = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
-  const { accessModes, resources, storageClassName } = claim.spec;
+  const { accessModes, resources } = claim.spec;
+  const storageClassName = cluster.status?.volumeClass ?? claim.spec.storageClassName;
   const grown = cluster.status?.volumeSize;
   const spec = {
     accessModes,

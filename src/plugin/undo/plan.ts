@@ -37,7 +37,7 @@ export function renderCopy(cluster: Cluster, until: RecoveryTargetSpec, copy: st
 
 function specOfCopy({ spec = {}, status }: Cluster): object {
   const { affinity, mysqld = {}, podMetadata, volumeClaimTemplate: claim } = spec;
-  const storage = status?.volumeSize;
+  const { volumeClass: storageClassName, volumeSize: storage } = status ?? {};
   const settings = Object.entries(mysqld).filter(([key]) =>
     canonicalVariableName(key) !== "event_scheduler"
   );
@@ -51,11 +51,15 @@ function specOfCopy({ spec = {}, status }: Cluster): object {
     podMetadata: podMetadata?.annotations && { annotations: podMetadata.annotations },
     // A scheduled event may be what deleted the rows.
     mysqld: { ...Object.fromEntries(settings), event_scheduler: "OFF" },
-    ...(claim && storage &&
+    ...(claim &&
       {
         volumeClaimTemplate: {
           ...claim,
-          spec: { ...claim.spec, resources: { requests: { storage } } },
+          spec: {
+            ...claim.spec,
+            ...(storage && { resources: { requests: { storage } } }),
+            ...(storageClassName && { storageClassName }),
+          },
         },
       }),
   };

@@ -115,7 +115,7 @@ t.test("change a running Cluster", async (t) => {
   t.match(await follow("deploy/docs/configure.md#change-a-server-setting"), /^500$/m);
   await follow("deploy/docs/gitops.md#wait-in-a-script");
   t.match(await follow("deploy/docs/operations.md#resize-cpu-and-memory"), /memory: +768Mi/);
-  const claims = await follow("deploy/docs/operations.md#expand-volumes");
+  const claims = await follow("deploy/docs/volumes.md#expand-volumes");
   t.equal(claims.match(/^data-main-\d .* 3Gi /gm)?.length, 3);
   const uids = () => type("kubectl get pod main-{0,1,2} -o jsonpath='{.items[*].metadata.uid}'");
   const before = (await uids()).split(" ");

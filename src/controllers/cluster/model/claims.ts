@@ -1,9 +1,32 @@
-// Recognises the volume claims that an earlier Cluster of the same name has left.
+// Recognises the members' volume claims, and those that an earlier Cluster of the same name has left.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusters } from "../../../api/group.ts";
-import type { PersistentVolumeClaim } from "../../../api/kinds.ts";
+import type { PersistentVolumeClaim, StatefulSet } from "../../../api/kinds.ts";
+import { dataClaimName, podName } from "../../../api/names.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
+
+/** Also covers the members of a stopped Cluster, and those that a scale-down has yet to remove. */
+export function namesOfDataClaims(
+  { metadata: { name } }: Cluster,
+  { members, volumeClaimTemplate: template }: ClusterSpec,
+  statefulSet: StatefulSet | undefined,
+): string[] {
+  return Array.from(
+    { length: template === undefined ? 0 : Math.max(members, statefulSet?.spec.replicas ?? 0) },
+    (_, ordinal) => dataClaimName(template?.metadata.name, podName(name, ordinal)),
+  );
+}
+
+/** The members' data claims, if they were read. */
+export function listDataClaims(snapshot: ClusterSnapshot): PersistentVolumeClaim[] {
+  const { claims, cluster, parsed } = snapshot;
+  const names = parsed.ok
+    ? namesOfDataClaims(cluster, parsed.spec, ownedStatefulSet(snapshot))
+    : [];
+  return claims.filter(({ metadata }) => names.includes(metadata.name));
+}
 
 /**
  * True if the claim is terminating, or if it belongs to a deleted Cluster of the same name and

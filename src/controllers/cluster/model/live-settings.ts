@@ -29,7 +29,17 @@ export function differsAtMostInSettings({ metadata }: Pod, template: Template): 
   const isSame = (name: string): boolean =>
     metadata.annotations?.[name] === template.metadata?.annotations?.[name];
   return metadata.annotations?.[HASH_WITHOUT_MYSQLD_ANNOTATION] !== undefined &&
-    isSame(HASH_WITHOUT_MYSQLD_ANNOTATION) && isSame(RESTARTED_AT_ANNOTATION);
+    isSame(HASH_WITHOUT_MYSQLD_ANNOTATION) && !isRestartRequested({ metadata }, template);
+}
+
+/** A recreated StatefulSet lacks the annotation of an earlier restart, which is no new request. */
+export function isRestartRequested(
+  { metadata }: Pick<Pod, "metadata">,
+  template: Template,
+): boolean {
+  const requestedAt = template.metadata?.annotations?.[RESTARTED_AT_ANNOTATION];
+  return requestedAt !== undefined &&
+    requestedAt !== metadata.annotations?.[RESTARTED_AT_ANNOTATION];
 }
 
 /**

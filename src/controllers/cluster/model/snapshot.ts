@@ -125,7 +125,7 @@ export type ClusterSnapshot = FeatureFacts & {
   readonly userText?: string | undefined;
   /** Hash of the agents' ConfigMap and `userText`. An agent that has both reports this hash. */
   readonly configHash?: string;
-  /** The members' volume claims. Fetched only for Cluster deletion and volume expansion. */
+  /** The members' volume claims. Fetched only for a deletion, and while they may differ from the spec. */
   readonly claims: readonly PersistentVolumeClaim[];
   /** The members' data claims. Fetched only while one may lack the default for foreign keys. */
   readonly dataClaims?: readonly PersistentVolumeClaim[];

@@ -1,16 +1,21 @@
 // Reads the members' volume claims. They are not watched, so they are read only when needed.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { isConditionTrue } from "../../../api/conditions.ts";
 import {
   type PersistentVolumeClaim,
   persistentVolumeClaims,
   type Pod,
   pods,
+  type StatefulSet,
 } from "../../../api/kinds.ts";
 import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
 import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
+import { namesOfDataClaims } from "../model/claims.ts";
+import type { ClusterSnapshot } from "../model/snapshot.ts";
 import { DELETE_VOLUMES_FINALIZER } from "../operations/delete-volumes.ts";
+import { namesOfClaimsToExpand } from "../operations/in-place/expand-volumes.ts";
 import { isFinishedJobPodUsingClaim } from "../operations/release-claim.ts";
 import type { ReferenceCheckContext } from "./references.ts";
 
@@ -32,19 +37,29 @@ export async function fetchClaimsToDelete(
   return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);
 }
 
-/** The data claims, unless they are known. A new claim appears only while a member is not ONLINE. */
-export function fetchUnrecordedDataClaims(
+/** A new claim appears only while a member is not ONLINE. */
+export async function fetchMemberClaims(
   client: KubeClient,
-  { metadata: { name, namespace }, status }: Cluster,
-  { spec: { members, volumeClaimTemplate: template }, signal }: ReferenceCheckContext,
-): Promise<PersistentVolumeClaim[]> {
-  const isRecorded = status?.nativeForeignKeys !== undefined &&
-    status.onlineMembers === status.members;
-  const names = Array.from(
-    { length: isRecorded || template === undefined ? 0 : members },
-    (_, ordinal) => dataClaimName(template?.metadata.name, podName(name, ordinal)),
-  );
-  return fetchNamedClaims(client, { namespace, names }, signal);
+  { cluster, statefulSet }: { cluster: Cluster; statefulSet: StatefulSet | undefined },
+  { spec, signal }: ReferenceCheckContext,
+): Promise<Pick<ClusterSnapshot, "claims" | "dataClaims">> {
+  const { metadata: { generation, namespace }, status } = cluster;
+  const isComplete = status?.onlineMembers === status?.members;
+  const isRecorded = isComplete && status?.nativeForeignKeys !== undefined;
+  // Applied stays False while a claim differs from the spec, so the reads continue until then.
+  const isApplied = isComplete && status?.observedGeneration === generation &&
+    isConditionTrue(status?.conditions, "Applied");
+  const unrecorded = isRecorded ? [] : namesOfDataClaims(cluster, spec, undefined);
+  const changing = [
+    ...isApplied ? [] : namesOfDataClaims(cluster, spec, statefulSet),
+    ...statefulSet ? namesOfClaimsToExpand(cluster, spec, statefulSet) : [],
+  ];
+  const names = [...new Set([...changing, ...unrecorded])];
+  const found = await fetchNamedClaims(client, { namespace, names }, signal);
+  return {
+    claims: found.filter(({ metadata }) => changing.includes(metadata.name)),
+    dataClaims: found.filter(({ metadata }) => unrecorded.includes(metadata.name)),
+  };
 }
 
 export async function fetchNamedClaims(

@@ -37,7 +37,6 @@ import type { WriteResponseCache } from "../../write/recent-writes.ts";
 import type { SecretKeyNamesCache } from "../../seen-secrets.ts";
 import { METRICS_EXPORTER_NAME } from "../render/exporter.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
-import { namesOfClaimsToRead } from "../operations/in-place/expand-volumes.ts";
 import {
   checkReferencedObjects,
   fetchReplacedCertificateExpiry,
@@ -57,9 +56,8 @@ import { describePodProblem } from "../../pod-problem.ts";
 import { type ClusterSnapshot, type ConfigMapTimestamps, parseSpecOf } from "../model/snapshot.ts";
 import {
   fetchClaimsToDelete,
-  fetchNamedClaims,
+  fetchMemberClaims,
   fetchPodsBlockingClaimDeletion,
-  fetchUnrecordedDataClaims,
 } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { lastNodeOf, listMembersToProve } from "../model/stop-proof.ts";
@@ -163,8 +161,7 @@ export async function readClusterSnapshot(
   const settings = configMap?.data?.[AGENT_SETTINGS_CONFIG_MAP_KEY];
   const configHash = hashConfigTexts(settings ?? "", userText ?? "");
   const reports = dropPendingSettingsOfOutdatedConfig(seen.reports, configHash);
-  const names = statefulSet ? namesOfClaimsToRead(cluster, parsed.spec, statefulSet) : [];
-  const claims = await fetchNamedClaims(observer.client, { namespace, names }, signal);
+  const claims = await fetchMemberClaims(observer.client, { cluster, statefulSet }, reading);
   const subject = { cluster, spec: parsed.spec, members: pods };
   const podsBlockingClaimDeletion = await fetchPodsBlockingClaimDeletion(
     observer.client,
@@ -182,8 +179,7 @@ export async function readClusterSnapshot(
     ...seen,
     reports,
     live,
-    claims,
-    dataClaims: await fetchUnrecordedDataClaims(observer.client, cluster, reading),
+    ...claims,
     warnings,
     missingReferences,
     userText,

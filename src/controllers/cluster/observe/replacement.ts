@@ -170,7 +170,7 @@ async function listQuotas(
 }
 
 /** The Pod as the StatefulSet controller would create it, so that policies see no difference. */
-function renderReplacement({ old, statefulSet }: Subject): Pod {
+export function renderReplacement({ old, statefulSet }: Subject): Pod {
   const { name, namespace = "" } = old.metadata;
   const { serviceName, template, volumeClaimTemplates = [] } = statefulSet.spec;
   const claims = volumeClaimTemplates.map(({ metadata: { name: volume = "" } = {} }) => ({

@@ -8,12 +8,11 @@ import { BACKUPS_DISABLED_MESSAGE } from "../../../api/backup/disabled.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
 import { serverImage } from "../../../api/names.ts";
-import type { StatefulSet } from "../../../api/kinds.ts";
+import type { PodSpec, StatefulSet } from "../../../api/kinds.ts";
 import { shortHash } from "../../../base/hash.ts";
-import { describeFirstDifference } from "../../write/difference.ts";
 import { deriveAcceptedSettings } from "./accepted-settings.ts";
+import { keepClaimTemplates } from "./claim-templates.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
-import { claimTemplatesWithLiveSizeAndLabels } from "./in-place/expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { findMemberBlockingScaleUp } from "./scale-up.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
@@ -109,8 +108,11 @@ export function computeEffectiveSpec(
     nativeForeignKeys: decideNativeForeignKeys(snapshot, spec),
     hasReadLabel: selectsByReadLabel(snapshot),
     hasAuthority: hasCertificateAuthority(cluster, spec, running),
-    // Keep the existing StatefulSet's cluster domain, because the members' host names contain it.
-    settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
+    // Keep the members' cluster domain, because their host names contain it.
+    settings: {
+      ...settings,
+      clusterDomain: domainOf(running?.spec.template ?? snapshot.pods[0]) ?? settings.clusterDomain,
+    },
   };
   const limit = stop?.replicas ?? (mustStartOnlyFirstMember(snapshot, replicas) ? 1 : undefined);
   const effective = {
@@ -130,7 +132,14 @@ export function computeEffectiveSpec(
   const statefulSet = limit === undefined
     ? rendered
     : { ...rendered, spec: { ...rendered.spec, replicas: limit } };
-  return keepExistingClaimTemplates({ ...effective, statefulSet }, running);
+  if (running === undefined) return { ...effective, statefulSet };
+  const applicable = keepClaimTemplates(
+    statefulSet,
+    running,
+    spec.volumeClaimTemplate?.metadata.name,
+  );
+  refusals.push(...applicable.refusals);
+  return { ...effective, statefulSet: applicable.statefulSet };
 }
 
 function hashRenderInputs(
@@ -158,42 +167,7 @@ export const isSettled = (
 ): boolean =>
   settledInputs === renderInputs && !overruled?.size && !runningRecloneOf(cluster.status);
 
-/**
- * Keeps the existing StatefulSet's volume claim templates, which are immutable. Adds a refusal
- * message if the spec changes them in any way other than a larger size.
- */
-function keepExistingClaimTemplates(
-  effective: EffectiveSpec,
-  running: StatefulSet | undefined,
-): EffectiveSpec {
-  if (running === undefined) return effective;
-  const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
-  const { volumeClaimTemplates: live = [] } = running.spec;
-  const same = claimTemplatesWithLiveSizeAndLabels(wanted, live);
-  const change = describeFirstDifference({ template: same }, { template: live });
-  // Also detect a label that the user removed from a claim template. The comparison above misses
-  // that case, because it finds only added and changed fields.
-  const difference = change ??
-    describeFirstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
-  const refusal = difference &&
-    `spec.volumeClaimTemplate: the volumes of a running Cluster can only become larger ` +
-      `(${difference}); revert the change`;
-  const templates = change === undefined ? same : live;
-  return {
-    ...effective,
-    statefulSet: {
-      ...effective.statefulSet,
-      spec: templates.length === 0 ? spec : { ...spec, volumeClaimTemplates: templates },
-    },
-    refusals: refusal === undefined ? effective.refusals : [...effective.refusals, refusal],
-  };
-}
-
-function labelsOf(templates: NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>): object {
-  return templates.map(({ metadata }) => metadata?.labels ?? {});
-}
-
-function domainOf(statefulSet: StatefulSet | undefined): string | undefined {
-  return statefulSet?.spec.template.spec.initContainers?.flatMap(({ env = [] }) => env)
+function domainOf(pod: { readonly spec: PodSpec } | undefined): string | undefined {
+  return pod?.spec.initContainers?.flatMap(({ env = [] }) => env)
     .find(({ name }) => name === CLUSTER_DOMAIN_ENV_NAME)?.value;
 }

@@ -15,7 +15,7 @@ import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
-import { mayTakeSettingsLive, RESTARTED_AT_ANNOTATION } from "../model/live-settings.ts";
+import { isRestartRequested, mayTakeSettingsLive } from "../model/live-settings.ts";
 import { describePodProblem } from "../../pod-problem.ts";
 import { classifyPodChange } from "./in-place/pod-change.ts";
 import { isServerResizing } from "./in-place/resize-memory.ts";
@@ -178,11 +178,6 @@ export function reasonToRestart(
   if (isRestartRequested(pod, spec.template)) return "a restart was requested";
   const settings = report?.pending?.filter(isAppliedByRestart) ?? [];
   return settings.length === 0 ? undefined : `settings were changed: ${settings.join(", ")}`;
-}
-
-function isRestartRequested(pod: Pod, template: StatefulSet["spec"]["template"]): boolean {
-  return annotationsOf(pod)[RESTARTED_AT_ANNOTATION] !==
-    annotationsOf(template)[RESTARTED_AT_ANNOTATION];
 }
 
 /** The sort key for the restart order, lowest first. Members that are not ONLINE come first. */

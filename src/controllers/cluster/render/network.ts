@@ -102,7 +102,7 @@ export function renderReadableService(context: RenderContext, pods: readonly Pod
   const selector = context.hasReadLabel ? { ...selectorLabels(name), ...READABLE } : byRole;
   return clientService(context, {
     name: readableServiceName(name),
-    options: { type: "ClusterIP" },
+    options: { type: "ClusterIP", ...context.spec.services.readable },
     selector: { selector },
   });
 }
@@ -113,13 +113,14 @@ function selectorForRole({ cluster }: RenderContext, role: string): Record<strin
 
 type ClientService = {
   readonly name: string;
-  readonly options: RenderContext["spec"]["services"]["primary"];
+  readonly options: RenderContext["spec"]["services"]["replicas"];
   readonly selector: Pick<Service["spec"], "selector">;
 };
 
 function clientService(context: RenderContext, wanted: ClientService): Service {
   const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } =
     wanted.options;
+  const { trafficDistribution } = wanted.options;
   // The API server refuses source ranges on a Service that is not a load balancer.
   const sources = type === "LoadBalancer" && ranges
     ? { loadBalancerSourceRanges: ranges.map(toCidrBlock) }
@@ -132,6 +133,7 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
       type,
       ...sources,
       ...traffic,
+      ...(trafficDistribution && { trafficDistribution }),
       // The default is set so that an edit is corrected. "Local" cuts off clients on other nodes.
       internalTrafficPolicy: "Cluster",
       ...wanted.selector,

@@ -211,6 +211,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "VerificationUndecided",
   "ResizePending",
   "VolumeExpansionPending",
+  "VolumeMovePending",
   "SidecarNotReady",
 ]);
 

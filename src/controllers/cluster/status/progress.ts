@@ -68,7 +68,7 @@ export function describeUpdateInProgress(
   if (expansion !== undefined) return expansion.message;
   if (
     plan.actions.some(({ body, resource }) => resource === persistentVolumeClaims && body?.spec)
-  ) return "Larger volumes are being requested";
+  ) return "A change of the volumes is being requested";
   return describeResize(snapshot, plan) ?? describeSupersededSettings(snapshot)[0] ??
     describePendingGroupSettings(snapshot)[0];
 }

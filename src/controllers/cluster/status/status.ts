@@ -24,6 +24,7 @@ import { countKnownMembers, ownedStatefulSet } from "../model/snapshot.ts";
 import { deriveReplicaSummary } from "./replica.ts";
 import { findClusterProblems } from "./problems.ts";
 import { deriveGrownVolumeSize } from "../operations/in-place/expand-volumes.ts";
+import { deriveVolumeClass } from "../operations/move-volumes.ts";
 import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 import { describeRevokedTokens } from "./revoked-tokens.ts";
 
@@ -65,6 +66,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const nativeForeignKeys = cluster.status?.nativeForeignKeys ??
     (ownedStatefulSet(snapshot) && plan.effective?.context.nativeForeignKeys);
   const volumeSize = deriveGrownVolumeSize(snapshot);
+  const volumeClass = deriveVolumeClass(snapshot);
   const instanceStatuses = instances.map((one) =>
     buildInstanceStatus(one, cluster.status?.instances, now)
   );
@@ -129,6 +131,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(hasAuthority && { caSecret: caSecretName(name) }),
     ...(nativeForeignKeys !== undefined && { nativeForeignKeys }),
     ...(volumeSize !== undefined && { volumeSize }),
+    ...(volumeClass !== undefined && { volumeClass }),
     ...(lastValidSpec !== undefined && { lastValidSpec }),
     ...(disabledFeatures.length > 0 && { disabledFeatures }),
     ...(backupsTurnedOffAt !== undefined && { backupsTurnedOffAt }),

@@ -101,7 +101,13 @@ export const fullSpec = {
       annotations: { "example.com/lb": "internal" },
       loadBalancerSourceRanges: ["10.0.0.0/8"],
     },
-    replicas: { type: "NodePort", annotations: { a: "b" }, loadBalancerSourceRanges: ["::/0"] },
+    replicas: {
+      type: "NodePort",
+      annotations: { a: "b" },
+      loadBalancerSourceRanges: ["::/0"],
+      trafficDistribution: "PreferClose",
+    },
+    readable: { trafficDistribution: "PreferSameZone" },
   },
   recovery: { completeOutage: "Manual", diverged: "Reclone" },
   groupReplication: {

@@ -307,14 +307,13 @@ const rows: Row[] = [
     actions: ["apply PodDisruptionBudget main"],
   },
   {
-    name: "smaller volumes are refused, and other changes still apply",
+    name: "smaller volumes wait for their move, and other changes still apply",
     snapshot: aSnapshot({
       cluster: aCluster({ ...claim("1Gi"), podMetadata: { labels: { a: "b" } } }, bootstrapped()),
       live: liveObjects(aCluster(claim("2Gi"), bootstrapped())),
     }),
     state: "free",
     actions: ["apply StatefulSet main"],
-    refusal: /volumeClaimTemplate.*only become larger.*storage/,
   },
   {
     name: "the same quantity in another notation is not a change",

@@ -71,7 +71,9 @@ t.test("a refusal outlasts reconciles that write nothing", async (t) => {
       settledInputs: settled.renderInputsOf(changed),
     };
     const refused = planCluster(snapshot, OPTIONS);
-    t.match(refused.effective?.refusals, [/can only become larger/]);
+    t.match(refused.effective?.refusals, [
+      /only the size and the classes of the data volumes can change/,
+    ]);
     settled.note(changed, { ...refused, actions: [] }, undefined);
   }
 });

@@ -4,24 +4,33 @@
 
 import type { Cluster, ClusterSpec } from "../../../../api/cluster/cluster.ts";
 import {
+  dataTemplateOf,
+  isInOtherClass,
+  lastSpecBytes,
+  requestedBytes,
+} from "../../../../api/cluster/volume-move.ts";
+import {
   type PersistentVolumeClaim,
   persistentVolumeClaims,
   type StatefulSet,
 } from "../../../../api/kinds.ts";
+import { SPEC_SIZE_ANNOTATION } from "../../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../../api/names.ts";
 import { formatBinaryQuantity, quantityValue } from "../../../../api/quantity.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
+import { listDataClaims } from "../../model/claims.ts";
 import {
   type ClusterSnapshot,
   ownedStatefulSet,
   type PendingOperation,
 } from "../../model/snapshot.ts";
+import { findPendingVolumeMove } from "../move-volumes.ts";
 
 type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
 type Size = string | number | undefined;
 
-/** The claims that may need an expansion. Claims are not watched, so no others are read. */
-export function namesOfClaimsToRead(
+/** The claims that may need an expansion. They are not watched, so each reconcile reads them. */
+export function namesOfClaimsToExpand(
   { status }: Cluster,
   spec: ClusterSpec,
   statefulSet: StatefulSet,
@@ -56,17 +65,19 @@ function claimNames({ metadata, spec }: StatefulSet, template: string | undefine
 
 /**
  * The size that the largest data volume has reached, if automatic expansion took it beyond the
- * spec. New members and the temporary volumes of backups need the same size.
+ * spec, or if it has yet to shrink. New members and the temporary volumes of backups need that size.
  */
 export function deriveGrownVolumeSize(snapshot: ClusterSnapshot): string | undefined {
-  const { claims, cluster, parsed } = snapshot;
-  const known = cluster.status?.volumeSize;
-  const statefulSet = ownedStatefulSet(snapshot);
-  if (!parsed.ok || statefulSet === undefined) return known;
+  const { cluster: { status }, parsed } = snapshot;
+  if (!parsed.ok) return status?.volumeSize;
   const { volumeAutoExpansion, volumeClaimTemplate: template } = parsed.spec;
-  const names = volumeAutoExpansion ? claimNames(statefulSet, template?.metadata.name) : [];
+  // In a move and at its end, only the claims count. The earlier size would grow the new ones.
+  const isMove = findPendingVolumeMove(snapshot) !== undefined ||
+    status?.warnings?.some(({ reason }) => reason === "VolumeMovePending");
+  const known = isMove ? undefined : status?.volumeSize;
+  const claims = volumeAutoExpansion || isMove ? listDataClaims(snapshot) : [];
   // A provisioner may give a claim more than it requests. That is not an expansion.
-  const sizes = claims.filter(({ metadata }) => names.includes(metadata.name)).map((claim) =>
+  const sizes = claims.map((claim) =>
     Math.min(bytesOf(sizeOf(claim)), bytesOf(claim.status?.capacity?.["storage"]))
   );
   const largest = Math.max(bytesOf(known), ...sizes);
@@ -74,11 +85,17 @@ export function deriveGrownVolumeSize(snapshot: ClusterSnapshot): string | undef
   return isGrown ? formatBinaryQuantity(largest) : undefined;
 }
 
-/** The size for all data volumes: what one of them has reached, or what an agent asks for. */
-function automaticSize(snapshot: ClusterSnapshot, { volumeAutoExpansion }: ClusterSpec): number {
+/** The size for a data volume: what one of them has reached, or what an agent asks for. */
+function automaticSize(
+  snapshot: ClusterSnapshot,
+  { volumeAutoExpansion }: ClusterSpec,
+  claim: PersistentVolumeClaim,
+): number {
   const needed = [...snapshot.reports.values()].map((report) => report.neededVolumeBytes ?? 0);
   const allowed = Math.min(Math.max(0, ...needed), bytesOf(volumeAutoExpansion?.maxSize));
-  return Math.max(allowed, bytesOf(deriveGrownVolumeSize(snapshot)));
+  const move = findPendingVolumeMove(snapshot);
+  const isMoved = move?.isTemplateOutdated === false && !move.claims.includes(claim);
+  return isMoved ? allowed : Math.max(allowed, bytesOf(deriveGrownVolumeSize(snapshot)));
 }
 
 /** Patches each claim that is too small. A failed patch does not block other writes. */
@@ -89,12 +106,23 @@ export function planVolumeClaimExpansion(
   const statefulSet = ownedStatefulSet(snapshot);
   if (statefulSet === undefined) return [];
   const sizes = sizesInSpec(spec, statefulSet);
-  const dataClaims = claimNames(statefulSet, spec.volumeClaimTemplate?.metadata.name);
-  const automatic = automaticSize(snapshot, spec);
+  const wanted = spec.volumeClaimTemplate;
+  const template = wanted && dataTemplateOf(statefulSet, wanted);
+  const dataClaims = listDataClaims(snapshot);
   return snapshot.claims.flatMap((claim) => {
-    const inSpec = sizes.get(claim.metadata.name);
-    const isAutomatic = dataClaims.includes(claim.metadata.name) && isLarger(automatic, inSpec);
-    if (!isAutomatic) return inSpec === undefined ? [] : planClaimPatch(claim, inSpec);
+    const isData = wanted !== undefined && dataClaims.includes(claim);
+    // The larger size is meant for the new class. The old one may be unable to expand.
+    const awaitsMove = isData && isInOtherClass(template, wanted) && isInOtherClass(claim, wanted);
+    const inSpec = awaitsMove ? undefined : sizes.get(claim.metadata.name);
+    const automatic = isData ? automaticSize(snapshot, spec, claim) : 0;
+    if (!isLarger(automatic, inSpec)) {
+      if (inSpec === undefined) return [];
+      const isUnrecorded = isData && isLarger(inSpec, lastSpecBytes(claim, template));
+      const isExpanded = requestedBytes(claim) >= bytesOf(inSpec);
+      return isUnrecorded && isExpanded
+        ? [planSizeRecord(claim, inSpec)]
+        : planClaimPatch(claim, inSpec);
+    }
     const undo = "free up space and remove spec.volumeAutoExpansion";
     return planClaimPatch(claim, formatBinaryQuantity(automatic), undo).map((patch) => ({
       ...patch,
@@ -102,6 +130,13 @@ export function planVolumeClaimExpansion(
       event: "VolumeExpanding",
     }));
   });
+}
+
+/** Without this record, a later decrease in the spec would look like a claim's own growth. */
+function planSizeRecord(object: PersistentVolumeClaim, size: string): KubeWrite {
+  const body = { metadata: { annotations: { [SPEC_SIZE_ANNOTATION]: size } } };
+  const reason = "it does not record the size in the spec";
+  return { type: "patch", resource: persistentVolumeClaims, object, body, reason };
 }
 
 /** Patches a claim that is smaller than `storage`. `undo` says how to take the request back. */
@@ -137,31 +172,6 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
     const sizes = `${has} of the requested ${sizeOf(claim)}`;
     const message = `Volume claim ${claim.metadata.name} has ${sizes}: ${cause}`;
     return [{ reason: "VolumeExpansionPending", message }];
-  });
-}
-
-/**
- * Adjusts the desired claim templates (`wanted`) to match the StatefulSet's existing ones (`live`),
- * which are immutable. Each template gets the existing labels, and a larger size is reset to the
- * existing size. A smaller size is not reset, so that the caller can detect and refuse it.
- *
- * Defaults that the API server added to `live` are not copied, so that every apply sends the same
- * object.
- */
-export function claimTemplatesWithLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
-  return wanted.map((template) => {
-    const liveTemplate = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
-    if (liveTemplate === undefined) return template;
-    const { metadata = {}, spec = {} } = template;
-    const labels = { ...liveTemplate.metadata?.labels, ...metadata.labels };
-    const size = sizeOf(liveTemplate);
-    const grows = size !== undefined && !isLarger(size, sizeOf(template));
-    const requests = { ...spec.resources?.requests, ...(grows && { storage: size }) };
-    return {
-      ...template,
-      metadata: { ...metadata, ...(Object.keys(labels).length > 0 && { labels }) },
-      spec: { ...spec, resources: { ...spec.resources, requests } },
-    };
   });
 }
 

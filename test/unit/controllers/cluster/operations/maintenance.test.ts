@@ -173,10 +173,11 @@ t.test("these never wait, even beside a restart that does", async (t) => {
   } as const;
   const live = { pending: ["max_connections"], pendingBy: "h", liveSettings: "possible" } as const;
   const larger = { ...RESTART, resources: { server: { requests: { cpu: "2" } } } };
+  const requested = { annotations: { [RESTARTED_AT_ANNOTATION]: "now" } };
   const marked = { [POD_SPEC_HASH_ANNOTATION]: "resized" };
   const cases: Record<string, [Stage, RegExp]> = {
     "a requested restart": [
-      { pods: group({}, { [RESTARTED_AT_ANNOTATION]: "earlier" }) },
+      { spec: { ...RESTART, podMetadata: requested } },
       /main-2 is restarted/,
     ],
     "a repair": [{ pods: group().with(1, made(aPod(1, { report: down }))) }, /main-1 is restarted/],
@@ -198,6 +199,11 @@ t.test("these never wait, even beside a restart that does", async (t) => {
     t.equal(status.maintenance?.begunFor, undefined, "it opens no window");
   }
   t.equal(reconcile({ spec: RESTART, replacedCertificateExpiry: NOW + 9e8 }).writes, "");
+  t.equal(
+    reconcile({ pods: group({}, { [RESTARTED_AT_ANNOTATION]: "earlier" }) }).writes,
+    "",
+    "a recreated StatefulSet does not repeat an earlier restart",
+  );
 });
 
 t.test("an unknown time zone is reported, and opens no window", async (t) => {

@@ -79,7 +79,10 @@ t.test("the read Service selects only secondaries while one of them is ready", a
       metadata: { labels: { [ROLE_LABEL]: role }, ...metadata },
       status: { conditions: [{ type: "Ready", status }] },
     };
-    return renderReadableService({ cluster: aCluster(), ...OPTIONS } as never, [pod as never]).spec
+    return renderReadableService(
+      { cluster: aCluster(), spec: { services: {} }, ...OPTIONS } as never,
+      [pod as never],
+    ).spec
       .selector?.[ROLE_LABEL];
   };
   t.equal(roleFor("secondary", "True"), "secondary");

@@ -37,7 +37,11 @@ function patchesOf(wanted: string, sizes: string[], phase = "Bound") {
 t.test("claims grow to the size of the spec, each once", async (t) => {
   t.strictSame(patchesOf("1Gi", []), []);
   t.strictSame(patchesOf("1024Mi", ["1Gi", "1Gi", "1Gi"]), []);
-  t.strictSame(patchesOf("2Gi", ["2Gi", "1Gi", "2048Mi"]), ["data-main-1: storage 1Gi → 2Gi"]);
+  t.strictSame(patchesOf("2Gi", ["2Gi", "1Gi", "2048Mi"]), [
+    "data-main-0: it does not record the size in the spec",
+    "data-main-1: storage 1Gi → 2Gi",
+    "data-main-2: it does not record the size in the spec",
+  ]);
   t.strictSame(
     patchesOf("1Gi", ["2Gi", "2Gi", "2Gi"]),
     [],
@@ -98,6 +102,6 @@ t.test("an expansion is in progress from the reconcile that requests it", async 
   });
   t.equal(
     describeUpdateInProgress(snapshot, planCluster(snapshot, OPTIONS)),
-    "Larger volumes are being requested",
+    "A change of the volumes is being requested",
   );
 });

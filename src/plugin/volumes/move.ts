@@ -1,0 +1,274 @@
+// `kubectl mysql move-volumes`: replaces one member's volume at a time by a clone. The plugin does
+// this, because the operator may delete neither claims nor StatefulSets.
+
+import process from "node:process";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { describeVolume } from "../../api/cluster/volume-move.ts";
+import type { Job } from "../../api/kinds.ts";
+import { SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
+import { systemClock } from "../../base/clock.ts";
+import { sameJson } from "../../base/json.ts";
+import {
+  defineCommand,
+  type FlagValues,
+  type PluginCommandResult,
+  YES_FLAG,
+} from "../cli/command.ts";
+import { type Confirm, terminalConfirm } from "../cli/terminal.ts";
+import { wrap } from "../cli/wrap.ts";
+import { annotate, getCluster } from "../cluster-commands.ts";
+import { createOptionalReader, KubectlError } from "../kubectl.ts";
+import { prepareWait, type Progress, WAIT_IO, type WaitIo } from "../wait.ts";
+import {
+  type Contents,
+  describeDataSize,
+  findLackOfRoom,
+  findMissingCopy,
+  inspectVolumes,
+} from "./contents.ts";
+import { decideMoveStep, type MoveFacts, type MoveStep } from "./decide.ts";
+import {
+  deleteStatefulSet,
+  deleteVolume,
+  observeMove,
+  observeVolumeTest,
+  rehearseRestart,
+  type StepIo,
+  type VolumeMoveChecks,
+} from "./steps.ts";
+
+export type MoveIo = StepIo & WaitIo & {
+  readonly print: (text: string) => void;
+  readonly confirm: Confirm | undefined;
+};
+
+const FLAGS = {
+  timeout: {
+    value: "DURATION",
+    help: "How long to wait for each step (default: 30m); 0 sets no limit",
+  },
+  ...YES_FLAG,
+} as const;
+const KUBECTL_TIMEOUT_MS = 120_000;
+const NO_CONTENTS: Contents = { dataBytes: 0, keptFolders: [] };
+
+export const MOVE_VOLUMES_COMMAND = defineCommand({
+  args: ["CLUSTER"],
+  summary: "Move to another StorageClass, or to smaller volumes",
+  description:
+    "Edit spec.volumeClaimTemplate first. The command shows its plan and asks. It then " +
+    "deletes one member's volume at a time, and waits for that member's clone. If it is " +
+    "interrupted, repeat it. Without a terminal or --yes, it only shows the plan.",
+  flags: FLAGS,
+  examples: { "Move, and allow six hours for each clone": "move-volumes main --timeout 6h" },
+  async run(kubectl, [name = ""], flags) {
+    const wiring = flags as { loadVolumeMoveChecks: () => Promise<VolumeMoveChecks> };
+    const io: MoveIo = {
+      ...WAIT_IO,
+      clock: systemClock,
+      kubectl: kubectl.withTimeout(KUBECTL_TIMEOUT_MS),
+      checks: await wiring.loadVolumeMoveChecks(),
+      confirm: terminalConfirm(),
+      print: (text) => process.stdout.write(text),
+    };
+    return await moveVolumes(io, name, flags);
+  },
+});
+
+type Run = {
+  readonly io: MoveIo;
+  readonly approved: Cluster;
+  readonly timeout: string | undefined;
+};
+
+/** @throws CommandLineError, KubectlError */
+export async function moveVolumes(
+  io: MoveIo,
+  name: string,
+  { timeout, yes }: FlagValues<typeof FLAGS>,
+): Promise<PluginCommandResult> {
+  const run: Run = { io, approved: getCluster(io.kubectl, name), timeout };
+  const subject = `${run.approved.metadata.namespace}/${name}`;
+  const end = { text: `${subject}: all volumes match the spec, and all members are ONLINE\n` };
+  let planned = NO_CONTENTS;
+  let step = await takeStep(run, (step, facts) => {
+    planned = inspect(io, step, facts);
+    const refusal = findLackOfRoom(planned, step.wanted);
+    return refusal === undefined ? undefined : { state: "failed", message: refusal };
+  });
+  if (step === undefined) return end;
+  io.print(renderPlan(subject, step, planned));
+  if (!yes && !await io.confirm?.("Continue?")) {
+    const remedy = io.confirm ? "" : " To carry out this plan without a terminal, add --yes.";
+    return { text: `Nothing was changed.${remedy}\n`, code: 1 };
+  }
+  const deleted = new Set<string>();
+  while (step !== undefined) {
+    await testVolume(run, step);
+    do {
+      step = await takeStep(run, (next, facts) => {
+        const target = deletionTargetOf(next);
+        if (target === undefined || !deleted.has(target)) return act(io, next, facts, planned);
+        const message = `${target} is new, and still differs from spec.volumeClaimTemplate. If ` +
+          "an admission policy changes it, put the policy's values into the spec";
+        return { state: "failed", message };
+      });
+      deleted.add((step && deletionTargetOf(step)) ?? "");
+    } while (step !== undefined && step.action !== "replace");
+    step &&= await takeStep(run, () => undefined);
+  }
+  return end;
+}
+
+/**
+ * Waits until a step is possible, and passes it to `perform`, which returns any obstacle that it
+ * finds. Each attempt reads all facts again. Resolves to undefined if the move is complete.
+ */
+async function takeStep(
+  { approved, io, timeout }: Run,
+  perform: (step: MoveStep, facts: MoveFacts) => Progress | undefined,
+): Promise<MoveStep | undefined> {
+  const { name, namespace } = approved.metadata;
+  let taken: MoveStep | undefined;
+  await prepareWait(io, timeout)({
+    subject: `the move of the volumes of ${namespace}/${name}`,
+    remedy: "No further volume is deleted. To continue, repeat the command",
+    read() {
+      const facts = observeMove(io, name);
+      if (!hasSameVolumes(facts.cluster, approved)) {
+        return { state: "failed", message: "spec.volumeClaimTemplate has changed" };
+      }
+      const step = decideMoveStep(facts);
+      if (step.state !== "ready") return step;
+      const obstacle = orWaitingForPod(() => perform(step, facts));
+      if (obstacle === undefined) taken = step;
+      return obstacle ?? { state: "done", message: "" };
+    },
+  });
+  return taken;
+}
+
+function deletionTargetOf({ action, remaining: [member] }: MoveStep): string | undefined {
+  if (action === "switchOver") return undefined;
+  return action === "replace" ? `the claim of ${member?.name}` : "the StatefulSet";
+}
+
+const hasSameVolumes = (a: Cluster, b: Cluster): boolean =>
+  a.metadata.uid === b.metadata.uid &&
+  sameJson(a.spec?.volumeClaimTemplate, b.spec?.volumeClaimTemplate);
+
+/** A Pod or claim can disappear between two requests. */
+function orWaitingForPod(perform: () => Progress | undefined): Progress | undefined {
+  try {
+    return perform();
+  } catch (error) {
+    if (!(error instanceof KubectlError) || !error.message.includes("(NotFound)")) throw error;
+    return { state: "waiting", message: error.message };
+  }
+}
+
+function inspect(io: MoveIo, { isUnbound, remaining }: MoveStep, facts: MoveFacts): Contents {
+  if (isUnbound || remaining.length === 0) return NO_CONTENTS;
+  return inspectVolumes(io.kubectl, facts.members, remaining);
+}
+
+function act(
+  io: MoveIo,
+  step: MoveStep,
+  facts: MoveFacts,
+  planned: Contents,
+): Progress | undefined {
+  const { cluster, members } = facts;
+  const [member] = step.remaining;
+  if (step.action === "recreateStatefulSet" || member === undefined) {
+    deleteStatefulSet(io, facts, step);
+    io.progress("Deleted the StatefulSet. Its Pods keep running");
+    return undefined;
+  }
+  if (step.action === "switchOver") {
+    const successor = members.find((other) => other !== member)?.name;
+    annotate(io.kubectl, cluster.metadata.name, `${SET_PRIMARY_ANNOTATION}=${successor}`);
+    return undefined;
+  }
+  const obstacle = step.isUnbound ? undefined : findLastObstacle(io, step, facts, planned);
+  if (obstacle !== undefined) return obstacle;
+  deleteVolume(io, member);
+  io.progress(`Deleted the volume of ${member.name}`);
+  return undefined;
+}
+
+function findLastObstacle(
+  io: MoveIo,
+  step: MoveStep,
+  facts: MoveFacts,
+  planned: Contents,
+): Progress | undefined {
+  const { name = "", pod } = step.remaining[0] ?? {};
+  const contents = inspect(io, step, facts);
+  const unplanned = contents.keptFolders.find((folder) => !planned.keptFolders.includes(folder));
+  const refusal = findLackOfRoom(contents, step.wanted) ??
+    (unplanned && `the plan did not name ${unplanned}, which a clone does not copy`);
+  if (refusal !== undefined) return { state: "failed", message: refusal };
+  if (pod !== undefined) rehearseRestart(io, pod, step.statefulSet);
+  const missing = findMissingCopy(io.kubectl, facts, name);
+  if (missing !== undefined) return { state: "waiting", message: missing };
+  // These checks have taken seconds, in which a Pod or the spec may have changed.
+  const latest = observeMove(io, facts.cluster.metadata.name);
+  const again = decideMoveStep(latest);
+  const isSame = latest.cluster.metadata.generation === facts.cluster.metadata.generation &&
+    again.state === "ready" && again.action === "replace" && again.remaining[0]?.name === name;
+  return isSame ? undefined : { state: "waiting", message: "The Cluster has changed meanwhile" };
+}
+
+async function testVolume({ io, timeout = "5m" }: Run, step: MoveStep): Promise<void> {
+  const manifest = JSON.stringify(io.checks.renderVolumeTest(step.statefulSet, step.wanted));
+  const job: Job = JSON.parse(
+    io.kubectl.run(["create", "--filename=-", "--output=json"], manifest),
+  );
+  try {
+    await prepareWait(io, timeout)({
+      subject: `the test of a volume of ${describeVolume(step.wanted)}`,
+      remedy: "No further volume is deleted. Correct the cause and repeat the command, or revert " +
+        "spec.volumeClaimTemplate",
+      read: () => observeVolumeTest(io, job),
+    });
+  } finally {
+    // If this fails, the Job removes itself later.
+    createOptionalReader().optional(
+      "Job",
+      () => io.kubectl.run(["delete", "job", job.metadata.name, "--wait=false"]),
+    );
+  }
+}
+
+function renderPlan(subject: string, step: MoveStep, contents: Contents): string {
+  const { action, isUnbound, remaining, wanted } = step;
+  const replacements = remaining.map(({ claim = {}, name, report }) => {
+    const lead = report?.role === "primary" && !step.hasSeveralPrimaries
+      ? "After a switchover, delete"
+      : "Delete";
+    return `${lead} the volume of ${name} (${describeVolume(claim)}), and clone the member.`;
+  });
+  const steps = [
+    "Test that Kubernetes provides such a volume.",
+    ...action === "recreateStatefulSet" ? ["Recreate the StatefulSet, without its Pods."] : [],
+    ...replacements,
+  ];
+  const lines = [
+    `Plan for ${subject}: move to volumes of ${describeVolume(wanted)}.`,
+    ...steps.map((text, index) => `  ${index + 1}. ${text}`),
+  ];
+  if (remaining.length > 0 && !isUnbound) {
+    lines.push(
+      `Each clone copies ${describeDataSize(contents)}, but no binary logs. Meanwhile, the group ` +
+        "has one member fewer.",
+    );
+  }
+  if (contents.keptFolders.length > 0) {
+    lines.push(
+      "THIS PREVIOUS DATA AND THESE SAVED TRANSACTIONS ARE LOST. Copy what you need first:",
+      ...contents.keptFolders.map((folder) => `  ${folder}`),
+    );
+  }
+  return `${wrap(lines.join("\n"))}\n`;
+}
