@@ -130,7 +130,8 @@ await t.test("reads stay in their zone, unless its member lags", LIMIT, async (t
       return hosts.join() === expected.join() || hosts.join();
     });
   await t.resolves(untilReads(near, "main-readable", [near, far]), "without the field");
-  await type(scriptOf("deploy/docs/connect.md#reads-within-a-zone"));
+  const nearby = { trafficDistribution: "PreferSameZone" };
+  await patchSpec(main, { services: { readable: nearby, replicas: nearby } });
   for (const service of ["main-readable", "main-replicas"]) {
     for (const pod of [near, far]) {
       await t.resolves(untilReads(pod, service, [pod]), `${service} from ${pod}`);

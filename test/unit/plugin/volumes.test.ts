@@ -22,7 +22,7 @@ const volume = (storageClassName: string) => ({
 const specIn = (name: string) => ({ members: 3, volumeClaimTemplate: { spec: volume(name) } });
 const statefulSetIn = (name: string) =>
   liveObjects(aCluster(specIn(name), bootstrapped())).at(-1) as StatefulSet;
-const condition = (type: string, status: string, reason: string) => ({
+const condition = (type: string, status: "True" | "False", reason: string) => ({
   type,
   status,
   reason,
@@ -119,8 +119,9 @@ const moved = (world: World, ...ordinals: number[]) =>
 const withStatus = (status: object) => (world: World) =>
   Object.assign(world.cluster.status, status);
 const withSpec = (spec: object) => (world: World) => Object.assign(world.cluster.spec, spec);
-const withCondition = (type: string, status: string, reason: string) => ({ cluster }: World) =>
-  cluster.status.conditions.unshift(condition(type, status, reason));
+const withCondition =
+  (type: string, status: "True" | "False", reason: string) => ({ cluster }: World) =>
+    cluster.status.conditions.unshift(condition(type, status, reason));
 const archivedUntil = (latest: string) => (world: World) => {
   withSpec({ archive: { storageProvider: { persistentVolumeClaim: { claimName: "a" } } } })(world);
   withStatus({ recoveryWindow: { latest } })(world);
@@ -139,7 +140,7 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
     /data-main-1 /,
   ],
   "a claim without a volume needs no healthy group": [(world) => {
-    world.claims[1]!.status = { phase: "Pending" };
+    Object.assign(world.claims[1]!, { status: { phase: "Pending" } });
     withCondition("Ready", "False", "PodPending")(world);
   }, /^delete --raw \S+\/data-main-1 /],
   "nothing is left to move": [(world) => moved(world, 0, 1, 2), /all volumes match the spec/],
