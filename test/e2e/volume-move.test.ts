@@ -82,8 +82,7 @@ t.test("the members move to other volumes", LIMIT, async (t) => {
 
   await writer.lap();
   const { status, stderr, stdout } = await plugin("move-volumes", "main", "--yes");
-  t.comment(stdout + stderr);
-  t.equal(status, 0);
+  t.match({ status, stdout }, { status: 0, stdout: /all volumes match the spec/ }, { stderr });
   hasShortPause(t, "the move", await writer.lap());
   await waitUntilRight(database, 3, STEP_MS);
   t.match(await describeClaims(database), Array(3).fill(/^moved 1Gi /));

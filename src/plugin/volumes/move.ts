@@ -15,7 +15,7 @@ import {
   YES_FLAG,
 } from "../cli/command.ts";
 import { type Confirm, terminalConfirm } from "../cli/terminal.ts";
-import { wrap } from "../cli/wrap.ts";
+import { LINE_WIDTH, wrap } from "../cli/wrap.ts";
 import { annotate, getCluster } from "../cluster-commands.ts";
 import { createOptionalReader, KubectlError } from "../kubectl.ts";
 import { prepareWait, type Progress, WAIT_IO, type WaitIo } from "../wait.ts";
@@ -50,6 +50,8 @@ const FLAGS = {
   ...YES_FLAG,
 } as const;
 const KUBECTL_TIMEOUT_MS = 120_000;
+/** The scheduler often reports a new claim as missing for a moment. */
+const QUIET_MS = 15_000;
 const NO_CONTENTS: Contents = { dataBytes: 0, keptFolders: [] };
 
 export const MOVE_VOLUMES_COMMAND = defineCommand({
@@ -225,12 +227,13 @@ async function testVolume({ io, timeout = "5m" }: Run, step: MoveStep): Promise<
   const job: Job = JSON.parse(
     io.kubectl.run(["create", "--filename=-", "--output=json"], manifest),
   );
+  const quietUntil = io.clock.monotonic() + QUIET_MS;
   try {
     await prepareWait(io, timeout)({
       subject: `the test of a volume of ${describeVolume(step.wanted)}`,
       remedy: "No further volume is deleted. Correct the cause and repeat the command, or revert " +
         "spec.volumeClaimTemplate",
-      read: () => observeVolumeTest(io, job),
+      read: () => observeVolumeTest(io, job, io.clock.monotonic() > quietUntil),
     });
   } finally {
     // If this fails, the Job removes itself later.
@@ -270,5 +273,5 @@ function renderPlan(subject: string, step: MoveStep, contents: Contents): string
       ...contents.keptFolders.map((folder) => `  ${folder}`),
     );
   }
-  return `${wrap(lines.join("\n"))}\n`;
+  return `${wrap(lines.join("\n"), LINE_WIDTH, 5)}\n`;
 }

@@ -125,7 +125,11 @@ function send(kubectl: Kubectl, verb: "create" | "delete", path: string, body: o
 }
 
 /** The container's exit decides, because an injected sidecar can keep the Job from completing. */
-export function observeVolumeTest({ checks, kubectl }: StepIo, { metadata }: Job): Progress {
+export function observeVolumeTest(
+  { checks, kubectl }: StepIo,
+  { metadata }: Job,
+  showsCause: boolean,
+): Progress {
   const selector = `--selector=batch.kubernetes.io/controller-uid=${metadata.uid}`;
   const [pod] = kubectl.get<{ items: Pod[] }>("pods", selector).items;
   const { exitCode } = pod?.status?.containerStatuses?.find(({ name }) => name === "mysql")?.state
@@ -140,7 +144,7 @@ export function observeVolumeTest({ checks, kubectl }: StepIo, { metadata }: Job
   const warnings = kubectl.get<{ items: Event[] }>("events", "--field-selector=type=Warning").items
     .filter(({ involvedObject }) => involvedObject.name?.startsWith(metadata.name));
   const ofClaim = warnings.findLast(({ involvedObject }) => involvedObject.kind !== "Pod");
-  const cause = (ofClaim ?? warnings.at(-1))?.message ?? problem;
+  const cause = showsCause && ((ofClaim ?? warnings.at(-1))?.message ?? problem);
   const message = `Job ${metadata.name} tests a new volume${cause ? `: ${cause}` : ""}`;
   return { state: "waiting", message };
 }

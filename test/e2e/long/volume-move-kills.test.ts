@@ -54,7 +54,7 @@ t.test("a move that is killed at each step", LIMIT, async (t) => {
     }
     result = await run(command, { limitMs: 600_000 });
   }
-  t.equal(result.status, 0, result.stderr);
+  t.equal(result.status, 0, "the last run finishes", { stderr: result.stderr });
   t.equal(writes().filter((write) => /persistentvolumeclaims|eviction/.test(write)).length, 6);
   await waitUntilRight(database, 3, 300_000);
   t.match(await describeClaims(database), Array(3).fill(/^killed 1Gi /));
