@@ -1941,7 +1941,7 @@ spec:
                       pattern: ^([01]?\d|2[0-3]):[0-5]\d$
                     duration:
                       type: string
-                      description: For how long work may begin, such as 4h or 1h30m. It may cross midnight.
+                      description: "For how long work may begin: 10m or more, such as 1h30m. It may cross midnight."
                       maxLength: 7
                       pattern: ^([1-9]\d?h([0-5]?\dm)?|[1-9]\d{1,2}m)$
                     timeZone:

@@ -31,6 +31,7 @@ t.test("the members move to other volumes", LIMIT, async (t) => {
   const statefulSetUid = () =>
     inNamespace("get", "statefulset", "main", "-o=jsonpath={.metadata.uid}");
   await createStorageClass(t, "moved");
+  await createStorageClass(t, "broken", "example.com/absent");
   const storageProvider = storage(await s3ForPods(t), "keys");
   await apply(
     ...secretsOf(database.namespace),
@@ -44,14 +45,14 @@ t.test("the members move to other volumes", LIMIT, async (t) => {
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 2 });
   const before = [await describeClaims(database), await statefulSetUid()];
 
-  await patchSpec(database, volumes("100Mi", "missing"));
+  await patchSpec(database, volumes("100Mi", "broken"));
   t.match(await plugin("move-volumes", "main", "--yes"), { status: 1, stderr: /at least\s+1Gi/ });
   await apply(backup(database, "before", { storageProvider }));
   await waitUntilComplete(database, ["mysqlbackups", "before"], STEP_MS);
-  await patchSpec(database, volumes("1Gi", "missing"));
+  await patchSpec(database, volumes("1Gi", "broken"));
   t.match(await plugin("move-volumes", "main", "--yes", "--timeout=30s"), {
     status: 1,
-    stderr: /"missing"\s+not\s+found/,
+    stderr: /the test of a volume of 1Gi in the class broken has not finished/,
   });
 
   await patchSpec(database, volumes("1Gi", "moved"));

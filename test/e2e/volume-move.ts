@@ -6,10 +6,14 @@ import type { PersistentVolumeClaim } from "../../src/api/kinds.ts";
 import type { Database } from "./database.ts";
 import { apply, kubectl, kubectlJson } from "./kubectl.ts";
 
-export async function createStorageClass(t: Test, name: string): Promise<void> {
+export async function createStorageClass(
+  t: Test,
+  name: string,
+  provisioner = PROVISIONER,
+): Promise<void> {
   await apply({
     ...{ apiVersion: "storage.k8s.io/v1", kind: "StorageClass", metadata: { name } },
-    ...{ provisioner: PROVISIONER, volumeBindingMode: "WaitForFirstConsumer" },
+    ...{ provisioner, volumeBindingMode: "WaitForFirstConsumer" },
     allowVolumeExpansion: true,
   });
   t.teardown(() => kubectl(["delete", "storageclass", name]));

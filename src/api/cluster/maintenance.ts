@@ -24,7 +24,7 @@ export const maintenanceWindowSchema = z.object({
   }).describe('The local time at which the window opens, such as "02:00".'),
   duration: z.string().max(7).regex(/^([1-9]\d?h([0-5]?\dm)?|[1-9]\d{1,2}m)$/, {
     error: "must be a duration from 10m to 99h59m, such as 4h or 1h30m",
-  }).describe("For how long work may begin, such as 4h or 1h30m. It may cross midnight."),
+  }).describe("For how long work may begin: 10m or more, such as 1h30m. It may cross midnight."),
   timeZone: z.string().min(1).max(64)
     .describe("An IANA time zone, such as Europe/Berlin. Default: UTC.").optional(),
 }).describe(

@@ -26,6 +26,8 @@ const INSPECT_SCRIPT =
 const MAX_DATA_SHARE = 2 / 3;
 const CATCH_UP_SECONDS = 10;
 const GIB = 2 ** 30;
+/** A third of a very small volume would not even hold the file system's own data. */
+const MIN_SPARE_BYTES = GIB / 2;
 
 /** @throws KubectlError */
 export function inspectVolumes(
@@ -55,10 +57,15 @@ export function findLackOfRoom(
   contents: Contents,
   wanted: VolumeClaimTemplate,
 ): string | undefined {
-  const needed = contents.dataBytes / MAX_DATA_SHARE;
+  const needed = Math.max(
+    contents.dataBytes / MAX_DATA_SHARE,
+    contents.dataBytes + MIN_SPARE_BYTES,
+  );
   if (needed <= requestedBytes(wanted)) return undefined;
-  return `the data takes ${describeDataSize(contents)}, and may fill at most two thirds of a new ` +
-    `volume. Set the storage in spec.volumeClaimTemplate to at least ${Math.ceil(needed / GIB)}Gi`;
+  return `the data takes ${
+    describeDataSize(contents)
+  }, and must leave a third of a new volume free, and 512Mi. ` +
+    `Set the storage in spec.volumeClaimTemplate to at least ${Math.ceil(needed / GIB)}Gi`;
 }
 
 /**

@@ -85,6 +85,13 @@ export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
         `--replicas=${MIN_MEMBERS}`,
     );
   }
+  const full = members.find((member) =>
+    !remaining.includes(member) &&
+    member.report?.findings?.some(({ reason }) => reason === "VolumeSpaceLow")
+  );
+  if (full !== undefined && next !== undefined && !isUnbound) {
+    return refuse(`the new volume of ${full.name} is low on space. Raise its size in the spec`);
+  }
   const obstacle = findSpecObstacle(facts) ??
     (isUnbound ? undefined : findHealthObstacle(facts) ?? findCloneObstacle(facts));
   if (obstacle !== undefined) return wait(obstacle);

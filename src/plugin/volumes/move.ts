@@ -30,6 +30,7 @@ import { decideMoveStep, type MoveFacts, type MoveStep } from "./decide.ts";
 import {
   deleteStatefulSet,
   deleteVolume,
+  lacksStorageClass,
   observeMove,
   observeVolumeTest,
   rehearseRestart,
@@ -94,6 +95,11 @@ export async function moveVolumes(
   const end = { text: `${subject}: all volumes match the spec, and all members are ONLINE\n` };
   let planned = NO_CONTENTS;
   let step = await takeStep(run, (step, facts) => {
+    if (lacksStorageClass(io, step.wanted)) {
+      const message =
+        `the StorageClass ${step.wanted.spec.storageClassName} does not exist. Create it, or correct the spec`;
+      return { state: "failed", message };
+    }
     planned = inspect(io, step, facts);
     const refusal = findLackOfRoom(planned, step.wanted);
     return refusal === undefined ? undefined : { state: "failed", message: refusal };

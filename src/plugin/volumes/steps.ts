@@ -66,6 +66,20 @@ export function observeMove({ checks, clock, kubectl }: StepIo, name: string): M
   return { cluster, statefulSet, members, isOperatorDown: isOperatorDown(leases ?? [], now), now };
 }
 
+/** False also if the user may not read StorageClasses. The test of a volume then finds the typo. */
+export function lacksStorageClass({ kubectl }: StepIo, { spec }: VolumeClaimTemplate): boolean {
+  if (!spec.storageClassName) return false;
+  const read = [
+    "get",
+    "--ignore-not-found",
+    "--output=name",
+    "storageclass",
+    "--",
+    spec.storageClassName,
+  ];
+  return createOptionalReader().optional("StorageClass", () => kubectl.run(read)) === "";
+}
+
 /** The operator then creates it with the new claim template, and it adopts the running Pods. */
 export function deleteStatefulSet(
   { kubectl }: StepIo,

@@ -44,15 +44,18 @@ const application = (namespace: string) => ({
           runAsUser: 27,
           seccompProfile: { type: "RuntimeDefault" },
         },
+        volumes: [{ name: "login", secret: { secretName: "shop-connection" } }],
         containers: [{
           name: "shop",
           image,
-          envFrom: [{ secretRef: { name: "shop-connection" } }],
+          volumeMounts: [{ name: "login", mountPath: "/login" }],
+          workingDir: "/login",
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
           command: [
             "sh",
             "-c",
-            `while sleep 0.2; do printf '[client]\\npassword=%s\\n' "$password" |
+            `password=$(cat password) host=$(cat host) username=$(cat username)
+            while sleep 0.2; do printf '[client]\\npassword=%s\\n' "$password" |
               mysql --defaults-file=/dev/stdin -h "$host" -u "$username" -NBe 'SELECT CURRENT_USER()'
             done 2>&1`,
           ],

@@ -60,6 +60,7 @@ function aWorld() {
     contents: "100000\tdata\n",
     /** The result of waiting for the other member's transactions, and the ONLINE members. */
     view: "0\n3\n",
+    storageClass: "new\n",
     testExitCode: 0,
     dryRunError: "Error from server (AlreadyExists): exists",
     afterQuestion: (): unknown => undefined,
@@ -83,6 +84,7 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
   };
   const run = (args: string[], input = ""): string => {
     const line = args.join(" ");
+    if (args.includes("storageclass")) return world.storageClass;
     if (args[0] === "get") {
       return JSON.stringify({ items: [world.statefulSet, ...world.pods, ...world.claims] });
     }
@@ -184,6 +186,20 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
     /until the archive has/,
   ],
   "an archive that ends after it": [archivedUntil("2026-01-01T00:00:01Z"), DELETES_LAST],
+  "a mistyped class": [(world) => world.storageClass = "", /StorageClass new does not exist/],
+  "too little room in a small volume": [
+    (world) => world.contents = "600000\tdata\n",
+    /at least 2Gi/,
+  ],
+  "a new volume that is nearly full": [(world) => {
+    moved(world, 2);
+    world.pods[2] = anOnlinePod(2, 3, { findings: [{ reason: "VolumeSpaceLow", message: "" }] });
+  }, /volume of main-2 is low on space/],
+  "an old volume that is nearly full": [
+    ({ pods }) =>
+      pods[1] = anOnlinePod(1, 3, { findings: [{ reason: "VolumeSpaceLow", message: "" }] }),
+    DELETES_LAST,
+  ],
   "too much data": [(world) => world.contents = "700000\tdata\n", /at least 2Gi/],
   "data that grows after the question": [
     (world) => world.afterQuestion = () => world.contents = "700000\tdata\n",

@@ -91,13 +91,13 @@ export function computeEffectiveSpec(
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
   const repository = chooseServerImageRepository(snapshot, spec, flag);
-  const refused = checkVersionChange(snapshot, repository, spec.version);
-  if (refused !== undefined) refusals.push(refused.refusal);
   const gate = decideMaintenanceGate(snapshot);
   if (gate !== undefined && gate.window === undefined) refusals.push(UNKNOWN_TIME_ZONE_REFUSAL);
   const waiting = gate?.mayChangeVersion === false
     ? findWaitingVersionChange(snapshot, repository, spec.version)
     : undefined;
+  const refused = checkVersionChange(snapshot, repository, spec.version, waiting !== undefined);
+  if (refused !== undefined) refusals.push(refused.refusal);
   const kept = waiting ?? refused;
   const context = {
     cluster,

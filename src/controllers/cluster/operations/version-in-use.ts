@@ -31,11 +31,15 @@ type KeptVersion = {
   readonly isMidUpgrade: boolean;
 };
 
-/** If the change to `wanted` is not allowed, returns the image to keep and the refusal message. */
+/**
+ * If the change to `wanted` is not allowed, returns the image to keep and the refusal message. A
+ * change that `awaitsWindow` is not refused for obstacles that are only unknown, as in a failover.
+ */
 export function checkVersionChange(
   snapshot: ClusterSnapshot,
   repository: string,
   wanted: string,
+  awaitsWindow = false,
 ): KeptVersion | undefined {
   const { cluster: { status }, reports } = snapshot;
   const recorded = listRecordedVersions(snapshot);
@@ -45,7 +49,9 @@ export function checkVersionChange(
   if (version === wanted) return undefined;
   const reported = reportedServerVersions(reports.values());
   const from = reported.length > 0 ? reported : sortVersions([version, ...recorded]);
-  const obstacles = upgradeObstacles(reports.values(), status?.stopped !== undefined);
+  const obstacles = awaitsWindow
+    ? [...reports.values()].flatMap((report) => report.upgradeObstacles ?? [])
+    : upgradeObstacles(reports.values(), status?.stopped !== undefined);
   const why = whyVersionChangeRefused(wanted, from, obstacles);
   if (why === undefined) return undefined;
   const refusal = `spec.version ${wanted}: ${why}. The members keep the image ${image}; ` +

@@ -166,6 +166,20 @@ t.test("a recreated Pod gets a new version only once the upgrade may begin", asy
   }
 });
 
+t.test("an outage does not turn a waiting upgrade into a refused one", async (t) => {
+  const applied = { version: "8.4.2" };
+  const refusalsWith = (report: Partial<InstanceReport>) => {
+    const pods = [0, 1, 2].map((ordinal) =>
+      made(aPod(ordinal, { report: { serverVersion: "8.4.2", ...report } }), applied)
+    );
+    const { effective } = reconcile({ applied, pods }).plan;
+    t.match(effective?.context.serverImage, /8\.4\.2$/);
+    return effective?.refusals.join();
+  };
+  t.equal(refusalsWith({ state: "Offline" }), "");
+  t.match(refusalsWith({ upgradeObstacles: ["a removed feature"] }), /a removed feature/);
+});
+
 t.test("these never wait, even beside a restart that does", async (t) => {
   const down = {
     state: "Down",
