@@ -94,7 +94,8 @@ function automaticSize(
   const needed = [...snapshot.reports.values()].map((report) => report.neededVolumeBytes ?? 0);
   const allowed = Math.min(Math.max(0, ...needed), bytesOf(volumeAutoExpansion?.maxSize));
   const move = findPendingVolumeMove(snapshot);
-  const isMoved = move?.isTemplateOutdated === false && !move.claims.includes(claim);
+  // A claim that needs no move must not grow to the size of those that have yet to shrink.
+  const isMoved = move !== undefined && !move.claims.includes(claim);
   return isMoved ? allowed : Math.max(allowed, bytesOf(deriveGrownVolumeSize(snapshot)));
 }
 

@@ -107,6 +107,12 @@ const rows: Record<string, [Stage, moves: string | undefined, job: string, write
     "0",
     "4Gi b",
   ],
+  "the new size is raised halfway": [
+    { spec: "2Gi b", template: "1Gi b", claims: ["4Gi a 4Gi", "1Gi b"], status: MOVING },
+    "0",
+    "4Gi b",
+    "data-main-1: storage 1Gi → 2Gi",
+  ],
   "the old size ends with the move": [
     { spec: "1Gi b", template: "1Gi b", claims: ["1Gi b", "1Gi b"], status: MOVING },
     undefined,
