@@ -8,11 +8,13 @@ import { wrap } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 
+const IRREVERSIBLE = "An upgrade to another MySQL series cannot be undone.";
+
 export const MAINTAIN_COMMAND = defineCommand({
   args: ["CLUSTER"],
   summary: "Start the work that waits for the maintenance window",
   description: "The operator then restarts or upgrades the members one at a time, and switches " +
-    "the primary over. An upgrade to another MySQL series cannot be undone.",
+    `the primary over. ${IRREVERSIBLE}`,
   flags: YES_FLAG,
   examples: { "Start now": "maintain main" },
   async run(kubectl, [name = ""], { yes }) {
@@ -37,7 +39,7 @@ export async function startMaintenance(
   }
   const work = waiting ?? "whatever the latest spec needs";
   if (warn !== undefined) {
-    if (!await warn(wrap(`${subject}: this starts ${work}.`), "Continue?")) {
+    if (!await warn(wrap(`${subject}: this starts ${work}. ${IRREVERSIBLE}`), "Continue?")) {
       throw new KubectlError(`the maintenance of ${subject} was not started`);
     }
     if (getCluster(kubectl, name).metadata.generation !== metadata.generation) {

@@ -170,7 +170,9 @@ function findCloneObstacle(
     if (distrust) return `Waiting until all members are fit: ${distrust.message}`;
     if (restartReason === undefined) continue;
     const remedy = status?.maintenance?.waiting
-      ? `. To start it now, run kubectl mysql maintain ${metadata.name} -n ${metadata.namespace}`
+      ? `. The maintenance window holds back ${
+        status.maintenance.waiting.join(", and ")
+      }. Move after that, or revert the change that needs the restart`
       : "";
     return `Waiting for the restart of ${name}, because ${restartReason}${remedy}`;
   }
