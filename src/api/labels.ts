@@ -90,6 +90,8 @@ export const POWERED_OFF_ANNOTATION = "mysql.oracle.com/powered-off";
 export const GROUP_ANNOTATION = "mysql.oracle.com/group";
 /** On a Cluster, set by the user to "true": a member may restart although it outgrows its node. */
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
+/** On a Cluster, set by the user or the plugin to "true": every empty member is cloned. */
+export const ALWAYS_CLONE_ANNOTATION = "mysql.oracle.com/always-clone";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */
 export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
 /** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */

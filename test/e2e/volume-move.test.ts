@@ -12,7 +12,7 @@ import {
   waitUntilComplete,
 } from "./backups.ts";
 import { hasShortPause } from "./client-guarantees.ts";
-import { condition, getCluster, manifest, waitUntilRight } from "./database.ts";
+import { condition, getCluster, manifest, sql, waitUntilRight } from "./database.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { runPlugin } from "./run-plugin.ts";
@@ -87,6 +87,10 @@ t.test("the members move to other volumes", LIMIT, async (t) => {
   hasShortPause(t, "the move", await writer.lap());
   await waitUntilRight(database, 3, STEP_MS);
   t.match(await describeClaims(database), Array(3).fill(/^moved 1Gi /));
+  for (const pod of ["main-0", "main-1", "main-2"]) {
+    const state = await sql(database, pod, "SELECT state FROM performance_schema.clone_status");
+    t.strictSame(state, ["Completed"], safety(`${pod} is a clone, and not a replay of the logs`));
+  }
   t.equal(condition(await getCluster(database), "Applied")?.status, "True");
   t.equal((await getClusterStatus(database)).volumeSize, undefined);
   t.match((await plugin("verify", "main")).stdout, /^Equal: /m);

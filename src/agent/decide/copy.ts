@@ -71,7 +71,8 @@ export function decideCopy(
       : cloneOrWait(facts, local, group);
   }
   const missing = countTransactions(relation.missing);
-  if (!hasData(local.data) && missing > EMPTY_SERVER_CLONE_THRESHOLD) {
+  const prefersClone = facts.cluster?.alwaysClones || missing > EMPTY_SERVER_CLONE_THRESHOLD;
+  if (!hasData(local.data) && prefersClone) {
     const clone = cloneOrWait(facts, local, group);
     // The logs can replace a donor of another release series, but a busy donor is worth the wait.
     if (clone.type !== "wait" || clone.reason !== "IncompatibleServer") return clone;

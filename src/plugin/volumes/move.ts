@@ -5,7 +5,7 @@ import process from "node:process";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { describeVolume } from "../../api/cluster/volume-move.ts";
 import type { Job } from "../../api/kinds.ts";
-import { SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
+import { ALWAYS_CLONE_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import { systemClock } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import {
@@ -197,6 +197,9 @@ function act(
     const successor = members.find((other) => other !== member)?.name;
     annotate(io.kubectl, cluster.metadata.name, `${SET_PRIMARY_ANNOTATION}=${successor}`);
     return undefined;
+  }
+  if (cluster.metadata.annotations?.[ALWAYS_CLONE_ANNOTATION] !== "true") {
+    annotate(io.kubectl, cluster.metadata.name, `${ALWAYS_CLONE_ANNOTATION}=true`);
   }
   const obstacle = step.isUnbound ? undefined : findLastObstacle(io, step, facts, planned);
   if (obstacle !== undefined) return obstacle;

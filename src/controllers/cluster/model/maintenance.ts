@@ -5,6 +5,9 @@ import { START_MAINTENANCE_ANNOTATION } from "../../../api/labels.ts";
 import { listServerImagesOfPods, tagOf } from "./repository.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
+/** These values of the annotation must not start an upgrade. */
+const NO_REQUEST = /^(false|no|off|0)$/i;
+
 export type MaintenanceGate = {
   /** False while rolling restarts and agent upgrades wait. */
   readonly isOpen: boolean;
@@ -29,7 +32,7 @@ export function decideMaintenanceGate(snapshot: ClusterSnapshot): MaintenanceGat
   const isInWindow = window !== undefined && window.start <= now && !stopped;
   const isMixed = new Set(listServerImagesOfPods(pods).map(tagOf)).size > 1;
   const mayChangeVersion = isInWindow || isMixed || begunFor === version ||
-    metadata.annotations?.[START_MAINTENANCE_ANNOTATION] !== undefined;
+    !NO_REQUEST.test(metadata.annotations?.[START_MAINTENANCE_ANNOTATION] ?? "no");
   const { replacedCertificateExpiry = Infinity } = snapshot;
   const isUrgent = replacedCertificateExpiry < (window?.end ?? Infinity) + CERTIFICATE_MARGIN_MS;
   return {

@@ -53,6 +53,16 @@ export const COPY: readonly Row[] = [
     expect: { type: "catch-up", source: VIA },
   },
   {
+    name: "an empty member is cloned on request, although the logs are complete",
+    facts: newcomer({ cluster: { ...newcomer().cluster!, alwaysClones: true } }),
+    expect: { type: "clone", donor: DONOR },
+  },
+  {
+    name: "that request does not clone a member that has data",
+    facts: behind(101, { cluster: { ...out().cluster!, alwaysClones: true } }),
+    expect: { type: "catch-up", source: VIA },
+  },
+  {
     name: "a fresh clone that is 300,000 transactions behind is not cloned again",
     facts: newcomer({
       local: offline(a.data({ metadata: a.metadata(0, 1) })),

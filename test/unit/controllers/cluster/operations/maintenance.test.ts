@@ -60,7 +60,7 @@ type Stage = Partial<Pick<ClusterSnapshot, "configHash" | "pods" | "replacedCert
   /** The spec that the StatefulSet has. By default it is `spec`. */
   readonly applied?: Spec;
   readonly status?: ClusterStatus;
-  readonly isRequested?: boolean;
+  readonly isRequested?: boolean | "false";
   readonly isUntested?: boolean;
 };
 
@@ -70,7 +70,9 @@ function reconcile({ spec = {}, applied = spec, isRequested, isUntested, status,
       { ...OLD, maintenanceWindow: CLOSED, ...spec },
       bootstrapped({ ...status, ...more }),
     );
-    if (isRequested) cluster.metadata.annotations = { [START_MAINTENANCE_ANNOTATION]: "now" };
+    if (isRequested) {
+      cluster.metadata.annotations = { [START_MAINTENANCE_ANNOTATION]: String(isRequested) };
+    }
     const live = liveOf(applied).map((object) =>
       object.kind === "StatefulSet"
         ? { ...object, status: { observedGeneration: object.metadata.generation } }
@@ -137,6 +139,7 @@ t.test("it begins in the window or on request, and then finishes", async (t) => 
     t.equal(reconcile(stage).status.maintenance, undefined, "nothing is left");
   }
   t.equal(reconcile({ isRequested: true }).writes, "no maintenance is left");
+  t.notMatch(reconcile({ isRequested: "false", spec: RESTART }).writes, /restarted/);
   t.notMatch(reconcile({ isRequested: true, spec: UPGRADE, applied: {} }).writes, /no maintenance/);
 });
 
