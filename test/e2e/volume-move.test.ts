@@ -46,7 +46,7 @@ t.test("the members move to other volumes", LIMIT, async (t) => {
   const before = [await describeClaims(database), await statefulSetUid()];
 
   await patchSpec(database, volumes("100Mi", "broken"));
-  t.match(await plugin("move-volumes", "main", "--yes"), { status: 1, stderr: /at least\s+1Gi/ });
+  t.match(await plugin("move-volumes", "main", "--yes"), { status: 1, stderr: /at\s+least\s+1Gi/ });
   await apply(backup(database, "before", { storageProvider }));
   await waitUntilComplete(database, ["mysqlbackups", "before"], STEP_MS);
   await patchSpec(database, volumes("1Gi", "broken"));
