@@ -241,7 +241,6 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "verify-tie",
         "lag",
         "memory",
-        "volume-move",
       ),
     }],
   },

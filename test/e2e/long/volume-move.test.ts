@@ -2,7 +2,7 @@
 // size. A class that provides no volume changes nothing.
 
 import t from "tap";
-import { safety } from "../safety.ts";
+import { safety } from "../../safety.ts";
 import {
   backup,
   getClusterStatus,
@@ -10,15 +10,15 @@ import {
   secretsOf,
   storage,
   waitUntilComplete,
-} from "./backups.ts";
-import { hasShortPause } from "./client-guarantees.ts";
-import { condition, getCluster, manifest, sql, waitUntilRight } from "./database.ts";
-import { apply, kubectl, patchSpec } from "./kubectl.ts";
-import { restrictedNamespace } from "./namespace.ts";
-import { runPlugin } from "./run-plugin.ts";
-import { createStorageClass, describeClaims, volumes } from "./volume-move.ts";
-import { waitFor } from "./wait.ts";
-import { everyRowIsEverywhere, startWriter } from "./writer.ts";
+} from "../backups.ts";
+import { hasShortPause } from "../client-guarantees.ts";
+import { condition, getCluster, manifest, sql, waitUntilRight } from "../database.ts";
+import { apply, kubectl, patchSpec } from "../kubectl.ts";
+import { restrictedNamespace } from "../namespace.ts";
+import { runPlugin } from "../run-plugin.ts";
+import { createStorageClass, describeClaims, volumes } from "../volume-move.ts";
+import { waitFor } from "../wait.ts";
+import { everyRowIsEverywhere, startWriter } from "../writer.ts";
 
 const STEP_MS = 300_000;
 const LIMIT = { timeout: 1_500_000 };
