@@ -169,3 +169,9 @@ async function serverOf({ namespace }: Database, pod: string) {
   const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
   return (await read<{ spec: { containers: [Container] } }>(path)).spec.containers[0];
 }
+
+/** A maintenance window that opens this many hours from now. */
+export const windowIn = (hours: number) => ({
+  start: new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16),
+  duration: "2h",
+});

@@ -11,6 +11,7 @@ import {
   uids,
   waitUntilRight,
 } from "./database.ts";
+import { windowIn } from "./day-two.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { runPlugin } from "./run-plugin.ts";
@@ -22,10 +23,6 @@ const LIMIT = { timeout: 1_500_000 };
 t.setTimeout(LIMIT.timeout);
 const MEMBERS = ["main-0", "main-1", "main-2"];
 
-const windowIn = (hours: number) => ({
-  start: new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16),
-  duration: "2h",
-});
 const cpu = (amount: string) => ({ server: { requests: { cpu: amount } } });
 
 t.test("work waits for the maintenance window", LIMIT, async (t) => {

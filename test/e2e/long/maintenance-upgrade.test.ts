@@ -14,7 +14,7 @@ import {
   sql,
   waitUntilRight,
 } from "../database.ts";
-import { anotherVersion } from "../day-two.ts";
+import { anotherVersion, windowIn } from "../day-two.ts";
 import { killServer } from "../faults.ts";
 import { apply, kubectl, patchSpec } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
@@ -26,11 +26,6 @@ import { everyRowIsEverywhere, startWriter } from "../writer.ts";
 const STEP_MS = 600_000;
 const LIMIT = { timeout: 1_800_000 };
 t.setTimeout(LIMIT.timeout);
-
-const windowIn = (hours: number) => ({
-  start: new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16),
-  duration: "2h",
-});
 
 t.test("upgrades wait for the maintenance window", LIMIT, async (t) => {
   t.teardown(() => install(TODAY));

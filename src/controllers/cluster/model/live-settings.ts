@@ -26,10 +26,10 @@ export function specHashesOf({ metadata }: Template): Record<string, string | un
 
 /** True if the Pod matches the template in everything except `spec.mysqld`. */
 export function differsAtMostInSettings({ metadata }: Pod, template: Template): boolean {
-  const isSame = (name: string): boolean =>
-    metadata.annotations?.[name] === template.metadata?.annotations?.[name];
-  return metadata.annotations?.[HASH_WITHOUT_MYSQLD_ANNOTATION] !== undefined &&
-    isSame(HASH_WITHOUT_MYSQLD_ANNOTATION) && !isRestartRequested({ metadata }, template);
+  const hash = metadata.annotations?.[HASH_WITHOUT_MYSQLD_ANNOTATION];
+  return hash !== undefined &&
+    hash === template.metadata?.annotations?.[HASH_WITHOUT_MYSQLD_ANNOTATION] &&
+    !isRestartRequested({ metadata }, template);
 }
 
 /** A recreated StatefulSet lacks the annotation of an earlier restart, which is no new request. */

@@ -138,8 +138,11 @@ export function computeEffectiveSpec(
     running,
     spec.volumeClaimTemplate?.metadata.name,
   );
-  refusals.push(...applicable.refusals);
-  return { ...effective, statefulSet: applicable.statefulSet };
+  return {
+    ...effective,
+    statefulSet: applicable.statefulSet,
+    refusals: [...refusals, ...applicable.refusals],
+  };
 }
 
 function hashRenderInputs(

@@ -50,6 +50,6 @@ export function deriveVolumeClass(snapshot: ClusterSnapshot): ClusterStatus["vol
   return isUnproven ? bound[0]?.spec.storageClassName : undefined;
 }
 
-function wantedVolumeOf({ parsed }: ClusterSnapshot): VolumeClaimTemplate | undefined {
+export function wantedVolumeOf({ parsed }: ClusterSnapshot): VolumeClaimTemplate | undefined {
   return parsed.ok ? parsed.spec.volumeClaimTemplate : undefined;
 }

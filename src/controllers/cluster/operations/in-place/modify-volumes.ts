@@ -6,11 +6,12 @@ import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../../
 import type { KubeWrite } from "../../../write/apply.ts";
 import { listDataClaims } from "../../model/claims.ts";
 import type { ClusterSnapshot, PendingOperation } from "../../model/snapshot.ts";
+import { wantedVolumeOf } from "../move-volumes.ts";
 
 type Modification = { readonly claim: PersistentVolumeClaim; readonly wanted: string | undefined };
 
 function listModifications(snapshot: ClusterSnapshot): Modification[] {
-  const template = snapshot.parsed.ok ? snapshot.parsed.spec.volumeClaimTemplate : undefined;
+  const template = wantedVolumeOf(snapshot);
   if (template === undefined) return [];
   const wanted = template.spec.volumeAttributesClassName || undefined;
   return listDataClaims(snapshot).filter((claim) => {
