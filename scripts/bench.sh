@@ -18,8 +18,10 @@
 #   backup [--mb 200] [--times 10] [--minutes 60]
 #       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
 #       and the time to replay that many minutes of archived binary logs.
-#   restore [--mb 512] [--delay-ms 30]
-#       Backup, restore and removal on slow storage, and a replay, compared with release 0.3.0.
+#   restore [--only storage|disk] [--mb 512] [--delay-ms 30] [--disk-mb 2000] [--mb-per-second 125]
+#       Backup, restore and removal on slow storage, and a replay, compared with release 0.3.0. Then
+#       the time and disk traffic of each phase on a throttled disk, with more data than the Job has
+#       memory, compared with 0.5.0. That part takes 10 minutes, and needs cgroup v1.
 #   sql [--runs 30] [--seconds 1] [--gib 3] [--rows 2400000] [--only REGEXP] [--try NAME=VALUE,...]
 #       [--transaction-size-limit BYTES]
 #       sysbench with our settings, a control, MOCO's and Percona's, without Pods. With --try, which

@@ -13,6 +13,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
+import { preferSpeed } from "./commands/prefer-speed.ts";
 import { PERMANENT_FAILURE_EXIT_CODE, STALE_CONFIG_EXIT_CODE } from "./api/agent/pod-paths.ts";
 import { setUnrefTimer, systemClock } from "./base/clock.ts";
 import { createAbortError, describeError, StaleConfigError, TerminalError } from "./base/errors.ts";
@@ -46,12 +47,6 @@ function exitWhenIdle(code: number): void {
 
 function disableCompilers(): void {
   for (const flag of ["--no-opt", "--no-maglev", "--no-sparkplug"]) setFlagsFromString(flag);
-}
-
-/** The image's flags save memory, but double the CPU time of a dump. Call this after the imports. */
-function preferSpeed(): void {
-  if (!process.execArgv.includes("--memory-saver-mode")) return;
-  setFlagsFromString("--opt --no-memory-saver-mode --heap-growing-percent=50");
 }
 
 async function main(): Promise<number> {
@@ -119,7 +114,7 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
   }
   if (command.type === "backup") {
     const { runBackupSubcommand } = await import("./commands/backup/run.ts");
-    if (command.verb === "dump" || command.verb === "load") preferSpeed();
+    if (["create", "dump", "load"].includes(command.verb)) preferSpeed();
     return await runBackupSubcommand(
       command.verb,
       { ...command.config, env },

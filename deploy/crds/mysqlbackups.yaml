@@ -104,7 +104,7 @@ spec:
                       properties:
                         verify:
                           type: string
-                          description: '"Start" starts a server on the copy. "Check" also runs CHECK TABLE on all tables. Default: Check.'
+                          description: '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. Default: Check.'
                           default: Check
                           enum:
                             - Start
@@ -419,6 +419,21 @@ spec:
                 mayLackTables:
                   type: boolean
                   description: Taken during SchemasDiffer, so retention does not count it.
+                base:
+                  type: string
+                  description: For a differential, the location of the full backup that it needs.
+                full:
+                  type: object
+                  description: Why a schedule with fullEvery has taken a full backup.
+                  required:
+                    - because
+                  properties:
+                    because:
+                      type: string
+                      description: Why no differential was stored.
+                    isBaseDamaged:
+                      type: boolean
+                      description: True if the previous full backup has lost objects.
                 size:
                   type: string
                   description: Size of the data, such as 12.3 GiB.

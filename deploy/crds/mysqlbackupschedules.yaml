@@ -64,6 +64,8 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.drill) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
                   message: a restore test (drill) needs a physical backup; remove drill or backupTemplate.executor.mysqldump
+                - rule: "!has(self.fullEvery) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
+                  message: a differential backup (fullEvery) needs a physical backup; remove fullEvery or backupTemplate.executor.mysqldump
               required:
                 - schedule
                 - backupTemplate
@@ -120,7 +122,7 @@ spec:
                           properties:
                             verify:
                               type: string
-                              description: '"Start" starts a server on the copy. "Check" also runs CHECK TABLE on all tables. Default: Check.'
+                              description: '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. Default: Check.'
                               default: Check
                               enum:
                                 - Start
@@ -325,6 +327,11 @@ spec:
                       type: string
                       description: Legacy field, which is ignored.
                       maxLength: 253
+                fullEvery:
+                  type: string
+                  description: "Time between full backups, such as 7d or 12h. The others store only the pages that differ from the last full one. Default: every backup is full."
+                  maxLength: 5
+                  pattern: ^[1-9]\d{0,3}[mhd]$
                 retention:
                   type: object
                   description: "Which Backups to keep; the others are deleted with their data. Those of an earlier transaction history stay for 30 days. Default: keep all."

@@ -766,6 +766,29 @@ spec:
                           nullable: true
                       nullable: true
                   nullable: true
+                jobVolume:
+                  type: object
+                  description: "The temporary volume of new backups, restore tests and undos. Default: like a member's."
+                  properties:
+                    size:
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                      pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
+                      description: Its size. Required if the members have no volumes.
+                      minimum: 0
+                      maximum: 9007199254740991
+                      anyOf:
+                        - type: integer
+                        - type: string
+                    storageClassName:
+                      type: string
+                      description: Its StorageClass.
+                      maxLength: 253
+                    volumeAttributesClassName:
+                      type: string
+                      description: "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs."
+                      maxLength: 253
+                  nullable: true
                 imagePullSecrets:
                   type: array
                   description: "Secrets for pulling the images. Default: none."

@@ -1,4 +1,5 @@
-// bench.sh restore: backup, restore, removal and replay, beside those of release 0.3.0.
+// bench.sh restore: backup, restore, removal and replay on slow storage, beside those of release
+// 0.3.0, and then their phases on a slow disk (slow-disk.ts).
 
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,11 +10,15 @@ import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
 import { CURRENT, Recovery, releasedPrograms } from "../../test/contract/recovery-stage.ts";
 import type { Mysqld } from "../../fixtures/mysqld/server.ts";
 import { table } from "./report.ts";
+import { measureSlowDisk } from "./slow-disk.ts";
 import { Stage } from "../../test/contract/mysqlsh-stage.ts";
 import { dayAndMachine } from "./usage.ts";
 
 const { values: flags } = parseArgs({
   options: {
+    only: { type: "string" },
+    "disk-mb": { type: "string", default: "2000" },
+    "mb-per-second": { type: "string", default: "125" },
     mb: { type: "string", default: "512" },
     "delay-ms": { type: "string", default: "30" },
   },
@@ -53,8 +58,8 @@ async function fill(member: Mysqld): Promise<void> {
   await member.query("FLUSH BINARY LOGS");
 }
 
-try {
-  await stage.file("pw.cnf", "[client]\nuser=root\npassword=rootpw\n");
+/** Returns whether the targets are met. */
+async function measureSlowStorage(): Promise<boolean> {
   await stage.formCluster([4101]);
   const member = stage.server(4101);
   await fill(member);
@@ -116,12 +121,21 @@ try {
     ...[before, now, before / now].map((one) => one.toFixed(1)),
     before / now >= TARGET ? "met" : "MISSED",
   ]);
-  process.stdout.write(
-    `${dayAndMachine()}\n\n${
-      table([["", "0.3.0, s", "now, s", "× as fast", `≥ ${TARGET}`], ...rows])
-    }\n`,
-  );
-  process.exitCode = Number(rows.flat().includes("MISSED"));
+  const head = ["", "0.3.0, s", "now, s", "× as fast", `≥ ${TARGET}`];
+  process.stdout.write(`${table([head, ...rows])}\n\n`);
+  return !rows.flat().includes("MISSED");
+}
+
+try {
+  await stage.file("pw.cnf", "[client]\nuser=root\npassword=rootpw\n");
+  process.stdout.write(`${dayAndMachine()}\n\n`);
+  if (flags.only !== "disk" && !await measureSlowStorage()) process.exitCode = 1;
+  const disk = {
+    folder,
+    mb: Number(flags["disk-mb"]),
+    mbPerSecond: Number(flags["mb-per-second"]),
+  };
+  if (flags.only !== "storage" && !await measureSlowDisk(stage, disk)) process.exitCode = 1;
 } finally {
   for (const end of cleanups.toReversed()) await end();
 }

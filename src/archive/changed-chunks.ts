@@ -14,6 +14,7 @@ import {
 import { sha256 } from "../base/hash.ts";
 import { listObjectKeys, type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
+import { readBaseFolder } from "./bases.ts";
 
 export type ChangedChunk = {
   readonly folder: string;
@@ -79,8 +80,21 @@ async function requestCheck(
   if (check) await putJsonObject(store, { key, record: { ...check, inputs: "" } }, signal);
 }
 
-/** Describes the first marked chunk whose content is still wrong. @throws StoreError */
+/**
+ * Describes the first marked chunk of a backup or its base whose content is still wrong.
+ * @throws StoreError
+ */
 export async function describeChangedChunk(
+  store: ObjectStore,
+  folder: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const base = await readBaseFolder(store, folder, signal);
+  return await describeOwnChangedChunk(store, folder, signal) ??
+    (base && await describeOwnChangedChunk(store, base, signal));
+}
+
+async function describeOwnChangedChunk(
   store: ObjectStore,
   folder: string,
   signal: AbortSignal,

@@ -21,6 +21,7 @@ import {
   type BinaryLogArchiveIndex,
   readArchiveIndex,
 } from "./archive-index.ts";
+import { readBaseFolder } from "./bases.ts";
 import { describeChangedChunk, listUnchangedLogChunks } from "./changed-chunks.ts";
 import { isRejected } from "./distrust.ts";
 import { findReachableTime } from "./recovery-window.ts";
@@ -31,6 +32,8 @@ export type CheckedBackup = BackupCatalogEntry & {
   readonly listedBytes: number;
   /** Describes a chunk with wrong content. */
   readonly change?: string | undefined;
+  /** The folder of a differential's base. */
+  readonly base?: string | undefined;
 };
 
 export type StoredState = {
@@ -78,9 +81,10 @@ export async function readStoredState(
     let listedBytes = 0;
     for await (const { bytes } of store.list(`${folder}/data/`, signal)) listedBytes += bytes;
     const change = await describeChangedChunk(store, folder, signal);
+    const base = await readBaseFolder(store, folder, signal);
     // Retention deletes the manifest first, so a removal does not look like lost chunks.
     if (await hasManifest(store, folder, signal)) {
-      backups.push({ ...entry, folder, listedBytes, change });
+      backups.push({ ...entry, folder, listedBytes, change, base });
     } else absent.push(folder);
   }
   backups.sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
@@ -107,11 +111,17 @@ export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput)
   const causes = new Map<string, string>();
   let repair: Pick<CheckResult, "hole" | "needsNewLog"> = { needsNewLog: false };
   let complete: GtidSet | undefined;
+  const whole = new Set(
+    backups.filter(({ listedBytes, storedBytes = 0 }) => listedBytes >= storedBytes)
+      .map(({ folder }) => folder),
+  );
   for (const backup of backups) {
-    const { change, folder, gtids, key, listedBytes, storedBytes = listedBytes } = backup;
+    const { base, change, folder, gtids, key } = backup;
     const held = new GtidSet(gtids);
-    if (listedBytes < storedBytes) causes.set(folder, `the backup ${folder} has lost objects`);
-    else if (change !== undefined) causes.set(folder, change);
+    if (!whole.has(folder)) causes.set(folder, `the backup ${folder} has lost objects`);
+    else if (base !== undefined && !whole.has(base)) {
+      causes.set(folder, `the backup ${base}, which is the base of ${folder}, has lost objects`);
+    } else if (change !== undefined) causes.set(folder, change);
     else if (lost.has(key)) causes.set(folder, `the backup ${folder} needs ${LOST_KEY}`);
     if (
       causes.has(folder) || index.stops?.some((stop) => !held.contains(new GtidSet(stop.gtids)))

@@ -17,7 +17,7 @@ import { hasManifest } from "../archive/check.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../base/seal.ts";
-import { decodeManifest, findManifestEncryptionKey, type Manifest } from "./manifest.ts";
+import { decodeManifest, findManifestEncryptionKey, type Manifest, sumBytes } from "./manifest.ts";
 
 export type BackupCatalogLocation = {
   readonly store: ObjectStore;
@@ -91,7 +91,7 @@ export async function syncBackupCatalog(
       until: manifest.copiedAt,
       gtids: manifest.gtidExecuted,
       key: key && findManifestEncryptionKey(data, [key])?.id,
-      storedBytes: manifest.chunks.reduce((sum, { bytes }) => sum + bytes, 0),
+      storedBytes: sumBytes(manifest.chunks),
     };
     await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);

@@ -1,5 +1,5 @@
 // A restore leaves a hold in the storage, so that retention spares its backup even if another operator
-// manages that. The hold expires soon after the restore has died.
+// manages that. A running differential holds its base. A hold expires soon after its Job has died.
 
 import { z } from "zod";
 import { isClusterFolder, storageRootOfBackup } from "../api/backup/log-archive.ts";
@@ -67,7 +67,7 @@ export async function withHold<T>(
   }
 }
 
-/** `path` is the prefix of a Backup's attempts. @throws if a restore holds one of them */
+/** `path` is the prefix of a Backup's attempts. @throws if a Job holds one of them */
 export async function assertNotHeld(
   store: ObjectStore,
   { clock, path }: Pick<HoldOptions, "clock" | "path">,
@@ -80,7 +80,9 @@ export async function assertNotHeld(
     if (hold === undefined || Date.parse(hold.until) < clock.now()) {
       await store.delete(key, signal).catch(ignoreStoreError);
     } else if (isClusterFolder(hold.path) || nameOf(hold.path).startsWith(`${nameOf(path)}-`)) {
-      throw new Error(`the backup is kept until a restore has ended, which holds it with ${key}`);
+      throw new Error(
+        `the backup is kept until a restore or a differential backup has ended, which holds it with ${key}`,
+      );
     }
   }
 }

@@ -5,8 +5,8 @@ import { manifestObjectKey } from "../api/backup/log-archive.ts";
 import { readDistrust } from "../archive/distrust.ts";
 import type { EncryptionKey } from "../base/seal.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { describeLostData } from "./chunks.ts";
 import { toBackupResult } from "./create/create.ts";
-import { describeChunkUploadProblem } from "./create/read-back.ts";
 import { decodeManifest, findManifestEncryptionKey } from "./manifest.ts";
 
 type Subject = {
@@ -31,9 +31,10 @@ export async function inspectBackup(
   }
   const data = await store.get(manifestObjectKey(path), signal);
   if (data === undefined) return gone;
-  const manifest = await decodeManifest(data, findManifestEncryptionKey(data, keys) ?? keys[0]);
+  const key = findManifestEncryptionKey(data, keys);
+  const manifest = await decodeManifest(data, key ?? keys[0]);
   if (manifest.backup !== backupName) return { problem: `${path} belongs to another Backup` };
-  const damage = await describeChunkUploadProblem(store, { folder: path, manifest }, signal);
+  const damage = await describeLostData(manifest, { store, folder: path, key }, signal);
   if (damage !== undefined) return { problem: `the backup at ${path} is incomplete: ${damage}` };
   // The result must fit into a termination message.
   const { gtidExecuted: _, ...facts } = toBackupResult(path, manifest);

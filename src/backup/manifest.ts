@@ -1,18 +1,30 @@
 // The manifest describes a physical backup. It is written last, so a backup without one is
-// incomplete. A restore needs only the manifest and the chunks that it lists.
+// incomplete. A restore needs only the manifest, the chunks that it lists, and a differential's base.
 //
 //   PREFIX/NAMESPACE.CLUSTER.UID/backups/TIME-UID-TRY/
 //     begun             the time at which this attempt started
 //     data/000000 …     the data directory's files, concatenated and split into chunks;
 //                       each chunk is compressed, and encrypted if there is a key
+//     hashes/000000 …   the block hashes of a full backup that may become a base; sealed like chunks
+//     base              in a differential: the name of its base's folder
 //     manifest.json     the manifest; also encrypted if there is a key
 
 import { z } from "zod";
+import { fullBackupCauseSchema } from "../api/backup/backup.ts";
+import { backupFolderNameSchema } from "../archive/bases.ts";
 import { parseJson } from "../base/json.ts";
 import { compressAndEncrypt, decryptAndDecompress, type EncryptionKey } from "../base/seal.ts";
 
-/** The version of the stored format. A backup with a newer version is rejected. */
-const FORMAT_VERSION = 1;
+/**
+ * The newest stored format; a backup with a newer one is rejected. A full backup has format 1. A
+ * differential has format 2, so that releases that would misread its chunks refuse it.
+ */
+export const FORMAT_VERSION = 2;
+const formatSchema = z.literal([1, FORMAT_VERSION]);
+
+/** The size and hash of an object as stored, after compression and encryption. */
+const sealedObjectSchema = z.object({ bytes: z.int().nonnegative(), sha256: z.string() });
+export type SealedObject = z.infer<typeof sealedObjectSchema>;
 
 /** A relative path that cannot escape the data directory. */
 const filePath = z.string().regex(
@@ -21,7 +33,7 @@ const filePath = z.string().regex(
 );
 
 const manifestSchema = z.object({
-  format: z.literal(FORMAT_VERSION),
+  format: formatSchema,
   /** The version of the operator that made the backup. */
   madeBy: z.string(),
   cluster: z.string(),
@@ -60,10 +72,23 @@ const manifestSchema = z.object({
   completedAt: z.string(),
   chunkBytes: z.int().positive(),
   folders: z.array(filePath),
-  files: z.array(z.object({ path: filePath, bytes: z.int().nonnegative() })),
-  /** The size and hash of each chunk as stored, after compression and encryption. */
-  chunks: z.array(z.object({ bytes: z.int().nonnegative(), sha256: z.string() })),
-});
+  files: z.array(z.object({
+    path: filePath,
+    bytes: z.int().nonnegative(),
+    /** In a backup with `hashes`: the ID of the file's tablespace. */
+    space: z.int().optional(),
+    /** In a differential: the index of the base's file that has the unchanged blocks. */
+    from: z.int().optional(),
+  })),
+  chunks: z.array(sealedObjectSchema),
+  hashes: z.array(sealedObjectSchema).optional(),
+  /** In a differential: the name of the base's folder, and the hash of its stored manifest. */
+  base: z.object({ name: backupFolderNameSchema, sha256: z.string() }).optional(),
+  /** Why this is a full backup, although a differential was requested. */
+  full: fullBackupCauseSchema.optional(),
+  /** The number of pages without a usable checksum, and the file of one of them. */
+  uncheckedPages: z.object({ count: z.int(), file: z.string() }).optional(),
+}).refine(({ base, format }) => (base !== undefined) === (format === FORMAT_VERSION));
 
 export type Manifest = z.infer<typeof manifestSchema>;
 
@@ -96,7 +121,7 @@ export function deriveBackupTimeWarning(
 }
 
 const encryptedManifestSchema = z.object({
-  format: z.literal(FORMAT_VERSION),
+  format: formatSchema,
   key: z.string(),
   sealed: z.string(),
 });
@@ -106,12 +131,17 @@ const encryptedManifestSchema = z.object({
  * is encrypted, so the format must not change.
  */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
+export const hashObjectName = (number: number): string =>
+  `hashes/${String(number).padStart(6, "0")}`;
+
+export const sumBytes = (parts: readonly { readonly bytes: number }[]): number =>
+  parts.reduce((total, { bytes }) => total + bytes, 0);
 
 export async function encodeManifest(manifest: Manifest, key?: EncryptionKey): Promise<Buffer> {
   const text = Buffer.from(JSON.stringify(manifest));
   if (key === undefined) return text;
   const sealed = (await compressAndEncrypt(text, "manifest", key)).toString("base64");
-  return Buffer.from(JSON.stringify({ format: FORMAT_VERSION, key: key.id, sealed }));
+  return Buffer.from(JSON.stringify({ format: manifest.format, key: key.id, sealed }));
 }
 
 /** Parses a stored manifest, and decrypts it if it is encrypted. @throws if it is unusable */
@@ -170,6 +200,8 @@ export type FileRangeInChunk = {
   /** The byte offset of this range in the uncompressed chunk. */
   readonly offset: number;
   readonly length: number;
+  /** As in the manifest's `files`. */
+  readonly from?: number;
 };
 
 /** Computes how many chunks the files fill, and which pieces of which files each chunk holds. */
@@ -183,18 +215,20 @@ export function computeChunkLayout({ files, chunkBytes }: Pick<Manifest, "files"
   const lengthOf = (chunk: number) => Math.min(chunkBytes, total - chunk * chunkBytes);
   return {
     total,
+    starts,
     count: Math.ceil(total / chunkBytes),
     lengthOf,
     *piecesOf(chunk: number): Generator<FileRangeInChunk> {
-      const from = chunk * chunkBytes;
-      const to = from + lengthOf(chunk);
-      for (let index = findLastAtOrBefore(starts, from); index < files.length; index++) {
-        const { path = "", bytes = 0 } = files[index] ?? {};
+      const chunkStart = chunk * chunkBytes;
+      const chunkEnd = chunkStart + lengthOf(chunk);
+      for (let index = findLastAtOrBefore(starts, chunkStart); index < files.length; index++) {
+        const { path = "", bytes = 0, from } = files[index] ?? {};
         const start = starts[index] ?? 0;
-        if (start >= to) return;
-        const begin = Math.max(from, start);
-        const length = Math.min(to, start + bytes) - begin;
-        if (length > 0) yield { path, position: begin - start, offset: begin - from, length };
+        if (start >= chunkEnd) return;
+        const begin = Math.max(chunkStart, start);
+        const length = Math.min(chunkEnd, start + bytes) - begin;
+        const piece = { path, position: begin - start, offset: begin - chunkStart, length };
+        if (length > 0) yield from === undefined ? piece : { ...piece, from };
       }
     },
   };

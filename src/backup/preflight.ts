@@ -9,12 +9,17 @@ import {
   seriesOf,
   SUPPORTED_MYSQL_SERIES,
 } from "../api/cluster/version.ts";
-import { TerminalError } from "../base/errors.ts";
 import { runInParallel } from "../base/parallel.ts";
 import { canonicalVariableName } from "../mysql/config/enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "../mysql/config/option-file.ts";
+import {
+  type BackupLocation,
+  DEFAULT_TRANSFERS,
+  getUnsealed,
+  readBase,
+  startByteProgress,
+} from "./chunks.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import { assertChunkUnchanged, type BackupLocation, DEFAULT_TRANSFERS } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
 export type RestoreTargetServer = {
@@ -94,21 +99,20 @@ function parseSize(text: string): number {
   return Number(digits) * (suffix ? 1024 : 1);
 }
 
-/** Downloads every chunk and checks its hash. @throws if a chunk is missing or damaged */
+/** Downloads every chunk, also of the base, and checks it. @throws if one is missing or damaged */
 export async function verifyBackupChunks(
   manifest: Manifest,
-  { folder, store, transfers = DEFAULT_TRANSFERS }: BackupLocation,
-  report: (bytes: number) => void,
+  location: BackupLocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { count, total } = computeChunkLayout(manifest);
-  let done = 0;
-  await runInParallel(count, transfers, async (number) => {
-    const key = `${folder}/${chunkName(number)}`;
-    const stored = await store.get(key, signal);
-    if (stored === undefined) throw new TerminalError(`${key} is missing in the storage`);
-    assertChunkUnchanged(stored, { folder, manifest, number });
-    report(Math.min(total, ++done * manifest.chunkBytes));
+  const base = await readBase(manifest, location, signal);
+  if (base) await verifyBackupChunks(base.manifest, { ...location, folder: base.folder }, signal);
+  const layout = computeChunkLayout(manifest);
+  const count = startByteProgress(location, "verifying the backup", layout.total);
+  await runInParallel(layout.count, location.transfers ?? DEFAULT_TRANSFERS, async (number) => {
+    const wanted = { name: chunkName(number), expected: manifest.chunks[number] };
+    await getUnsealed(location, wanted, signal);
+    count(layout.lengthOf(number));
   });
 }
 

@@ -8,6 +8,7 @@ import type { Recreation } from "../api/backup/record.ts";
 import { TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
+import { listDifferentials } from "./dependents.ts";
 import { assertNotHeld } from "./holds.ts";
 import { findSignOfOriginal } from "./original.ts";
 import { pruneArchivedLogs } from "./archive/prune.ts";
@@ -43,14 +44,22 @@ export async function removeBackup(
           "is newer than this copy. Delete the recreated Backup objects, which leaves their data",
       );
     }
+    const root = storageRootOfBackup(path);
+    const isDump = isDumpPath(path) || root === path;
+    // In this order, because a differential releases its hold only after it is complete.
     await assertNotHeld(store, options, signal);
+    const [differential] = isDump ? [] : await listDifferentials(store, path, signal);
+    if (differential !== undefined) {
+      throw new TerminalError(
+        `nothing was removed, because the differential backup ${differential} needs this backup. ` +
+          "If that has no Backup object any more, delete its folder. To keep both, delete this Backup object",
+      );
+    }
     await store.discardParts(path, signal);
     // A dump is deleted before its mark, without which it would look trustworthy.
     await store.delete(path, signal);
     const keys = await listObjectKeys(store, `${path}-`, signal);
     await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
-    const root = storageRootOfBackup(path);
-    const isDump = isDumpPath(path) || root === path;
     const entries = isDump ? [] : await listObjectKeys(store, `${backupCatalogKey(path)}-`, signal);
     for (const entry of entries) await store.delete(entry, signal);
     const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone

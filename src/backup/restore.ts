@@ -7,7 +7,7 @@
 //   - The volume is too small for both the existing data and the backup.
 //   - The backup has passed every check that is possible without starting mysqld.
 
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import {
   backupDownloadDirectory,
   binlogReplayDirectory,
@@ -24,7 +24,6 @@ import { admitBackup } from "../archive/distrust.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
-import { createProgressLogger } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { EncryptionKey } from "../base/seal.ts";
@@ -36,7 +35,13 @@ import {
   findManifestEncryptionKey,
   type Manifest,
 } from "./manifest.ts";
-import { type BackupLocation, downloadDataDirectory, readFreeBytes } from "./pack.ts";
+import type { BackupLocation } from "./chunks.ts";
+import {
+  discardProgress,
+  downloadDataDirectory,
+  prepareDownload,
+  readFreeBytes,
+} from "./download.ts";
 import { chooseBackup } from "./archive/choose-backup.ts";
 import {
   describeWhyServerCannotOpenBackup,
@@ -127,12 +132,12 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
   if (mismatch !== undefined) throw new TerminalError(mismatch);
 
-  // Remove the leftovers of earlier attempts, so that they do not count as used space.
+  // Remove the leftovers of earlier attempts, so that they do not count as used space. Only an
+  // interrupted download stays, because mysqld never opens that directory.
   const unpacking = backupDownloadDirectory(volume);
-  for (const path of [restoredDataDirectory(volume), binlogReplayDirectory(volume), unpacking]) {
-    await remove(path);
-  }
-  await mkdir(unpacking, { recursive: true });
+  await remove(restoredDataDirectory(volume));
+  await remove(binlogReplayDirectory(volume));
+  await prepareDownload(unpacking, manifest);
   const location = {
     store: openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS),
     folder,
@@ -203,14 +208,15 @@ async function deletePreviousDataIfNeeded(
   location: BackupLocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, freeSpace = readFreeBytes, log, until, volumeDirectory: volume } = options;
+  const { freeSpace = readFreeBytes, log, until, volumeDirectory: volume } = options;
   const data = dataDirectoryOn(volume);
   const { batchBytes, logBytes } = until === ""
     ? { batchBytes: 0, logBytes: 0 }
     : await checkRecoveryTarget(options, signal);
   const { total } = computeChunkLayout(manifest);
   const needed = total + batchBytes + SERVER_OVERHEAD_BYTES;
-  const free = await freeSpace(volume);
+  const unpacking = backupDownloadDirectory(volume);
+  const free = await freeSpace(volume) + await diskUsage(unpacking);
   // The data can grow by about the size of the logs.
   if (free > total + logBytes + SERVER_OVERHEAD_BYTES) return;
   const available = free + await diskUsage(data);
@@ -224,19 +230,18 @@ async function deletePreviousDataIfNeeded(
         "request a larger volume in volumeClaimTemplate",
     );
   }
-  const activity = "verifying the backup";
-  const progress = createProgressLogger({ clock, log, activity, unit: "bytes", total });
-  await verifyBackupChunks(manifest, location, progress, signal);
+  await verifyBackupChunks(manifest, location, signal);
   log.info(
     "deleting the previous data, because the volume cannot hold both that data and the backup",
   );
   await options.reportDeletion?.();
+  await discardProgress(unpacking, manifest);
   // Delete the previous data by moving it into the download directory, which
   // downloadDataDirectory() empties next.
   //
   // The move also protects a running member. A member's Pod removes the download directory when it
   // starts. So if the Pod has started in the meantime, the move fails and the data stays in place.
-  await rename(data, `${backupDownloadDirectory(volume)}/previous`).catch((error: unknown) => {
+  await rename(data, `${unpacking}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });
   await syncFolder(volume);

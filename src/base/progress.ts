@@ -18,16 +18,21 @@ export type ProgressLoggerOptions = {
   readonly total?: number | undefined;
 };
 
-/** Returns a function to call with the amount of work done so far. It logs that amount. */
-export function createProgressLogger(options: ProgressLoggerOptions): (done: number) => void {
+/**
+ * Returns a function to call with the amount of work done so far. It logs that amount. If the amount
+ * grows only in large steps, `effort` is any number that grows in between.
+ */
+export function createProgressLogger(
+  options: ProgressLoggerOptions,
+): (done: number, effort?: number) => void {
   const { activity, clock, log, total, unit } = options;
   const startedAt = clock.monotonic();
-  let last = { at: startedAt, done: -1 };
-  return (done) => {
+  let last = { at: startedAt, effort: -1 };
+  return (done, effort = done) => {
     const at = clock.monotonic();
     // Each line extends a Job's deadline, so a stalled step must log none.
-    if (at - last.at < LOG_INTERVAL_MS || done === last.done) return;
-    last = { at, done };
+    if (at - last.at < LOG_INTERVAL_MS || effort === last.effort) return;
+    last = { at, effort };
     const share = total ? { total, percent: Math.floor(100 * done / total) } : {};
     const estimate = total && done > 0 && done < total
       ? { secondsLeft: Math.round((total / done - 1) * (at - startedAt) / 1000) }

@@ -25,7 +25,7 @@ import {
   readScheduledEventVersions,
   selectScheduledEventsToEnable,
 } from "../backup/create/copied-events.ts";
-import { readFreeBytes } from "../backup/pack.ts";
+import { readFreeBytes } from "../backup/download.ts";
 import { readRecordedPoint } from "../backup/archive/replay.ts";
 import { readLastRestoreRequest, VOLUME_IN_USE_MESSAGE, writeJsonFile } from "../backup/restore.ts";
 import { stopTemporaryServer, waitForTemporaryServer } from "../backup/scratch-server.ts";

@@ -14,7 +14,8 @@ import { startMemoryS3 } from "../../fixtures/objectstore/memory-s3.ts";
 import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
-import { downloadDataDirectory, uploadDataDirectory } from "../../src/backup/pack.ts";
+import { downloadDataDirectory } from "../../src/backup/download.ts";
+import { uploadDataDirectory } from "../../src/backup/pack.ts";
 import { openBackupStore, type StorageOptions } from "../../src/backup/storage.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import {

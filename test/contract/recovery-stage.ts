@@ -10,7 +10,7 @@ import {
 } from "../../fixtures/mysqld/mod.ts";
 import { ArchiveChecker } from "../../src/agent/tasks/archive/archive-checker.ts";
 import { BinlogArchiver as LogArchive } from "../../src/agent/tasks/archive/archive.ts";
-import { createBackup } from "../../src/backup/create/create.ts";
+import { createBackup, type CreateBackupOptions } from "../../src/backup/create/create.ts";
 import { replayLogs } from "../../src/backup/archive/replay.ts";
 import { removeBackup } from "../../src/backup/remove.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
@@ -199,6 +199,10 @@ export class Recovery {
 
   /** Resolves with the backup's folder. */
   async backUp(member: Mysqld): Promise<string> {
+    return (await this.createBackup(member)).location;
+  }
+
+  async createBackup(member: Mysqld, more: Partial<CreateBackupOptions> = {}) {
     const scratch = await startMysqld({
       ...this.like,
       port: this.#port,
@@ -206,7 +210,7 @@ export class Recovery {
       options: { ...this.like.options, ...SCRATCH },
     });
     try {
-      const { location } = await this.#programs.createBackup({
+      return await this.#programs.createBackup({
         ...this.place,
         ...scratchOf(scratch),
         checkTables: false,
@@ -218,8 +222,8 @@ export class Recovery {
         epoch: EPOCH,
         path: `${ROOT}/backups/${++this.#backups}`,
         members: [{ host: member.host, port: member.port }],
+        ...more,
       }, this.#signal);
-      return location;
     } finally {
       await scratch.destroy();
     }

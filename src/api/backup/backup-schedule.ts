@@ -16,16 +16,23 @@ import { type ValidationRule, withValidationRules } from "../rule.ts";
 
 const cron = (description: string) => z.string().min(1).max(256).describe(description);
 
-const drillIsPhysical: ValidationRule<
-  { drill?: unknown; backupTemplate: { executor?: { mysqldump?: unknown } | undefined } }
-> = {
-  cel:
-    "!has(self.drill) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)",
-  check: (value) =>
-    value.drill === undefined || value.backupTemplate.executor?.mysqldump === undefined,
-  message: "a restore test (drill) needs a physical backup",
-  remedy: "remove drill or backupTemplate.executor.mysqldump",
+type MethodAndOptions = {
+  drill?: unknown;
+  fullEvery?: unknown;
+  backupTemplate: { executor?: { mysqldump?: unknown } | undefined };
 };
+
+const needsPhysical = (
+  field: "drill" | "fullEvery",
+  subject: string,
+): ValidationRule<MethodAndOptions> => ({
+  cel:
+    `!has(self.${field}) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)`,
+  check: (value) =>
+    value[field] === undefined || value.backupTemplate.executor?.mysqldump === undefined,
+  message: `${subject} (${field}) needs a physical backup`,
+  remedy: `remove ${field} or backupTemplate.executor.mysqldump`,
+});
 
 const schedule = z.object({
   schedule: cron(
@@ -42,6 +49,12 @@ const schedule = z.object({
       "deadline; after several missed backups, only one is taken.",
   ).optional(),
   backupTemplate: backupTemplateSchema,
+  fullEvery: z.string().max(5).regex(/^[1-9]\d{0,3}[mhd]$/, {
+    error: "must be a number of days, hours or minutes, such as 7d or 12h",
+  }).describe(
+    "Time between full backups, such as 7d or 12h. The others store only the pages that differ " +
+      "from the last full one. Default: every backup is full.",
+  ).optional(),
   retention: z.object({
     keepLast: z.int().min(1).max(10_000)
       .describe(
@@ -59,7 +72,10 @@ const schedule = z.object({
   ).optional(),
 });
 
-export const scheduleSpecSchema = withValidationRules(schedule, [drillIsPhysical])
+export const scheduleSpecSchema = withValidationRules(schedule, [
+  needsPhysical("drill", "a restore test"),
+  needsPhysical("fullEvery", "a differential backup"),
+])
   .describe("What to back up, when, and how long to keep it.");
 
 export const scheduleStatusSchema = z.object({

@@ -38,7 +38,7 @@ const executorSchema = withValidationRules(
   z.object({
     physical: z.object({
       verify: z.enum(["Start", "Check"]).describe(
-        '"Start" starts a server on the copy. "Check" also runs CHECK TABLE on all tables. ' +
+        '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. ' +
           "Default: Check.",
       ).default("Check"),
     }).describe("A physical backup: a copy of all data files of one member.")
@@ -104,6 +104,12 @@ const onlySecretsChange: TransitionRule = {
 export const backupSpecSchema = withValidationRules(template, [], [onlySecretsChange])
   .describe("What to back up, how, and where to store it.");
 
+export const fullBackupCauseSchema = z.object({
+  because: z.string().describe("Why no differential was stored."),
+  isBaseDamaged: z.boolean().describe("True if the previous full backup has lost objects.")
+    .optional(),
+}).describe("Why a schedule with fullEvery has taken a full backup.");
+
 export const backupStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(BACKUP_CONDITION_TYPES),
@@ -133,6 +139,9 @@ export const backupStatusSchema = z.object({
   distrust: backupDistrustSchema.optional(),
   mayLackTables: z.boolean().describe("Taken during SchemasDiffer, so retention does not count it.")
     .optional(),
+  base: z.string().describe("For a differential, the location of the full backup that it needs.")
+    .optional(),
+  full: fullBackupCauseSchema.optional(),
   size: z.string().describe("Size of the data, such as 12.3 GiB.").optional(),
   storedSize: z.string().describe("Size of the backup as stored.").optional(),
   sha256: z.string().describe("SHA-256 checksum of a stored dump. A Restore verifies it.")
@@ -148,6 +157,15 @@ export const UNFIT_MEMBERS_VARIABLE = "MYSQL_UNFIT_MEMBERS";
 /** The variable that says how many chunks a Job transfers at once. */
 export const TRANSFERS_VARIABLE = "MYSQL_TRANSFERS";
 
+/**
+ * The variable with the location of the base that is proposed for a differential, or NEW_BASE.
+ * Running Pods up to 0.5.0: those images ignore it, and take a full backup.
+ */
+export const BASE_VARIABLE = "MYSQL_BACKUP_BASE";
+/** Requests a full backup that later differentials can use as their base. */
+export const NEW_BASE = "new";
+export const isBaseLocation = (base: string): boolean => base !== "" && base !== NEW_BASE;
+
 /** The result of a backup Job, passed to the operator as the container's termination message. */
 const resultSchema = z.object({
   location: z.string(),
@@ -160,9 +178,11 @@ const resultSchema = z.object({
   storedBytes: z.number(),
   sha256: z.string().optional(),
   completedAt: z.string(),
+  base: z.string().optional(),
+  full: fullBackupCauseSchema.optional(),
   /** SQL views that the dump omits because they cannot be read. */
   leftOut: z.array(z.string()).optional(),
-  /** What a Restore of the dump would change or refuse. */
+  /** What a Restore of the dump would change or refuse, or which pages are unchecked. */
   warnings: z.array(z.string()).optional(),
   /** Running Pods up to 0.3.0: ENUM and SET columns whose values may not survive a Restore. */
   lossyColumns: z.array(z.string()).optional(),
@@ -189,9 +209,11 @@ export function fitMessages(messages: readonly string[]): string[] {
 export function renderBackupResult(
   { gtidExecuted, leftOut, warnings, ...result }: BackupResult,
 ): string {
+  const details = [result.base, result.full?.because, ...warnings ?? []].join("");
+  const room = MAX_GTID_SET_LENGTH - Buffer.byteLength(details);
   return JSON.stringify({
     ...result,
-    ...(gtidExecuted && gtidExecuted.length <= MAX_GTID_SET_LENGTH && { gtidExecuted }),
+    ...(gtidExecuted && gtidExecuted.length <= room && { gtidExecuted }),
     ...(leftOut && { leftOut: fitMessages(leftOut.slice(0, MAX_LISTED_VIEWS)) }),
     ...(warnings && { warnings: fitMessages(warnings) }),
   });

@@ -24,6 +24,11 @@ export type BackupDistrust = z.infer<typeof backupDistrustSchema>;
 export const describeDistrust = ({ cause, level }: BackupVerdict): string =>
   `the backup is ${level}, because ${cause}`;
 
+/** The verdict on a differential whose base has this one. */
+export const inheritVerdict = ({ cause, level }: BackupVerdict): BackupVerdict => (
+  { level, cause: `its base is ${level}: ${cause}` }
+);
+
 /** Adds the verdict to the warning of a restore's result, unless that has it already. */
 export function withDistrustWarning<T extends { readonly warning?: string | undefined }>(
   result: T,

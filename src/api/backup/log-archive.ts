@@ -4,7 +4,7 @@
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     archive-closed                exists while the Cluster archives elsewhere or not at all
-//     holds/POD-TIME                the backup that a running restore needs, and until when
+//     holds/POD-TIME                the backup that a running Job needs, and until when
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
 //       gaps/HASH                   one gap in the logs; no restore can replay across it
@@ -80,6 +80,10 @@ export const binlogArchiveFolder = (root: string, epoch: string): string => `${r
 export const archiveClosedKey = (root: string): string => `${root}/archive-closed`;
 
 export const manifestObjectKey = (folder: string): string => `${folder}/manifest.json`;
+
+/** The folder of another backup of the same Cluster, under whichever prefix `folder` has. */
+export const siblingFolder = (folder: string, name: string): string =>
+  folder.slice(0, folder.lastIndexOf("/") + 1) + name;
 
 export const backupCatalogFolder = (root: string): string => `${root}/catalog`;
 

@@ -37,7 +37,7 @@ import {
   SUPPORTED_VERSION_PATTERN,
   VERSION_PATTERN,
 } from "./version.ts";
-import { volumeClaimSchema } from "./volume-claim.ts";
+import { jobVolumeSchema, volumeClaimSchema } from "./volume-claim.ts";
 
 /** The maximum baseServerId. It keeps the server IDs of all nine possible members below 2^32. */
 const MAX_BASE_SERVER_ID = 4_294_967_286;
@@ -145,6 +145,7 @@ const fields = {
   tolerations: pod.tolerationsSchema.optional(),
   resources: pod.resourcesSchema.optional(),
   jobResources: pod.jobResourcesSchema.optional(),
+  jobVolume: jobVolumeSchema.optional(),
 
   imagePullSecrets: pod.pullSecretsSchema("Secrets for pulling the images. Default: none.")
     .optional(),

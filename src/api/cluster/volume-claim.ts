@@ -1,4 +1,4 @@
-// The schema of `spec.volumeClaimTemplate` and `spec.backupVolumeClaimTemplate`.
+// The schema of `spec.volumeClaimTemplate`, `spec.backupVolumeClaimTemplate` and `spec.jobVolume`.
 //
 // Kubernetes cannot change most fields of an existing claim. This schema rejects such a change too,
 // so the user gets an error at once. The size may change, and so may the classes of the data volume.
@@ -133,3 +133,13 @@ export const volumeClaimSchema = (
   }).describe(description);
 
 export type VolumeClaimTemplate = z.output<ReturnType<typeof volumeClaimSchema>>;
+
+export const jobVolumeSchema = z.object({
+  size: quantitySchema.describe("Its size. Required if the members have no volumes.").optional(),
+  storageClassName: z.string().max(253).describe("Its StorageClass.").optional(),
+  volumeAttributesClassName: z.string().max(253).describe(
+    "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs.",
+  ).optional(),
+}).describe(
+  "The temporary volume of new backups, restore tests and undos. Default: like a member's.",
+);

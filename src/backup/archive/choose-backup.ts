@@ -9,14 +9,13 @@ import {
   parseBackupCatalogEntry,
 } from "../../api/backup/log-archive.ts";
 import { listArchiveFolders, readArchiveIndex } from "../../archive/archive-index.ts";
-import { describeChangedChunk } from "../../archive/changed-chunks.ts";
 import { readDistrust } from "../../archive/distrust.ts";
 import { describeError, TerminalError } from "../../base/errors.ts";
 import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
 import { type ObjectStore, requestEach } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
 import type { EncryptionKey } from "../../base/seal.ts";
-import { describeChunkUploadProblem } from "../create/read-back.ts";
+import { describeLostData } from "../chunks.ts";
 import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
 import { describeWhyServerCannotOpenBackup, type RestoreTargetServer } from "../preflight.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../storage.ts";
@@ -113,14 +112,13 @@ export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal):
     for (const { folder } of withoutGtids(candidates, undone)) {
       const distrust = await readDistrust(store, folder, signal);
       if (distrust !== undefined && doubtful !== undefined) continue;
-      const manifest = distrust && (distrust.level === "rejected" || undone.size > 0)
+      const opened = distrust && (distrust.level === "rejected" || undone.size > 0)
         ? describeDistrust(distrust)
         : await readManifest(folder, storage);
-      const problem = typeof manifest === "string"
-        ? manifest
-        : (options.target && describeWhyServerCannotOpenBackup(manifest, options.target)) ??
-          await describeChunkUploadProblem(store, { folder, manifest }, signal) ??
-          await describeChangedChunk(store, folder, signal);
+      const problem = typeof opened === "string"
+        ? opened
+        : (options.target && describeWhyServerCannotOpenBackup(opened.manifest, options.target)) ??
+          await describeLostData(opened.manifest, { store, folder, key: opened.key }, signal);
       if (problem !== undefined) {
         log.warn("this backup is passed over", { folder, problem });
         problems.push(`${folder}: ${problem}`);
@@ -161,10 +159,12 @@ type Storage = {
 async function readManifest(
   folder: string,
   { keys, signal, store }: Storage,
-): Promise<Manifest | string> {
+): Promise<{ manifest: Manifest; key: EncryptionKey | undefined } | string> {
   const data = await store.get(manifestObjectKey(folder), signal);
   if (data === undefined) return "its manifest is missing";
-  return await decodeManifest(data, findManifestEncryptionKey(data, keys) ?? keys[0]).catch(
+  const key = findManifestEncryptionKey(data, keys);
+  return await decodeManifest(data, key ?? keys[0]).then(
+    (manifest) => ({ manifest, key }),
     describeError,
   );
 }
@@ -177,14 +177,10 @@ async function listBackups(root: string, storage: Storage): Promise<StoredBackup
     );
     if (entry !== undefined) return [{ ...entry, folder }];
     // Stored data up to 0.2.0: there is no catalog.
-    const manifest = await readManifest(folder, storage);
-    if (typeof manifest === "string" || manifest.epoch === undefined) return [];
-    return [{
-      folder,
-      epoch: manifest.epoch,
-      until: manifest.copiedAt,
-      gtids: manifest.gtidExecuted,
-    }];
+    const opened = await readManifest(folder, storage);
+    if (typeof opened === "string") return [];
+    const { copiedAt: until, epoch, gtidExecuted: gtids } = opened.manifest;
+    return epoch === undefined ? [] : [{ folder, epoch, until, gtids }];
   };
   return (await requestEach(await store.folders(`${root}/backups/`, signal), read)).flat();
 }

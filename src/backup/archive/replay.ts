@@ -25,7 +25,7 @@ import {
   type ZoneRules,
 } from "../../mysql/backup/time-zones.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
-import { readFreeBytes } from "../pack.ts";
+import { readFreeBytes } from "../download.ts";
 import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
 import type { DownloadedLogs, LogBatch } from "./download-logs.ts";
 import { MAX_BATCH_BYTES, prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";

@@ -16,6 +16,8 @@ export type DonorOptions = GroupConnectionOptions & {
   readonly unfitMembers?: readonly string[];
   /** The members that have refused a clone, because they serve another one. */
   readonly busyMembers?: readonly GroupMemberRow[];
+  /** The Pod whose copy is the base of this differential. */
+  readonly preferredDonor?: string | undefined;
 };
 
 export type CaughtUpDonor = {
@@ -61,7 +63,8 @@ export async function findCaughtUpDonor(
   const gtids = await withMemberSession(options, primary, readExecutedGtids);
   const deadline = clock.monotonic() + catchUpSeconds * 1000;
   for (;;) {
-    const donor = chooseDonor(online.filter((member) => !rejected.has(member)), version);
+    const remaining = online.filter((member) => !rejected.has(member));
+    const donor = chooseDonor(remaining, version, options.preferredDonor);
     if (typeof donor === "string") break;
     const seconds = Math.max(1, Math.ceil((deadline - clock.monotonic()) / 1000));
     const pair = { donor, primary };

@@ -1,13 +1,24 @@
-// Runs CHECK TABLE on every table of a backup's copy, several at a time and the largest first.
+// Runs CHECK TABLE on every table of a backup's copy, several at a time and the largest first. The
+// check of a large table can take days, so it has no time limit while the server reads pages.
 
+import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { runInParallel } from "../../base/parallel.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import type { Session } from "../../mysql/session.ts";
 import { type TemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
+import { damagedCopyError } from "./check-pages.ts";
 
-const CHECK_TIMEOUT_MS = 86_400_000;
+type CheckOptions = TemporaryServer & {
+  readonly log: Logger;
+  /** The Pod that was copied. */
+  readonly donor: string;
+};
+
+const LISTING_TIMEOUT_MS = 86_400_000;
+const STALL_TIMEOUT_MS = 3_600_000;
+const POLL_INTERVAL_MS = 30_000;
 const PARALLEL_CHECKS = 4;
 
 const USER_TABLES_SQL =
@@ -16,43 +27,74 @@ const USER_TABLES_SQL =
   WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE = 'InnoDB'
     AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
      ORDER BY bytes DESC`;
+const PAGE_REQUESTS_SQL = `SELECT VARIABLE_VALUE count FROM performance_schema.global_status
+  WHERE VARIABLE_NAME = 'Innodb_buffer_pool_read_requests'`;
 
-/** @throws if a table is damaged */
+/** @throws if a table is damaged, or if its check makes no progress */
 export async function checkTables(
   session: Session,
-  options: TemporaryServer & { readonly log: Logger },
+  options: CheckOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, log } = options;
-  const tables = await session.query(USER_TABLES_SQL, [], CHECK_TIMEOUT_MS);
+  const { clock, donor, log } = options;
+  const tables = await session.query(USER_TABLES_SQL, [], LISTING_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
-  const report = createProgressLogger({
-    clock,
-    log,
-    activity: "checking tables",
-    unit: "bytes",
-    total,
-  });
+  const activity = "checking tables";
+  const report = createProgressLogger({ clock, log, activity, unit: "bytes", total });
+  log.info(activity, { tables: tables.length });
   const sessions: Session[] = [];
+  const running = new Set<string>();
   let done = 0;
-  await runInParallel(tables.length, PARALLEL_CHECKS, async (index, worker) => {
+  const checked = runInParallel(tables.length, PARALLEL_CHECKS, async (index, worker) => {
     const { bytes, name, schema } = tables[index] ?? {};
-    await checkTable(
-      sessions[worker] ??= await waitForTemporaryServer(options, signal),
-      quoteIdentifier(schema, name),
+    const table = quoteIdentifier(schema, name);
+    const own = sessions[worker] ??= await waitForTemporaryServer(options, signal);
+    running.add(table);
+    const damage = await checkTable(own, table);
+    if (damage !== undefined) {
+      throw damagedCopyError(donor, `CHECK TABLE ${table} reports ${damage}`);
+    }
+    running.delete(table);
+    done += Number(bytes);
+  });
+  const finished = new AbortController();
+  const watching = AbortSignal.any([signal, finished.signal]);
+  const onPoll = (requests: number): void => report(done, requests);
+  const stalled = waitForStall(session, { clock, onPoll }, watching).then(() => {
+    throw new Error(
+      `CHECK TABLE ${[...running].join(", ")} has read no page for an hour: check the Job's ` +
+        "volume, and the log of its container mysql",
     );
-    report(done += Number(bytes));
-  }).finally(() => sessions.forEach((one) => one.close()));
+  });
+  try {
+    await Promise.race([checked, stalled]);
+  } finally {
+    finished.abort();
+    sessions.forEach((one) => one.close());
+  }
   log.info("tables checked", { tables: tables.length });
 }
 
-async function checkTable(session: Session, table: string): Promise<void> {
-  const rows = await session.query(`CHECK TABLE ${table}`, [], CHECK_TIMEOUT_MS);
+/** Resolves once the server has requested no page for an hour. */
+export async function waitForStall(
+  session: Session,
+  { clock, onPoll }: { readonly clock: Clock; readonly onPoll: (requests: number) => void },
+  signal: AbortSignal,
+): Promise<void> {
+  let last = { requests: -1, at: 0 };
+  do {
+    const requests = Number((await session.query(PAGE_REQUESTS_SQL))[0]?.count);
+    if (requests !== last.requests) last = { requests, at: clock.monotonic() };
+    onPoll(requests);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
+  } while (clock.monotonic() - last.at < STALL_TIMEOUT_MS);
+}
+
+/** Returns what MySQL reports about a damaged table. */
+async function checkTable(session: Session, table: string): Promise<string | undefined> {
+  const rows = await session.query(`CHECK TABLE ${table}`, [], Infinity);
   const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
     type === "error" || type === "status" && text !== "OK"
   );
-  if (failure === undefined) return;
-  throw new Error(
-    `the copy is damaged, and the donor may be too: CHECK TABLE ${table} reports ${failure.Msg_text}`,
-  );
+  return failure && String(failure.Msg_text);
 }

@@ -12,11 +12,12 @@ import {
 } from "../../mysql/scheduled-events.ts";
 import { cloneInstance, isDonorBusy } from "../../mysql/replication/clone.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
-import type { Login, Session } from "../../mysql/session.ts";
+import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { isSiteOpen, readSiteRecord } from "../../mysql/standby/site-record.ts";
 import { readSystemZoneRules, type ZoneRules } from "../../mysql/backup/time-zones.ts";
 import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
+import type { CopiedTablespaces } from "./check-pages.ts";
 import { checkTables } from "./check-tables.ts";
 import { type CloneProgressOptions, logCloneProgress } from "./clone-progress.ts";
 import {
@@ -40,18 +41,16 @@ import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../
  */
 export type CloneOptions =
   & TemporaryServer
-  & Pick<DonorOptions, "members" | "unfitMembers" | "busyMembers">
+  & Pick<DonorOptions, "members" | "unfitMembers" | "busyMembers" | "preferredDonor">
   & {
     /** Whether to run CHECK TABLE on every table of the copy. */
     readonly checkTables: boolean;
     readonly log: Logger;
   };
 
-export type CloneResult = {
-  readonly donor: string;
+export type CloneResult = CopiedTablespaces & {
   readonly serverVersion: string;
   readonly lowerCaseTableNames: number;
-  readonly innodbPageSize: number;
   readonly systemZone: ZoneRules;
   readonly gtidExecuted: string;
   /** When the clone ended, in RFC 3339. The copy contains no write made after this time. */
@@ -59,8 +58,6 @@ export type CloneResult = {
   /** The copy has every write that was acknowledged up to this time. */
   readonly completeUntil: string;
   readonly isStandby: boolean;
-  /** The files that the copy's data dictionary lists, relative to the data directory. */
-  readonly files: readonly string[];
 };
 
 /**
@@ -71,6 +68,9 @@ const DONOR_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 5_000;
 const BUSY_RETRY_MS = 30_000;
 const ELECTION_TIMEOUT_MS = 120_000;
+const ER_CLONE_DISK_SPACE = 3868;
+const NO_SPACE_MESSAGE = "the volume is too small for the copy; request a larger one in the " +
+  "Cluster's jobVolume for a Backup, or else in volumeClaimTemplate";
 const CLONE_STATUS_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
 const SERVER_INFO_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
@@ -110,6 +110,7 @@ export async function cloneMember(
   const at = formatTime(clock.now() + 1000); // round up, as formatTime() truncates to seconds
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
   await confirmDonorNumbering(options, caughtUp);
+  log.info("starting a server on the copy");
   session = await openClonedServer(options, donor, signal);
   const site = await readSiteRecord(session);
   const isStandby = site !== undefined && !isSiteOpen(site, caughtUp.viewId);
@@ -123,8 +124,10 @@ export async function cloneMember(
   );
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
-  const files = pathsInDataDirectory(await listInnodbFiles(session));
-  if (options.checkTables) await checkTables(session, options, signal);
+  const innodb = await listInnodbFiles(session);
+  const files = pathsInDataDirectory(innodb);
+  const system = innodb.files.filter(({ kind }) => kind === "system tablespace");
+  if (options.checkTables) await checkTables(session, { ...options, donor: podOf(donor) }, signal);
   const [identity] = await session.query(SERVER_INFO_SQL);
   await stopTemporaryServer(session, options, signal);
   return {
@@ -132,6 +135,7 @@ export async function cloneMember(
     completeUntil,
     isStandby,
     files,
+    systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
     systemZone,
     donor: podOf(donor),
     serverVersion: String(identity?.version),
@@ -152,6 +156,7 @@ export async function runClone(
   signal: AbortSignal,
 ): Promise<void> {
   const cloned = cloneInstance(session, donor, login).catch((cause: unknown) => {
+    if (sqlErrno(cause) === ER_CLONE_DISK_SPACE) throw new Error(NO_SPACE_MESSAGE, { cause });
     throw new Error(`the clone of ${donor.host}:${donor.port} was interrupted`, { cause });
   });
   const finished = new AbortController();

@@ -1,13 +1,15 @@
 // The commands `backup check` and `backup create`. Together they make one attempt at a physical
 // Backup, in a Pod with a temporary mysqld. The steps are: check the storage,
-// clone a member, upload the copy, write the manifest.
+// clone a member, upload the copy or what differs from a base, write the manifest.
 //
 // Each attempt uploads to its own folder. An attempt that dies before writing the manifest leaves
 // nothing that looks like a backup. An attempt that dies after writing it leaves a complete backup,
 // which the next attempt finds and reports.
 
-import { manifestObjectKey } from "../../api/backup/log-archive.ts";
-import { type BackupResult } from "../../api/backup/backup.ts";
+import { basename } from "node:path";
+import { manifestObjectKey, siblingFolder } from "../../api/backup/log-archive.ts";
+import { type BackupResult, isBaseLocation } from "../../api/backup/backup.ts";
+import { basePointerKey } from "../../archive/bases.ts";
 import { formatTime } from "../../base/clock.ts";
 import {
   deleteObjects,
@@ -17,14 +19,13 @@ import {
   StoreError,
 } from "../../objectstore/object-store.ts";
 import { addBackupToCatalog } from "../catalog.ts";
-import { cloneMember, type CloneOptions } from "./clone.ts";
-import { decodeManifest, encodeManifest, type Manifest } from "../manifest.ts";
-import { uploadDataDirectory } from "../pack.ts";
-import {
-  describeChunkUploadProblem,
-  describeUploadSizeProblem,
-  putAndReadBack,
-} from "./read-back.ts";
+import { type BackupLocation, describeLostData, type StoredBackup } from "../chunks.ts";
+import { PageChecker } from "./check-pages.ts";
+import { type Base, findDoubtAboutBase, openBase } from "./choose-base.ts";
+import { cloneMember, type CloneOptions, type CloneResult } from "./clone.ts";
+import { decodeManifest, encodeManifest, type Manifest, sumBytes } from "../manifest.ts";
+import { uploadDataDirectory, type UploadedFileIndex } from "../pack.ts";
+import { describeUploadSizeProblem, putAndReadBack } from "./read-back.ts";
 import { assertAllFilesInBackup } from "../server-files.ts";
 import type { EncryptionKey } from "../../base/seal.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "../storage.ts";
@@ -45,6 +46,8 @@ export type CreateBackupOptions = StorageOptions & CloneOptions & {
    * "" if there is no such folder.
    */
   readonly epoch: string;
+  /** The folder of the base that is proposed for a differential, or NEW_BASE, or "". */
+  readonly base?: string;
 };
 
 /** How long the initial storage check retries a request. Short, so that a bad setup fails early. */
@@ -115,31 +118,69 @@ export async function createBackup(
   }
 }
 
-type StoredBackup = { readonly folder: string; readonly manifest: Manifest };
-
 async function copyAndStore(
   options: CreateBackupOptions,
   { key, store }: { readonly store: ObjectStore; readonly key: EncryptionKey | undefined },
   signal: AbortSignal,
 ): Promise<StoredBackup> {
+  const { base: proposed = "", clock, dataDirectory, log, transfers } = options;
   const folder = attemptFolder(options);
+  const location = { store, folder, key, clock, log, transfers };
   // `backup check` has usually written it, and a bucket's retention policy refuses an overwrite.
   if (await store.get(startMarkerKey(folder), signal) === undefined) {
     await writeStartMarker(store, options, signal);
   }
-  const copy = await cloneMember(options, signal);
-  options.log.info("storing", { folder });
-  const { clock, log, transfers } = options;
-  const packed = await uploadDataDirectory(options.dataDirectory, {
-    store,
-    folder,
-    key,
-    clock,
-    log,
-    transfers,
-  }, signal);
+  const { base, copy, full } = await cloneAndChooseBase(options, location, signal);
+  const described = describeCopy(options, copy);
+  if (base !== undefined) {
+    described.format = 2;
+    described.base = { name: basename(base.folder), sha256: base.manifestSha256 };
+    const data = Buffer.from(JSON.stringify({ name: described.base.name }));
+    await putAndReadBack(store, { key: basePointerKey(folder), data }, signal);
+  }
+  log.info("storing", { folder, base: base?.folder, fullBecause: full?.because });
+  const pages = await PageChecker.open(dataDirectory, copy);
+  const upload = { ...location, pages, base, mayBecomeBase: proposed !== "" };
+  const packed = await uploadDataDirectory(dataDirectory, upload, signal);
   assertAllFilesInBackup(copy.files, packed.files);
-  const manifest: Manifest = {
+  const completedAt = formatTime(clock.now());
+  const manifest = { ...described, full, uncheckedPages: pages.unchecked, completedAt, ...packed };
+  if (await store.get(startMarkerKey(folder), signal) === undefined) {
+    throw new Error("another attempt has completed this backup and deleted this attempt's objects");
+  }
+  const problem = await describeLostData(manifest, location, signal);
+  if (problem !== undefined) {
+    throw new StoreError(
+      `the storage has lost uploaded data: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
+    );
+  }
+  const data = await encodeManifest(manifest, key);
+  await putAndReadBack(store, { key: manifestObjectKey(folder), data }, signal);
+  return { folder, manifest };
+}
+
+/** The base is opened first, because it names the member to clone, and judged after the clone. */
+async function cloneAndChooseBase(
+  options: CreateBackupOptions,
+  location: BackupLocation,
+  signal: AbortSignal,
+): Promise<{ copy: CloneResult; base?: Base; full?: Manifest["full"] }> {
+  const { base: proposed = "" } = options;
+  const base = isBaseLocation(proposed) ? await openBase(proposed, location, signal) : undefined;
+  if (base === undefined || "because" in base) {
+    return { copy: await cloneMember(options, signal), full: base };
+  }
+  const copy = await cloneMember({ ...options, preferredDonor: base.manifest.instance }, signal);
+  const subject = { ...location, copy: describeCopy(options, copy) };
+  const full = await findDoubtAboutBase(base, subject, signal);
+  return full === undefined ? { copy, base } : { copy, full };
+}
+
+function describeCopy(
+  options: CreateBackupOptions,
+  copy: CloneResult,
+): Omit<Manifest, "completedAt" | keyof UploadedFileIndex> {
+  return {
     format: 1,
     madeBy: options.madeBy,
     cluster: `${options.namespace}/${options.clusterName}`,
@@ -155,21 +196,7 @@ async function copyAndStore(
     copiedAt: copy.at,
     completeUntil: copy.completeUntil,
     ...(copy.isStandby && { standby: true }),
-    completedAt: formatTime(options.clock.now()),
-    ...packed,
   };
-  if (await store.get(startMarkerKey(folder), signal) === undefined) {
-    throw new Error("another attempt has completed this backup and deleted this attempt's objects");
-  }
-  const problem = await describeChunkUploadProblem(store, { folder, manifest }, signal);
-  if (problem !== undefined) {
-    throw new StoreError(
-      `the storage has lost uploaded data: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
-    );
-  }
-  const data = await encodeManifest(manifest, key);
-  await putAndReadBack(store, { key: manifestObjectKey(folder), data }, signal);
-  return { folder, manifest };
 }
 
 /**
@@ -199,7 +226,7 @@ async function findCompleteBackup(
       : undefined;
     if (data === undefined) continue;
     const backup = { folder, manifest: await decodeManifest(data, key) };
-    const problem = await describeChunkUploadProblem(store, backup, signal);
+    const problem = await describeLostData(backup.manifest, { store, folder, key }, signal);
     if (problem === undefined) return backup;
     log.warn("the backup of an earlier attempt is incomplete and will be replaced", { problem });
   }
@@ -207,17 +234,25 @@ async function findCompleteBackup(
 }
 
 export function toBackupResult(location: string, manifest: Manifest): BackupResult {
-  const sum = (parts: readonly { bytes: number }[]) =>
-    parts.reduce((total, { bytes }) => total + bytes, 0);
-  const { completedAt, donorChecked, gtidExecuted, instance, serverVersion: version } = manifest;
-  return {
+  const { base, completedAt, donorChecked, full, gtidExecuted, instance, uncheckedPages } =
+    manifest;
+  const result: BackupResult = {
     location,
     instance,
     ...(donorChecked && { donorChecked }),
-    version,
+    version: manifest.serverVersion,
     gtidExecuted,
     completedAt,
-    bytes: sum(manifest.files),
-    storedBytes: sum(manifest.chunks),
+    bytes: sumBytes(manifest.files),
+    storedBytes: sumBytes(manifest.chunks) + sumBytes(manifest.hashes ?? []),
   };
+  if (base) result.base = siblingFolder(location, base.name);
+  if (full) result.full = full;
+  if (uncheckedPages) {
+    result.warnings = [
+      `${uncheckedPages.count} pages, such as in ${uncheckedPages.file}, could not be checked for ` +
+      "damage. Usually they are encrypted, or were written with innodb_checksum_algorithm=none",
+    ];
+  }
+  return result;
 }

@@ -13,17 +13,20 @@ export type GroupMemberRow = {
 /**
  * Chooses a donor from the group members in `rows`, or returns why none is suitable. Prefers a
  * secondary, to keep load off the primary. If `version` is set, the donor must run that MySQL
- * version, as CLONE requires. A dump can use a member of any version.
+ * version, as CLONE requires. A dump can use a member of any version. Among the secondaries, the
+ * Pod `preferred` comes first.
  */
 export function chooseDonor(
   rows: readonly GroupMemberRow[],
   version?: string,
+  preferred?: string,
 ): GroupMemberRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
   const same = online.filter((row) => version === undefined || isSameVersion(row.version, version));
-  const secondary = same.findLast(({ role }) => role === "SECONDARY");
-  return secondary ?? same[0] ??
+  const secondaries = same.filter(({ role }) => role === "SECONDARY");
+  const candidates = secondaries.length > 0 ? secondaries.toReversed() : same;
+  return candidates.find((row) => podOf(row) === preferred) ?? candidates[0] ??
     `the members run ${online[0]?.version}, but the backup Job's server runs ${version}`;
 }
 

@@ -23,7 +23,7 @@ import { relayLogName } from "../archive/apply-logs.ts";
 import { downloadParts, unpackDump } from "../dump/dump-object.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../archive/download-logs.ts";
 import { backupRecoveryPointTime, deriveBackupTimeWarning, type Manifest } from "../manifest.ts";
-import { downloadDataDirectory } from "../pack.ts";
+import { downloadDataDirectory } from "../download.ts";
 import { parseRecoveryTargetText } from "../archive/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
 import {

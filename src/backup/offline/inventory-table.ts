@@ -58,10 +58,11 @@ function renderCluster({ backups, name, namespace, uid }: ListedCluster): string
   return [title, ...alignColumns([head, ...rows]), ...footer].join("\n");
 }
 
-function footnotesOf({ distrust, problem, window }: ListedBackup): string[] {
+function footnotesOf({ base, distrust, problem, window }: ListedBackup): string[] {
   const unconfirmed = window?.unconfirmedLatest &&
     `logs archived by operator release 0.2.0 may allow a restore up to ${window.unconfirmedLatest}; run backup extract --until to check`;
   return [
+    base && `a differential backup, which needs ${base}`,
     distrust && describeDistrust(distrust),
     problem,
     unconfirmed,

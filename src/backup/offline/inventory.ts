@@ -8,6 +8,7 @@ import {
   backupCatalogKey,
   manifestObjectKey,
   parseBackupCatalogEntry,
+  siblingFolder,
   storageRootOfBackup,
 } from "../../api/backup/log-archive.ts";
 import {
@@ -16,6 +17,7 @@ import {
   type BinaryLogArchiveIndex,
   readArchiveIndex,
 } from "../../archive/archive-index.ts";
+import { readBaseFolder } from "../../archive/bases.ts";
 import { describeChangedChunk } from "../../archive/changed-chunks.ts";
 import { distrustMarkKey, readDistrust } from "../../archive/distrust.ts";
 import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
@@ -26,6 +28,7 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { deriveRecoveryWindow } from "../../archive/recovery-window.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
+import { describeLostData } from "../chunks.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "../manifest.ts";
 import {
   clusterFolderWithoutUid,
@@ -55,6 +58,8 @@ export type ListedBackup = {
   readonly storedBytes: number;
   readonly encrypted?: boolean;
   readonly name?: string;
+  /** For a differential, the location of the full backup that it needs. */
+  readonly base?: string | undefined;
   readonly bytes?: number;
   readonly serverVersion?: string;
   readonly gtidExecuted?: string;
@@ -99,7 +104,7 @@ type FindRecoveryWindow = (location: string, source: BaseBackup) => Promise<Part
 const PATH_SEGMENT_PATTERN = "[\\w-][\\w.-]*";
 const CLUSTER_ROOT_PATTERN = `(?:${PATH_SEGMENT_PATTERN}/)*([a-z\\d-]+)\\.([a-z\\d-]+)\\.([\\w-]+)`;
 const CLUSTER_OBJECT_KEY = new RegExp(
-  `^(${CLUSTER_ROOT_PATTERN})/(?:backups/(${PATH_SEGMENT_PATTERN})/(begun|manifest\\.json|data/\\d+)|logs/${PATH_SEGMENT_PATTERN}/alive)$`,
+  `^(${CLUSTER_ROOT_PATTERN})/(?:backups/(${PATH_SEGMENT_PATTERN})/(begun|manifest\\.json|(?:data|hashes)/\\d+)|logs/${PATH_SEGMENT_PATTERN}/alive)$`,
 );
 
 /** Lists the backups and dumps that the storage holds under `prefix`. @throws StoreError */
@@ -120,10 +125,15 @@ export async function readBackupInventory(
     unit: "bytes",
   });
   const marks = new Set<string>();
-  const distrustAt = async (location: string): Promise<BackupVerdict | undefined> =>
-    DISTRUST_LEVELS.some((level) => marks.has(distrustMarkKey(location, level)))
-      ? await readDistrust(store, location, signal)
-      : undefined;
+  const distrustAt = async (
+    location: string,
+    base?: string,
+  ): Promise<BackupVerdict | undefined> => {
+    const isMarked = (one: string): boolean =>
+      DISTRUST_LEVELS.some((level) => marks.has(distrustMarkKey(one, level)));
+    if (!isMarked(location) && !isMarked(base ?? location)) return undefined;
+    return await readDistrust(store, location, signal);
+  };
   let listed = 0;
   for await (const { bytes, key } of store.list(prefix && `${prefix}/`, signal)) {
     report(listed += bytes);
@@ -158,7 +168,7 @@ export async function readBackupInventory(
     const backups: ListedBackup[] = [];
     for (const [location, sizes] of folders) {
       const backup = await readBackup(options, { location, sizes, findWindow }, signal);
-      backups.push(withDistrust(backup, await distrustAt(location)));
+      backups.push(withDistrust(backup, await distrustAt(location, backup.base)));
     }
     clusters.push({ ...cluster, backups: backups.sort(byTime) });
   }
@@ -210,7 +220,14 @@ async function readBackup(
   }
   if (opened.state === "locked") {
     const problem = "the backup's encryption key was not given: add the key's file to --key-file";
-    const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
+    const base = await readBaseFolder(store, location, signal);
+    const locked = {
+      ...listed,
+      state: "locked",
+      problem,
+      encrypted: true,
+      ...base && { base },
+    } as const;
     const entry = parseBackupCatalogEntry(
       await getObjectText(store, backupCatalogKey(location), signal),
     );
@@ -225,12 +242,15 @@ async function readBackup(
     time: manifest.copiedAt,
     encrypted: key !== undefined,
     name: manifest.backup,
+    ...manifest.base && { base: siblingFolder(location, manifest.base.name) },
     bytes: computeChunkLayout(manifest).total,
     serverVersion: manifest.serverVersion,
     gtidExecuted: manifest.gtidExecuted,
   };
-  const problem = findChunkProblem(manifest, sizes) ??
-    await describeChangedChunk(store, location, signal);
+  let problem = findChunkProblem(manifest, sizes);
+  problem ??= manifest.base
+    ? await describeLostData(manifest, { store, folder: location, key }, signal)
+    : await describeChangedChunk(store, location, signal);
   if (problem !== undefined) return { ...described, state: "incomplete", problem };
   return { ...described, state: "complete", ...await findWindow(location, manifest) };
 }

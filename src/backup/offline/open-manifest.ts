@@ -2,7 +2,12 @@
 
 import { parseJson } from "../../base/json.ts";
 import type { EncryptionKey } from "../../base/seal.ts";
-import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
+import {
+  decodeManifest,
+  findManifestEncryptionKey,
+  FORMAT_VERSION,
+  type Manifest,
+} from "../manifest.ts";
 
 export type ManifestReadResult =
   /** `key` is undefined if the backup is not encrypted. */
@@ -21,7 +26,7 @@ export async function decryptAndParseManifest(
   try {
     return { state: "open", manifest: await decodeManifest(data, key), key };
   } catch {
-    const problem = Number(outer.format) > 1
+    const problem = Number(outer.format) > FORMAT_VERSION
       ? `the backup has format ${outer.format}, which is too new: use a newer mysql-operator`
       : "its manifest.json is damaged";
     return { state: "unreadable", isEncrypted, problem };

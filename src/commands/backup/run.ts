@@ -8,7 +8,7 @@ import { readPasswordFile } from "../../agent/init/init.ts";
 import { parseAgentSettings } from "../../agent/settings.ts";
 import { type JobFacts, renderJobResult } from "../../api/backup/job-result.ts";
 import { instanceHost, MAX_MEMBERS } from "../../api/names.ts";
-import { fitMessages, renderBackupResult } from "../../api/backup/backup.ts";
+import { fitMessages, isBaseLocation, renderBackupResult } from "../../api/backup/backup.ts";
 import {
   binlogReplayDirectory,
   dataDirectoryOn,
@@ -278,8 +278,8 @@ export function memberEndpointsOf(options: JobOptions): GroupConnectionOptions["
 }
 
 async function create(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  const { podNamespace: namespace } = options;
-  const result = await createBackup({
+  const { base, podNamespace: namespace } = options;
+  const job = {
     ...options,
     ...await temporaryServerOf(options),
     ...await readGroupAccess(options),
@@ -288,8 +288,11 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
     dataDirectory: dataDirectoryOn(options.volumeDirectory),
     madeBy: OPERATOR_VERSION,
     checkTables: options.verify === "Check",
-  }, signal);
-  return renderBackupResult(result);
+  };
+  const work = () => createBackup(job, signal);
+  return renderBackupResult(
+    isBaseLocation(base) ? await withHold({ ...options, path: base }, work) : await work(),
+  );
 }
 
 /**

@@ -5,7 +5,11 @@ import { z } from "zod";
 import { backupVerdictSchema } from "../../api/backup/distrust.ts";
 import { agentFlagDefinitions } from "../agent/flags.ts";
 import { POD_PATHS as at } from "../../api/agent/pod-paths.ts";
-import { TRANSFERS_VARIABLE, UNFIT_MEMBERS_VARIABLE } from "../../api/backup/backup.ts";
+import {
+  BASE_VARIABLE,
+  TRANSFERS_VARIABLE,
+  UNFIT_MEMBERS_VARIABLE,
+} from "../../api/backup/backup.ts";
 import { copyRequestSchema } from "../../api/backup/initial-copy.ts";
 import { recreationSchema } from "../../api/backup/record.ts";
 import { databaseRenamesSchema } from "../../api/backup/restore.ts";
@@ -153,6 +157,16 @@ export const backupFlagDefinitions = {
     description:
       "For `create`: ID of the Cluster's current transaction history. Only binary logs that " +
       "were archived under the same ID can be replayed on this backup.",
+    schema: anyStringSchema,
+  },
+  base: {
+    name: "base",
+    type: "path|new",
+    env: BASE_VARIABLE,
+    default: "",
+    description:
+      "For `create`: store only what differs from the full backup in this folder, if that is " +
+      "safe. With `new`, store a full backup that can serve as such a base.",
     schema: anyStringSchema,
   },
   sha256: {

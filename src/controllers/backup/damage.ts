@@ -1,8 +1,10 @@
 // Derives whether a complete Backup has lost stored objects. Pure. The operator does not read the
-// storage, so it learns this from the archive's check, and from the restores and restore tests.
+// storage, so it learns this from the archive's check, from restores and restore tests, and from a
+// backup that checks its base. What a differential's base has lost, the differential has lost too.
 
 import type { Backup, BackupStatus } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import { baseOf, findBaseBackup, proposedBaseOf } from "../../api/backup/base.ts";
 import { damageOf, MAX_REPORTED_BACKUPS, parseDamageError } from "../../api/backup/damage.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
@@ -12,6 +14,7 @@ import { isAfterLastBootstrapOrRecovery } from "../schedule/history.ts";
 
 /** The objects of a Backup's namespace whose status can tell about its storage. */
 export type BackupReaders = {
+  readonly backups?: readonly Backup[];
   readonly clusters?: readonly Cluster[];
   readonly restores?: readonly Restore[];
   readonly schedules?: readonly BackupSchedule[];
@@ -31,11 +34,21 @@ const FOUND_BY_ARCHIVE = describeDamage(
 /** The message is the only record of when a restore failed, because its Restore may be deleted. */
 const FAILURE_TIME = / failed at (\S+), because /;
 
+const describeFailure = (
+  reader: string,
+  at: string | undefined,
+  error: string | undefined,
+): string =>
+  describeDamage(
+    `${reader} failed at ${at}, because ${error}`,
+    "a successful Restore or restore test of this Backup clears this",
+  );
+
 const timeOf = (text: string | undefined): number => parseTime(text) ?? 0;
 
-/** The restores and restore tests that have failed on a missing or damaged object of a backup. */
+/** The Jobs that have failed on a missing or damaged object of a backup. */
 function listFailedReads(
-  { clusters = [], restores = [], schedules = [] }: BackupReaders,
+  { backups = [], clusters = [], restores = [], schedules = [] }: BackupReaders,
 ): FailedRead[] {
   const failedOn = (
     reader: string,
@@ -47,13 +60,16 @@ function listFailedReads(
     if (location === undefined) return [];
     const failedAt = [...failures.map((one) => one.lastTransitionTime), notBefore]
       .toSorted((a, b) => timeOf(a) - timeOf(b)).findLast(Boolean);
-    const message = describeDamage(
-      `${reader} failed at ${failedAt}, because ${error}`,
-      "a successful Restore or restore test of this Backup clears this",
-    );
-    return [{ location, message }];
+    return [{ location, message: describeFailure(reader, failedAt, error) }];
   };
   return [
+    ...backups.flatMap((backup) => {
+      const { full, timeStarted } = backup.status ?? {};
+      const location = proposedBaseOf(backup);
+      if (!full?.isBaseDamaged || location === undefined) return [];
+      const reader = `the check of ${location} by Backup ${backup.metadata.name}`;
+      return [{ location, message: describeFailure(reader, timeStarted, full.because) }];
+    }),
     ...restores.flatMap(({ metadata, status }) =>
       failedOn(`Restore ${metadata.name}`, status, { reason: "JobFailed" })
     ),
@@ -72,9 +88,10 @@ function listFailedReads(
 
 /** The parts of the readers whose change can alter the result of `deriveDamage`. */
 export function listDamageEvidence(readers: BackupReaders): unknown[] {
-  const { clusters = [], restores = [], schedules = [] } = readers;
+  const { backups = [], clusters = [], restores = [], schedules = [] } = readers;
   return [
     ...listFailedReads(readers),
+    ...backups.flatMap(({ status }) => status?.distrust?.level ?? []),
     ...clusters.flatMap(({ status }) => status?.recoveryWindow?.damagedBackups ?? []),
     ...restores.flatMap(({ status }) => status?.timeCompleted ?? []),
     ...schedules.flatMap(({ status }) => status?.lastVerified ?? []),
@@ -113,10 +130,19 @@ export function deriveDamage(backup: Backup, readers: BackupReaders): string | u
   const location = backup.status?.outcome?.location;
   if (location === undefined) return undefined;
   const known = damageOf(backup);
-  const failures = listFailedReads(readers).filter((one) => one.location === location);
-  const restoredAt = lastRestoreTime(backup, readers);
-  const failure = [known ?? "", ...failures.map(({ message }) => message)]
-    .find((message) => timeOf(FAILURE_TIME.exec(message)?.[1]) > restoredAt);
+  const baseLocation = baseOf(backup);
+  const base = findBaseBackup(backup, readers.backups ?? []);
+  const failures = listFailedReads(readers)
+    .filter((one) => one.location === location || one.location === baseLocation);
+  const stands = (message: string): boolean => {
+    const isOfBase = base !== undefined && message.includes(baseLocation ?? "");
+    const proofs = (isOfBase ? [backup, base] : [backup]).map((one) =>
+      lastRestoreTime(one, readers)
+    );
+    return timeOf(FAILURE_TIME.exec(message)?.[1]) > Math.max(...proofs);
+  };
+  const failure = [known, ...failures.map(({ message }) => message), base && damageOf(base)]
+    .find((message) => message !== undefined && stands(message));
   if (failure !== undefined) return failure;
   const cluster = readers.clusters?.find((one) => one.metadata.name === backup.spec?.cluster.name);
   const window = cluster?.status?.recoveryWindow;

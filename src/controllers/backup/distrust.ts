@@ -8,7 +8,12 @@ import {
   trustEvidenceOf,
 } from "../../api/agent/fitness.ts";
 import type { Backup } from "../../api/backup/backup.ts";
-import type { BackupDistrust, BackupVerdict } from "../../api/backup/distrust.ts";
+import { findBaseBackup } from "../../api/backup/base.ts";
+import {
+  type BackupDistrust,
+  type BackupVerdict,
+  inheritVerdict,
+} from "../../api/backup/distrust.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { verificationOf } from "../../api/cluster/verification.ts";
@@ -71,6 +76,16 @@ export function distrustOf(
     recorded ?? (backup && cluster && findLaterDistrust(backup, cluster)),
   );
   return verdict && { ...verdict, ...outcome };
+}
+
+/** The verdict that a complete differential takes from its base, which is among `all`. */
+export function inheritedDistrustOf(
+  backup: Backup,
+  all: readonly Backup[],
+): BackupDistrust | undefined {
+  const verdict = distrustOf(findBaseBackup(backup, all));
+  const { outcome } = backup.status ?? {};
+  return verdict && outcome && { ...inheritVerdict(verdict), ...outcome };
 }
 
 /**

@@ -29,7 +29,7 @@ import {
   deriveDamagedStatus,
   listDamageEvidence,
 } from "./damage.ts";
-import { distrustOf } from "./distrust.ts";
+import { distrustOf, inheritedDistrustOf } from "./distrust.ts";
 import { isMarkQueued, type MarkingPlan, pendingMark, planMarking } from "./marking.ts";
 import { hasForeignData } from "./stored-data.ts";
 
@@ -61,6 +61,7 @@ export function followReaders(stores: Stores, enqueue: (key: string) => void): v
       if (sameJson(known, listDamageEvidence({ [field]: [after] }))) return;
       for (const backup of inNamespaceOf(after, stores.of(backups).list())) enqueue(keyOf(backup));
     });
+  follow(backups, "backups");
   follow(clusters, "clusters");
   follow(restores, "restores");
   follow(backupSchedules, "schedules");
@@ -75,6 +76,7 @@ export async function reconcileFinishedBackup(
   const { metadata, status: before = {} } = backup;
   if (metadata.deletionTimestamp !== undefined) return {};
   const damage = deriveDamage(backup, {
+    backups: inNamespaceOf(backup, stores.of(backups).list()),
     clusters: inNamespaceOf(backup, stores.of(clusters).list()),
     restores: inNamespaceOf(backup, stores.of(restores).list()),
     schedules: inNamespaceOf(backup, stores.of(backupSchedules).list()),
@@ -114,7 +116,8 @@ async function advanceDistrust(
   const { clock, stores } = reconciler;
   const { metadata, spec, status: before = {} } = backup;
   const cluster = stores.of(clusters).get(`${metadata.namespace}/${spec?.cluster.name}`);
-  const found = distrustOf(backup, cluster);
+  const found = distrustOf(backup, cluster) ??
+    inheritedDistrustOf(backup, inNamespaceOf(backup, stores.of(backups).list()));
   if (found === undefined || found.marked || hasForeignData(backup)) return before;
   const { distrust, message, reason } = isMarkQueued(backup, stores.of(backups).list())
     ? pendingMark(found, "The Job that writes the mark is queued")

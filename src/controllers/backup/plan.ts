@@ -11,7 +11,13 @@
 // All state is in Kubernetes and the backup storage, so an interrupted Backup resumes, and no
 // Backup blocks another.
 
-import { type BackupStatus, parseBackupResult } from "../../api/backup/backup.ts";
+import {
+  type Backup,
+  type BackupResult,
+  type BackupStatus,
+  parseBackupResult,
+} from "../../api/backup/backup.ts";
+import { FULL_BECAUSE_ANNOTATION, proposedBaseOf } from "../../api/backup/base.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
@@ -92,7 +98,13 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
         );
       }
       warnings.push(...(result.warnings ?? []).map((one) => one.replace(/\.$/, "")));
-      const message = [`The backup is stored at ${location}${views}`, ...warnings].join(". ");
+      const { base, full } = deriveKind(snapshot.backup, result);
+      const message = [
+        `The backup is stored at ${location}${views}`,
+        base && `It is a differential of ${base}`,
+        full && `It is a full backup, because ${full.because}`,
+        ...warnings,
+      ].filter(Boolean).join(". ");
       const hasWarning = [
         distrust,
         !result.donorChecked,
@@ -103,6 +115,19 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
       return { reason: "Stored", message, result, distrust, hasWarning };
     }
   }
+}
+
+/** Whether the Job has stored a differential, or why not. Empty if neither was requested. */
+function deriveKind(
+  backup: Backup,
+  { base, full }: BackupResult,
+): Pick<BackupStatus, "base" | "full"> {
+  if (base !== undefined) return { base };
+  if (full !== undefined) return { full };
+  // Running Pods up to 0.5.0: those images ignore the base.
+  if (proposedBaseOf(backup)) return { full: { because: "the agents' image is older than 0.6.0" } };
+  const because = backup.metadata.annotations?.[FULL_BECAUSE_ANNOTATION];
+  return because === undefined ? {} : { full: { because } };
 }
 
 function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
@@ -150,6 +175,7 @@ export function deriveBackupStatus(
     version,
     ...(hasDifferingSchemas(cluster?.status) && { mayLackTables: true }),
     outcome: { location },
+    ...deriveKind(backup, result),
     timeCompleted: completedAt,
     ...(gtidExecuted !== undefined && { gtidExecuted }),
     ...(result.sha256 !== undefined && { sha256: result.sha256 }),

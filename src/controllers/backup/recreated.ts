@@ -118,8 +118,13 @@ function deriveCheckedStatus(
     ...(recorded.distrust && { distrust: { ...recorded.distrust, location, marked: false } }),
   };
   if (manifest !== undefined) {
-    const { completedAt: timeCompleted, instance, version } = manifest;
-    Object.assign(status, { instance, version }, status.outcome && { timeCompleted });
+    const { base, completedAt: timeCompleted, instance, version } = manifest;
+    Object.assign(
+      status,
+      { instance, version },
+      status.outcome && { timeCompleted },
+      base && { base },
+    );
   }
   if (distrust === undefined || recorded.distrust?.level === "rejected") return status;
   const message = `The storage records that ${describeDistrust(distrust)}`;

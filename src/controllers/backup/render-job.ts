@@ -3,14 +3,18 @@
 // that server, stops it and uploads its files.
 
 import {
+  type Backup,
   type BackupSpec,
+  BASE_VARIABLE,
   DUMP_SUFFIX,
   ENCRYPTED_DUMP_SUFFIX,
   isLogicalDump,
+  NEW_BASE,
 } from "../../api/backup/backup.ts";
+import { FULL_BECAUSE_ANNOTATION, proposedBaseOf } from "../../api/backup/base.ts";
 import { shortHash } from "../../base/hash.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import type { Job, StatefulSet } from "../../api/kinds.ts";
+import type { Container, Job, StatefulSet } from "../../api/kinds.ts";
 import { clusterStorageRoot, transactionHistoryId } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
@@ -23,6 +27,7 @@ import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { withoutRetryOfPermanentFailure } from "../jobs/restore-job.ts";
 import {
   containerWithBackupStorage,
+  escapeVariableReferences,
   JOB_RESOURCES,
   jobMetadata,
   renderJob,
@@ -85,7 +90,7 @@ export function renderBackupJob(
       { ...containerInTemplate(template, "initialize"), resources: SMALL_SERVER_RESOURCES },
       temporaryServerContainer(template),
     ],
-    containers: [withUnfitMembers(container, unfitMembers)],
+    containers: [withBase(withUnfitMembers(container, unfitMembers), backup)],
     volumes: [
       ...template.spec.volumes ?? [],
       ...temporaryDataVolume(template, cluster),
@@ -93,6 +98,14 @@ export function renderBackupJob(
     ],
   });
   return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: BACKUP_JOB_TTL_SECONDS } };
+}
+
+function withBase(container: Container, backup: Backup): Container {
+  const isNewBase = backup.metadata.annotations?.[FULL_BECAUSE_ANNOTATION] !== undefined;
+  const base = proposedBaseOf(backup) ?? (isNewBase ? NEW_BASE : undefined);
+  if (base === undefined) return container;
+  const variable = { name: BASE_VARIABLE, value: escapeVariableReferences(base) };
+  return { ...container, env: [...container.env ?? [], variable] };
 }
 
 /**

@@ -20,25 +20,31 @@ import {
 } from "../member-template.ts";
 
 /**
- * Returns the data volume of a temporary server: an ephemeral volume with the same name and size as
- * a member's data volume. Returns an empty list if the Cluster has no volumeClaimTemplate. In that
- * case, the Pod template already has an emptyDir for the data.
+ * Returns the data volume of a temporary server: an ephemeral volume with the name of a member's data
+ * volume. It is like that volume, except where spec.jobVolume differs. Returns an empty list if
+ * neither gives a size. In that case, the Pod template already has an emptyDir for the data.
  */
 export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
   const parsed = parseSpecInEffect(cluster);
-  const claim = parsed.ok ? parsed.spec.volumeClaimTemplate : undefined;
-  if (claim === undefined) return [];
+  if (!parsed.ok) return [];
+  const { jobVolume: wanted = {}, volumeClaimTemplate } = parsed.spec;
+  const members = volumeClaimTemplate?.spec;
+  const storage = wanted.size ?? cluster.status?.volumeSize ??
+    members?.resources.requests["storage"];
+  if (storage === undefined) return [];
   const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
   const name = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
-  const { accessModes, resources } = claim.spec;
-  const storageClassName = cluster.status?.volumeClass ?? claim.spec.storageClassName;
-  const grown = cluster.status?.volumeSize;
+  const storageClassName = wanted.storageClassName ?? cluster.status?.volumeClass ??
+    members?.storageClassName;
+  // Another StorageClass may have another driver, which lacks the members' attributes class and modes.
+  const like = storageClassName === members?.storageClassName ? members : undefined;
+  const attributes = wanted.volumeAttributesClassName ?? like?.volumeAttributesClassName;
+  const resources = wanted.size === undefined ? members?.resources : undefined;
   const spec = {
-    accessModes,
-    resources: grown === undefined
-      ? resources
-      : { ...resources, requests: { ...resources.requests, storage: grown } },
+    accessModes: like?.accessModes ?? ["ReadWriteOnce"],
+    resources: { ...resources, requests: { ...resources?.requests, storage } },
     ...(storageClassName !== undefined && { storageClassName }),
+    ...(attributes && { volumeAttributesClassName: attributes }),
   };
   // A restored copy of the claim would have no owner, and nothing would remove it.
   const metadata = { labels: { "velero.io/exclude-from-backup": "true" } };

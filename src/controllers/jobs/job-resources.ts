@@ -32,7 +32,7 @@ export function withJobResources(job: Job, cluster: Cluster | undefined): Job {
       jobResources?.[isServer ? "server" : "program"] as Resources | undefined ??
         { requests, ...(Object.keys(limits).length > 0 && { limits }) };
     container.env = [
-      isServer ? serverSizesOf(container) : transfersOf(container),
+      ...isServer ? [serverSizesOf(container)] : transfersOf(container),
       ...container.env ?? [],
     ];
   }
@@ -68,7 +68,11 @@ function serverSizesOf(container: Container): { name: string; value: string } {
   };
 }
 
-function transfersOf(container: Container): { name: string; value: string } {
+function transfersOf(container: Container): { name: string; value: string }[] {
   const count = clamp(requested(container, "memory") / MIB / MIB_PER_TRANSFER, 2, 32);
-  return { name: TRANSFERS_VARIABLE, value: String(count) };
+  return [
+    { name: TRANSFERS_VARIABLE, value: String(count) },
+    // Node.js compresses and reads files in a pool of threads, which has four by default.
+    { name: "UV_THREADPOOL_SIZE", value: String(Math.max(count, 4)) },
+  ];
 }

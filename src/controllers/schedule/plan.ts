@@ -18,6 +18,7 @@ import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
+import { planBase } from "./differentials.ts";
 import { chooseRestoreTest } from "./drills.ts";
 import {
   DATA_HISTORY_START_ANNOTATION,
@@ -168,7 +169,7 @@ function planUnscheduledBackup(
       isAfterLastBootstrapOrRecovery(backup, cluster) && isRecent(backupCompletionTime(backup))
     );
   if (mayHelpYet) return NOTHING;
-  const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch });
+  const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch, now });
   return { actions: [action], handled: { lastBackup: formatTime(now), outOfTurnFor: epoch } };
 }
 
@@ -201,15 +202,17 @@ function dueBackup(
     } is waiting for ${running.metadata.name} to finish`;
     return { ...NOTHING, late };
   }
-  const action = createBackup(snapshot, { spec, slot });
+  const action = createBackup(snapshot, { spec, slot, now, nextBackup: times.nextAfter(now) });
   return { actions: [action], handled: { lastBackup: formatTime(slot) } };
 }
 
 function createBackup(
-  { cluster, schedule }: ScheduleReconcileInput,
-  { outOfTurnFor, slot, spec }: {
+  { backups, cluster, schedule }: ScheduleReconcileInput,
+  { nextBackup, now, outOfTurnFor, slot, spec }: {
     readonly spec: ScheduleSpec;
     readonly slot: number;
+    readonly now: number;
+    readonly nextBackup?: number | undefined;
     readonly outOfTurnFor?: string;
   },
 ): KubeWrite {
@@ -225,6 +228,7 @@ function createBackup(
       annotations: {
         ...(start !== undefined && { [DATA_HISTORY_START_ANNOTATION]: formatTime(start) }),
         ...(outOfTurnFor !== undefined && { [UNSCHEDULED_BACKUP_ANNOTATION]: outOfTurnFor }),
+        ...planBase({ backups, cluster }, spec, { now, nextBackup }),
       },
     },
     spec: spec.backupTemplate,

@@ -6,6 +6,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
+import { baseOf } from "../../api/backup/base.ts";
 import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
@@ -28,7 +29,7 @@ import type { ScheduleCondition } from "./verdict.ts";
 export type BackupRemovalPlan = {
   readonly actions: readonly KubeWrite[];
   /**
-   * The expired Backups that are being deleted, or that will be deleted once no restore needs them.
+   * The expired Backups that are being deleted, or that will be deleted once nothing needs them.
    */
   readonly removing: readonly Backup[];
   /** The condition Pruned. */
@@ -159,7 +160,8 @@ function findObstacle(
 /**
  * Returns a predicate that tells whether a backup is in use. A backup is in use if a new Cluster, a
  * Restore or a restore test needs it, even before that restore starts. Objects in other namespaces
- * refer to a backup by its storage path, so paths are compared as well as names.
+ * refer to a backup by its storage path, so paths are compared as well as names. A base is in use
+ * while any of its differentials exists, so those are removed first.
  */
 function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolean {
   const { allBackups, clusters, jobs, restores } = snapshot;
@@ -175,6 +177,7 @@ function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolea
     ...starting.map(({ spec }) => spec?.initFrom?.location?.path),
     ...allBackups.filter(({ metadata }) => names.has(`${metadata.namespace}/${metadata.name}`))
       .map(({ status }) => status?.outcome?.location),
+    ...allBackups.map(baseOf),
   ].flatMap((location) => location === undefined ? [] : lastSegment(location)));
   const running = jobs.filter((job) => jobOutcome(job, [], "").state === "running");
   // A restore that names no backup may choose any of its Cluster's.

@@ -27,7 +27,7 @@ export function listBackups(kubectl: Kubectl, [given]: readonly string[]): Plugi
   const rows = items.map(({ metadata, spec, state, status }) => [
     metadata.name,
     state,
-    isLogicalDump(spec ?? {}) ? "dump" : "physical",
+    isLogicalDump(spec ?? {}) ? "dump" : status?.base ? "differential" : "physical",
     status?.timeCompleted ?? "",
     status?.size ?? "",
     status?.outcome?.location ?? "",

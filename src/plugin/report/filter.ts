@@ -20,7 +20,7 @@ const PLAIN_FIELDS = setOf(`
   operator effect topologyKey whenUnsatisfiable externalTrafficPolicy completeOutage diverged
   applierError consistency deletionPolicy method previousData fate waiting origin access verify
   identity region timeZone characterSet collation liveSettings switchover gtidNumbering
-  currentRevision updateRevision volumeClass volumeAttributesClassName trafficDistribution`);
+  currentRevision updateRevision volumeClass volumeAttributesClassName trafficDistribution fullEvery`);
 /** Excludes sentences, URLs and `user:password@host`. */
 const PLAIN_VALUE = /^(?!.*\/\/)[\w.,:/+-]*(@sha256:[\da-f]{64})?$/;
 const MESSAGE_FIELDS = setOf(`

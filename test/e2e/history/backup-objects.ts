@@ -2,6 +2,8 @@
 
 import type { Backup } from "../../../src/api/backup/backup.ts";
 import type { BackupSchedule } from "../../../src/api/backup/backup-schedule.ts";
+import { BASE_ANNOTATION, FULL_BECAUSE_ANNOTATION } from "../../../src/api/backup/base.ts";
+import type { Job } from "../../../src/api/kinds.ts";
 import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import { findCondition, isConditionTrue } from "../../../src/api/conditions.ts";
 import { SCHEDULE_LABEL } from "../../../src/api/labels.ts";
@@ -26,30 +28,67 @@ const pathOf = ({ database }: History, plural: string): string =>
 /** Unique in the history, because the trace only grows. */
 const nameFor = (history: History, kind: string): string => `${kind}-${history.trace.length}`;
 
-/** The Backup has the schedule's label, so that retention applies without waiting for a cron time. */
-export async function takeBackup(history: History): Promise<void> {
+/**
+ * The Backup has the label and annotations of a schedule's, so that neither retention nor a
+ * differential waits for a cron time.
+ */
+export async function takeBackup(history: History, isDifferential: boolean): Promise<void> {
   const { database, places } = history;
   const name = nameFor(history, "backup");
   const object = backup(database, name, places.backups);
+  const lastFull = history.backups.findLast(({ base }) => base === undefined);
+  const annotations = isDifferential && lastFull
+    ? { [BASE_ANNOTATION]: lastFull.location }
+    : { [FULL_BECAUSE_ANNOTATION]: "it was drawn" };
   const from = Date.now();
   await apply({
     ...object,
-    metadata: { ...object.metadata, labels: { [SCHEDULE_LABEL]: SCHEDULE } },
+    metadata: { ...object.metadata, labels: { [SCHEDULE_LABEL]: SCHEDULE }, annotations },
   });
   await waitUntilComplete(database, ["mysqlbackups", name], STEP_TIMEOUT_MS);
-  const location = (await getBackup(database, name)).status?.outcome?.location ?? "";
-  history.backups.push({ name, location, from, to: Date.now() });
-  history.note(`  ${name} is stored`);
+  const { base, full, outcome } = (await getBackup(database, name)).status ?? {};
+  if (full?.isBaseDamaged) throw new WrongData([`${name} is full, because ${full.because}`]);
+  history.backups.push({ name, location: outcome?.location ?? "", base, from, to: Date.now() });
+  history.note(`  ${name} is ${base ? "a differential" : `full, because ${full?.because}`}`);
 }
 
-/** Expires the oldest backup. A suspended schedule makes no backups, but its retention applies. */
-export async function applyRetention(history: History): Promise<void> {
-  const { database: { name, namespace }, places } = history;
-  const [oldest, ...kept] = history.backups;
+/** Takes a differential, and expires only its base, for which both get a schedule of their own. */
+export async function takeDifferentialAndExpireBase(history: History): Promise<void> {
+  await takeBackup(history, true);
+  // The member that was copied last may have become the primary, or left.
+  if (history.backups.at(-1)?.base === undefined) await takeBackup(history, true);
+  const last = history.backups.at(-1);
+  const pair = history.backups.filter((one) => one === last || one.location === last?.base);
+  if (pair.length < 2) throw new Error("two backups in a row were not stored as a differential");
+  const names = pair.map(({ name }) => `mysqlbackup/${name}`);
+  await kubectl([
+    "-n",
+    history.database.namespace,
+    "label",
+    "--overwrite",
+    ...names,
+    `${SCHEDULE_LABEL}=pair`,
+  ]);
+  await applyRetention(history, 1, { schedule: "pair", backups: pair });
+}
+
+/**
+ * Expires the `count` oldest backups, of which the bases of the others must stay. A suspended schedule
+ * makes no backups, but its retention applies.
+ */
+export async function applyRetention(
+  history: History,
+  count: number,
+  { schedule, backups } = { schedule: SCHEDULE, backups: history.backups },
+): Promise<void> {
+  const { backups: before, database: { name, namespace }, places } = history;
+  const kept = backups.slice(count);
+  const unneeded = backups.slice(0, count)
+    .filter(({ location }) => kept.every(({ base }) => base !== location));
   await apply({
     apiVersion: API_VERSION,
     kind: "BackupSchedule",
-    metadata: { name: SCHEDULE, namespace },
+    metadata: { name: schedule, namespace },
     spec: {
       schedule: "@yearly",
       suspend: true,
@@ -57,19 +96,26 @@ export async function applyRetention(history: History): Promise<void> {
       backupTemplate: { cluster: { name }, ...places.backups },
     },
   });
-  const schedulePath = `${pathOf(history, "mysqlbackupschedules")}/${SCHEDULE}`;
-  await waitFor(`retention to deal with ${oldest?.name}`, STEP_TIMEOUT_MS, async () => {
+  await waitFor(`retention to deal with ${count} backups`, STEP_TIMEOUT_MS, async () => {
+    // The operator creates its Jobs before it writes the status, and deletes the objects last.
+    const { metadata, status } = await read<BackupSchedule>(
+      `${pathOf(history, "mysqlbackupschedules")}/${schedule}`,
+    );
+    const jobs = await read<{ items: Job[] }>(`/apis/batch/v1/namespaces/${namespace}/jobs`);
     const { items } = await read<{ items: Backup[] }>(pathOf(history, "mysqlbackups"));
-    if (items.every(({ metadata }) => metadata.name !== oldest?.name)) {
-      history.backups = kept;
-      return true;
-    }
-    const { status } = await read<BackupSchedule>(schedulePath);
+    history.backups = before.filter((one) => items.some((item) => item.metadata.name === one.name));
+    const removals = jobs.items.filter((job) =>
+      job.metadata.ownerReferences?.[0]?.uid === metadata.uid
+    );
     const pruned = findCondition(status?.conditions, "Pruned");
+    if (pruned === undefined || removals.length > before.length - history.backups.length) {
+      return `${removals.length} removals: ${pruned?.message}`;
+    }
     // Backups from before a Restore outlive their retention.
-    return pruned?.reason === "HistoryKept" || String(pruned?.message);
+    return pruned.reason === "HistoryKept" ||
+      unneeded.every((one) => !history.backups.includes(one)) || pruned.message;
   });
-  await kubectl(["-n", namespace, "delete", "mysqlbackupschedule", SCHEDULE]);
+  await kubectl(["-n", namespace, "delete", "mysqlbackupschedule", schedule]);
   history.note(`  stored: ${history.backups.map((one) => one.name).join(", ")}`);
 }
 

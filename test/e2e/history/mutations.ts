@@ -1,4 +1,4 @@
-// Faults that point-in-time recovery has had, as changes that put them back. mutate.ts checks that the
+// Faults that point-in-time recovery has had or could have, as changes that cause them. mutate.ts checks that the
 // seed of CI finds each.
 
 export type Change = {
@@ -24,6 +24,16 @@ export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
     file: "src/mysql/binlog/binary-logs.ts",
     from: "unionGtidSets(String(event.Info), String(purged))",
     to: 'unionGtidSets(String(event.Info), "")',
+  }],
+  /** Neither retention nor `backup remove` knows that a differential needs its base. */
+  "needed-base-removed": [{
+    file: "src/controllers/schedule/removals.ts",
+    from: "...allBackups.map(baseOf),",
+    to: "",
+  }, {
+    file: "src/backup/remove.ts",
+    from: "if (differential !== undefined) {",
+    to: "if (differential === path) {",
   }],
   /** A replay applies statements about recovery accounts that the backup has dropped. */
   "recovery-accounts-replayed": [{

@@ -9,7 +9,12 @@ import { IN_PLACE } from "../day-two.ts";
 import { killServer, loseVolume } from "../faults.ts";
 import { kubectl, patchSpec } from "../kubectl.ts";
 import { waitFor } from "../wait.ts";
-import { applyRetention, restoreInPlace, takeBackup } from "./backup-objects.ts";
+import {
+  applyRetention,
+  restoreInPlace,
+  takeBackup,
+  takeDifferentialAndExpireBase,
+} from "./backup-objects.ts";
 import { COPIES } from "./copies.ts";
 import { DAILY_USE } from "./daily-use.ts";
 import { ARCHIVE_INTERVAL_SECONDS, type History, STEP_TIMEOUT_MS } from "./history.ts";
@@ -121,13 +126,16 @@ const CLUSTER_OPERATIONS = {
     weight: ({ isRestorable, storageFails }) => storageFails ? 0 : isRestorable ? 3 : 40,
     seconds: 25,
     effect: ({ backups }) => ({ backups: backups + 1, isRestorable: true }),
-    run: takeBackup,
+    run: (history, chance) => takeBackup(history, chance.is(0.7)),
   },
   "retention": {
     weight: ({ backups, storageFails }) => backups > 1 && !storageFails ? 6 : 0,
     seconds: 8,
     effect: ({ backups }) => ({ backups: backups - 1 }),
-    run: applyRetention,
+    run: (history, chance) => {
+      const older = history.backups.length - 1;
+      return applyRetention(history, Math.min(older, 1 + chance.below(older)));
+    },
   },
   "in-place restore": {
     weight: ({ backups, storageFails }) => backups > 0 && !storageFails ? 2.5 : 0,
@@ -137,7 +145,11 @@ const CLUSTER_OPERATIONS = {
   },
 } satisfies Record<string, Operation>;
 
+/** Every history ends with this, so it is not drawn. */
+export const LAST_OPERATION = "differential with an expired base";
+
 export type OperationName =
+  | typeof LAST_OPERATION
   | keyof typeof WRITES
   | keyof typeof CLUSTER_OPERATIONS
   | keyof typeof DAILY_USE
@@ -152,6 +164,7 @@ export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   ...CLUSTER_OPERATIONS,
   ...DAILY_USE,
   ...COPIES,
+  [LAST_OPERATION]: { weight: () => 1, seconds: 30, run: takeDifferentialAndExpireBase },
 };
 
 function write(name: string, make: MakeWrite): Operation {

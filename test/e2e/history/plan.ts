@@ -3,7 +3,13 @@
 import { Chance } from "../../model/random.ts";
 import { COPIES } from "./copies.ts";
 import { DAILY_USE } from "./daily-use.ts";
-import { type Model, type Operation, type OperationName, OPERATIONS } from "./operations.ts";
+import {
+  LAST_OPERATION,
+  type Model,
+  type Operation,
+  type OperationName,
+  OPERATIONS,
+} from "./operations.ts";
 
 export type Step = {
   readonly name: OperationName;
@@ -28,7 +34,9 @@ const DAILY_STEPS = 2;
 const DAILY_NAMES = Object.keys(DAILY_USE) as OperationName[];
 const COPY_NAMES = Object.keys(COPIES) as OperationName[];
 const NAMES = (Object.keys(OPERATIONS) as OperationName[])
-  .filter((name) => !DAILY_NAMES.includes(name) && !COPY_NAMES.includes(name));
+  .filter((name) =>
+    !DAILY_NAMES.includes(name) && !COPY_NAMES.includes(name) && name !== LAST_OPERATION
+  );
 const operationOf = (name: OperationName): Operation => OPERATIONS[name];
 
 export function drawPlan(seed: number): Plan {
@@ -75,6 +83,8 @@ export function drawPlan(seed: number): Plan {
   }
   for (let left = DAILY_STEPS; left > 0; left--) insertOneOf(DAILY_NAMES, steps, chance);
   for (const name of COPY_NAMES) insertOneOf([name], steps, chance);
+  add(LAST_OPERATION);
+  drawWrites();
   return { seed, members, encrypted, steps };
 }
 

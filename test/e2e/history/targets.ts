@@ -9,7 +9,12 @@ import type { Entry, Ledger, Prefixes } from "./ledger.ts";
 export type Period = { readonly from: number; readonly to: number };
 
 /** The period runs from the request until the test saw the Backup complete. */
-export type StoredBackup = Period & { readonly name: string; readonly location: string };
+export type StoredBackup = Period & {
+  readonly name: string;
+  readonly location: string;
+  /** For a differential, the location of its base. */
+  readonly base?: string | undefined;
+};
 
 export type Target = {
   readonly backup: StoredBackup;

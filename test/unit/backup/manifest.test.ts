@@ -75,9 +75,13 @@ t.test("a manifest survives a round trip, and an encrypted one needs its key", a
 
 t.test("a manifest with a newer format or a path outside its folder is refused", async (t) => {
   const text = (changes: object) => Buffer.from(JSON.stringify({ ...manifest, ...changes }));
-  await t.rejects(decodeManifest(text({ format: 2 })), {
-    message: /newer version.*is 2, this operator/,
+  await t.rejects(decodeManifest(text({ format: 3 })), {
+    message: /newer version.*is 3, this operator/,
   });
+  const base = { name: "b-1", sha256: "" };
+  for (const wrong of [{ format: 2 }, { base }, { format: 2, base: { ...base, name: "../b" } }]) {
+    await t.rejects(decodeManifest(text(wrong)), { message: /damaged/ }, JSON.stringify(wrong));
+  }
   for (const path of ["../a", "/a", "a/../../b", "a/..", ".", ""]) {
     await t.rejects(decodeManifest(text({ files: [{ path, bytes: 1 }] })), path);
     await t.rejects(decodeManifest(text({ folders: [path] })), path);

@@ -1,27 +1,19 @@
 // Uploading a data directory to backup storage, and downloading it.
 
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import type { Manifest } from "../../../src/backup/manifest.ts";
-import { sha256 } from "../../../src/base/hash.ts";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
-import { downloadDataDirectory, uploadDataDirectory } from "../../../src/backup/pack.ts";
+import { downloadDataDirectory } from "../../../src/backup/download.ts";
+import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { deriveEncryptionKey } from "../../../src/base/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
+import { contentOf } from "./backup-fixture.ts";
 
 const signal = new AbortController().signal;
 const MIB = 1 << 20;
-
-/** Maps each file's path to the hash of its content, and each folder's path to "". */
-function contentOf(directory: string): Record<string, string> {
-  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" }).sort();
-  return Object.fromEntries(paths.map((path) => {
-    const whole = join(directory, path);
-    return [path, statSync(whole).isDirectory() ? "" : sha256(readFileSync(whole))];
-  }));
-}
 
 t.test("a data directory survives a round trip, without its server-specific files", async (t) => {
   const large = Array.from({ length: 9 * MIB }, (_, index) => String.fromCharCode(index % 251))

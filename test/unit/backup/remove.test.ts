@@ -68,7 +68,10 @@ t.test("a backup is kept while a restore holds it, and until a dead restore's ho
   const remove = () => removeBackup(options, signal).then(() => "removed", String);
   const holding = (path: string, isContinued = false) =>
     withHold({ ...options, path, podUid: "pod" }, remove, { isContinued });
-  t.match(await holding("db.main.0a1b2c3d"), /kept until a restore has ended/);
+  t.match(
+    await holding("db.main.0a1b2c3d"),
+    /kept until a restore or a differential backup has ended/,
+  );
   t.equal(await remove(), "removed");
   t.equal(await holding(`${path}2-a`), "removed");
   await holding(`${path}-a`, true);
@@ -104,7 +107,10 @@ t.test("a hold is renewed and expires under a retention policy", async (t) => {
   await withHold({ ...options, path: `${path}-a`, podUid: "pod" }, async () => {
     await clock.advance(1_300_000);
     await Promise.all(young.values());
-    await t.rejects(removeBackup(options, signal), /kept until a restore has ended/);
+    await t.rejects(
+      removeBackup(options, signal),
+      /kept until a restore or a differential backup has ended/,
+    );
   });
   await clock.advance(901_000);
   await removeBackup(options, signal);

@@ -2,13 +2,13 @@
 
 import t from "tap";
 import { COPIES } from "../../e2e/history/copies.ts";
-import { type OperationName, OPERATIONS } from "../../e2e/history/operations.ts";
+import { LAST_OPERATION, type OperationName, OPERATIONS } from "../../e2e/history/operations.ts";
 import { drawPlan, type Plan, secondsOf } from "../../e2e/history/plan.ts";
 import { CI_SEED, SEQUENCES, sequencesOf } from "../../e2e/history/sequences.ts";
 
 const PLANS = Array.from({ length: 30 }, (_, index) => drawPlan(index + 1));
 const NAMES = Object.keys(OPERATIONS) as OperationName[];
-/** Without the copies, which every plan has. */
+/** Without the copies and the last operation, which every plan has. */
 const CI_SECONDS = 190;
 
 const namesIn = (...plans: Plan[]): OperationName[] =>
@@ -41,7 +41,8 @@ function suitsCi(plan: Plan): boolean {
   return sequencesOf(plan).length === Object.keys(SEQUENCES).length &&
     NAMES.every((name) => OPERATIONS[name].seconds > 0 || drawn.includes(name)) &&
     Object.keys(COPIES).every((name) => drawn.includes(name as OperationName)) &&
-    secondsOf(plan.steps.filter(({ name }) => !(name in COPIES))) <= CI_SECONDS;
+    secondsOf(plan.steps.filter(({ name }) => !(name in COPIES) && name !== LAST_OPERATION)) <=
+      CI_SECONDS;
 }
 
 t.test("the seed that CI runs is short, and has every sequence and every write", async (t) => {

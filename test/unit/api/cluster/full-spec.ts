@@ -31,6 +31,7 @@ export const fullSpec = {
     server: { requests: { cpu: "1" }, limits: { memory: "1Gi" } },
     program: { requests: { cpu: "1" }, limits: { memory: "1Gi" } },
   },
+  jobVolume: { size: "2Gi", storageClassName: "local", volumeAttributesClassName: "fast" },
   allowedClients: [{
     namespaceSelector: { matchLabels: { a: "b" } },
     podSelector: { matchLabels: { c: "d" } },

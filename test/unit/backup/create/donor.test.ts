@@ -45,6 +45,14 @@ t.test("chooseDonor() prefers an ONLINE secondary of the same version", async (t
   }
 });
 
+t.test("chooseDonor() keeps the member of a differential's base, unless it is the primary", async (t) => {
+  const rows = [primary, row("main-1"), row("main-2")];
+  const donors = ["main-0", "main-1", "main-2", "main-3"].map((pod) =>
+    chooseDonor(rows, undefined, pod)
+  );
+  t.strictSame(donors, [rows[2], rows[1], rows[2], rows[2]]);
+});
+
 t.test("classifyNumbering() accepts the lowest GTID, if a peer has answered", async (t) => {
   const rows: [(number | undefined)[], string[]][] = [
     [[5, 5, 5], ["right", "right", "right"]],

@@ -1,7 +1,10 @@
 // The resources of a Job's containers, and the sizes that follow from them.
 
 import t from "tap";
-import { SMALL_SERVER_RESOURCES } from "../../../../src/controllers/jobs/job-pod.ts";
+import {
+  SMALL_SERVER_RESOURCES,
+  temporaryDataVolume,
+} from "../../../../src/controllers/jobs/job-pod.ts";
 import { withJobResources } from "../../../../src/controllers/jobs/job-resources.ts";
 import { JOB_RESOURCES } from "../../../../src/controllers/jobs/storage-job.ts";
 import { aCluster } from "../cluster/builders.ts";
@@ -36,4 +39,40 @@ t.test("the buffer pool, the workers and the transfers grow with the resources",
     }),
     "4096,16,16",
   );
+});
+
+t.test("Node.js has a thread for each transfer", async (t) => {
+  const threadsOf = (memory: string) =>
+    fit({ jobResources: { program: { requests: { memory } } } })[1]?.env
+      ?.find(({ name }) => name === "UV_THREADPOOL_SIZE")?.value;
+  t.strictSame(["128Mi", "1Gi"].map(threadsOf), ["4", "16"]);
+});
+
+t.test("the temporary volume is like a member's, except where jobVolume differs", async (t) => {
+  const members = {
+    accessModes: ["ReadWriteOncePod"],
+    resources: { requests: { storage: "5Gi" } },
+    storageClassName: "ssd",
+    volumeAttributesClassName: "fast",
+  };
+  const { volumeAttributesClassName: _, ...plain } = members;
+  const local = { ...plain, accessModes: ["ReadWriteOnce"], storageClassName: "local" };
+  const rows: [object | undefined, object][] = [
+    [undefined, members],
+    [{ size: "9Gi" }, { ...members, resources: { requests: { storage: "9Gi" } } }],
+    [{ volumeAttributesClassName: "faster" }, { ...members, volumeAttributesClassName: "faster" }],
+    [{ volumeAttributesClassName: "" }, plain],
+    [{ storageClassName: "ssd" }, members],
+    [{ storageClassName: "local" }, local],
+  ];
+  const template = { spec: { containers: [{ name: "mysql" }] } } as never;
+  const claimFor = (spec: object) =>
+    temporaryDataVolume(template, aCluster(spec))[0]?.ephemeral?.volumeClaimTemplate?.spec;
+  for (const [jobVolume, expected] of rows) {
+    t.strictSame(claimFor({ volumeClaimTemplate: { spec: members }, jobVolume }), expected);
+  }
+  t.equal(claimFor({ volumeClaimTemplate: undefined }), undefined);
+  t.match(claimFor({ volumeClaimTemplate: undefined, jobVolume: { size: "1Gi" } }), {
+    resources: { requests: { storage: "1Gi" } },
+  });
 });
