@@ -1,6 +1,7 @@
 // Stores and fetches the sealed objects of a physical backup, and finds the base of a differential.
 
 import { manifestObjectKey, siblingFolder } from "../api/backup/log-archive.ts";
+import { basePointerKey, readBaseFolder } from "../archive/bases.ts";
 import { ChangedChunkError, describeChangedChunk } from "../archive/changed-chunks.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
@@ -76,7 +77,7 @@ export async function readBase(
 }
 
 /**
- * Says what a restore of this backup would find missing or changed, also in its base. It reads
+ * Says which object of this backup or of its base is missing or changed. It reads
  * only listings, and the chunks that a restore has marked.
  * @throws StoreError
  */
@@ -88,6 +89,10 @@ export async function describeLostData(
   const { folder, store } = location;
   try {
     const base = await readBase(manifest, location, signal);
+    if (base && await readBaseFolder(store, folder, signal) !== base.folder) {
+      const content = JSON.stringify({ name: manifest.base?.name });
+      return `${basePointerKey(folder)} must have the content ${content}, which protects the base`;
+    }
     return await describeChunkUploadProblem(store, { folder, manifest }, signal) ??
       (base && await describeChunkUploadProblem(store, base, signal)) ??
       await describeChangedChunk(store, folder, signal);

@@ -7,6 +7,7 @@
 
 import { mkdir, open, readFile, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
+import { admitBackup } from "../archive/distrust.ts";
 import { ignoreNotFound } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
 import { runInParallel } from "../base/parallel.ts";
@@ -59,6 +60,8 @@ export async function downloadDataDirectory(
   signal: AbortSignal,
 ): Promise<void> {
   const base = await readBase(manifest, location, signal);
+  // The caller has seen the base's mark only if the object that names the base is intact.
+  if (base) await admitBackup(location.store, base.folder, signal);
   await prepareDownload(directory, manifest);
   await assertFreeSpace(directory, computeChunkLayout(manifest).total);
   await createFiles(directory, manifest);

@@ -18,8 +18,10 @@ const ROWS = 50_000;
 /** A page holds 15 rows, so one row in 1,500 is on one page in a hundred. */
 const ROWS_PER_CHANGE = 1_500;
 
-async function createTable(server: Mysqld, name: string, rows: number): Promise<void> {
-  await server.query(`CREATE TABLE shop.${name} (id INT PRIMARY KEY, body VARBINARY(1000))`);
+async function createTable(server: Mysqld, name: string, rows: number, format = ""): Promise<void> {
+  await server.query(
+    `CREATE TABLE shop.${name} (id INT PRIMARY KEY, body VARBINARY(1000)) ${format}`,
+  );
   for (let first = 0; first < rows; first += 500) {
     await server.query(
       `INSERT shop.${name} WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 499)
@@ -122,14 +124,17 @@ t.test("differential backups", async (t) => {
   });
 
   await t.test(safety("pages that are written during the clone are no damage"), async (t) => {
-    const [table] = await listTables(primary, "large%");
+    const formats = ["ROW_FORMAT = COMPRESSED", "COMPRESSION = 'zlib'", "COMPRESSION = 'lz4'", ""];
+    for (const [at, format] of formats.entries()) {
+      await createTable(primary, `busy${at}`, 2_000, format);
+    }
     let isWriting = true;
     const write = async (): Promise<void> => {
       while (isWriting) {
-        const from = chance.below(ROWS);
+        const table = `shop.busy${chance.below(formats.length)}`;
         await primary.query(
-          `UPDATE shop.${table} SET body = RANDOM_BYTES(1 + RAND() * 999) WHERE id BETWEEN ${from} AND ${
-            from + 300
+          `UPDATE ${table} SET body = REPEAT(RANDOM_BYTES(10), RAND() * 99) WHERE id % 10 = ${
+            chance.below(10)
           }`,
         );
       }

@@ -26,6 +26,7 @@ export type CopiedTablespaces = {
 type TablespaceFile = Tablespace & { readonly firstPage: number };
 
 const PARALLEL_READS = 16;
+const READ_BYTES = 8 << 20;
 
 export class PageChecker {
   readonly #donor: string;
@@ -77,7 +78,7 @@ export class PageChecker {
       const verdict = classifyPage(page, firstPage + number, file);
       if (verdict === "unchecked") this.#countUnchecked(path);
       else if (verdict !== "intact") {
-        throw damagedCopyError(this.#donor, `page ${number} of ${path} ${verdict}`);
+        throw new DamagedCopyError(this.#donor, `page ${number} of ${path} ${verdict}`);
       }
     }
   }
@@ -87,9 +88,28 @@ export class PageChecker {
   }
 }
 
-export function damagedCopyError(donor: string, damage: string): Error {
-  return new Error(
-    `the copy of ${donor} is damaged: ${damage}. If every attempt reports this, that member's ` +
-      "data is damaged too: replace the member, as deploy/docs/backup-restore.md#damaged-pages describes",
-  );
+export class DamagedCopyError extends Error {
+  constructor(donor: string, damage: string) {
+    super(
+      `the copy of ${donor} is damaged: ${damage}. If every attempt reports this, that member's ` +
+        "data is damaged too: replace the member, as deploy/docs/backup-restore.md#damaged-pages describes",
+    );
+  }
+}
+
+/** Checks all pages without an upload. @throws DamagedCopyError */
+export async function checkAllPages(directory: string, copy: CopiedTablespaces): Promise<void> {
+  const checker = await PageChecker.open(directory, copy);
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  for (const path of copy.files) {
+    const file = await open(join(directory, path));
+    try {
+      for (let position = 0, length = READ_BYTES; length === READ_BYTES; position += length) {
+        ({ bytesRead: length } = await file.read(buffer, 0, READ_BYTES, position));
+        checker.check(buffer, { path, position, offset: 0, length });
+      }
+    } finally {
+      await file.close();
+    }
+  }
 }

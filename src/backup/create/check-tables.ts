@@ -6,14 +6,14 @@ import type { Logger } from "../../base/log.ts";
 import { runInParallel } from "../../base/parallel.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
-import type { Session } from "../../mysql/session.ts";
+import { type Session, SqlError } from "../../mysql/session.ts";
 import { type TemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
-import { damagedCopyError } from "./check-pages.ts";
+import { checkAllPages, type CopiedTablespaces, DamagedCopyError } from "./check-pages.ts";
 
 type CheckOptions = TemporaryServer & {
   readonly log: Logger;
-  /** The Pod that was copied. */
-  readonly donor: string;
+  readonly dataDirectory: string;
+  readonly copy: CopiedTablespaces;
 };
 
 const LISTING_TIMEOUT_MS = 86_400_000;
@@ -36,7 +36,7 @@ export async function checkTables(
   options: CheckOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, donor, log } = options;
+  const { clock, copy, dataDirectory, log } = options;
   const tables = await session.query(USER_TABLES_SQL, [], LISTING_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
   const activity = "checking tables";
@@ -52,7 +52,7 @@ export async function checkTables(
     running.add(table);
     const damage = await checkTable(own, table);
     if (damage !== undefined) {
-      throw damagedCopyError(donor, `CHECK TABLE ${table} reports ${damage}`);
+      throw new DamagedCopyError(copy.donor, `CHECK TABLE ${table} reports ${damage}`);
     }
     running.delete(table);
     done += Number(bytes);
@@ -68,6 +68,13 @@ export async function checkTables(
   });
   try {
     await Promise.race([checked, stalled]);
+  } catch (error) {
+    // mysqld crashes when it reads a damaged page, and its log does not name the file.
+    if (error instanceof SqlError && error.errno === undefined) {
+      log.info("searching for damaged pages, because the temporary mysqld has stopped");
+      await checkAllPages(dataDirectory, copy);
+    }
+    throw error;
   } finally {
     finished.abort();
     sessions.forEach((one) => one.close());
@@ -83,7 +90,8 @@ export async function waitForStall(
 ): Promise<void> {
   let last = { requests: -1, at: 0 };
   do {
-    const requests = Number((await session.query(PAGE_REQUESTS_SQL))[0]?.count);
+    const [row] = await session.query(PAGE_REQUESTS_SQL, [], STALL_TIMEOUT_MS);
+    const requests = Number(row?.count);
     if (requests !== last.requests) last = { requests, at: clock.monotonic() };
     onPoll(requests);
     await clock.sleep(POLL_INTERVAL_MS, signal);

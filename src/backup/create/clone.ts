@@ -45,6 +45,8 @@ export type CloneOptions =
   & {
     /** Whether to run CHECK TABLE on every table of the copy. */
     readonly checkTables: boolean;
+    /** The temporary mysqld's data directory. */
+    readonly dataDirectory: string;
     readonly log: Logger;
   };
 
@@ -68,7 +70,7 @@ const DONOR_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 5_000;
 const BUSY_RETRY_MS = 30_000;
 const ELECTION_TIMEOUT_MS = 120_000;
-const ER_CLONE_DISK_SPACE = 3868;
+const ER_CLONE_DISK_SPACE = 3873;
 const NO_SPACE_MESSAGE = "the volume is too small for the copy; request a larger one in the " +
   "Cluster's jobVolume for a Backup, or else in volumeClaimTemplate";
 const CLONE_STATUS_SQL =
@@ -125,22 +127,24 @@ export async function cloneMember(
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const innodb = await listInnodbFiles(session);
-  const files = pathsInDataDirectory(innodb);
   const system = innodb.files.filter(({ kind }) => kind === "system tablespace");
-  if (options.checkTables) await checkTables(session, { ...options, donor: podOf(donor) }, signal);
   const [identity] = await session.query(SERVER_INFO_SQL);
+  const tablespaces = {
+    donor: podOf(donor),
+    innodbPageSize: Number(identity?.pageSize),
+    files: pathsInDataDirectory(innodb),
+    systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
+  };
+  if (options.checkTables) await checkTables(session, { ...options, copy: tablespaces }, signal);
   await stopTemporaryServer(session, options, signal);
   return {
+    ...tablespaces,
     at,
     completeUntil,
     isStandby,
-    files,
-    systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
     systemZone,
-    donor: podOf(donor),
     serverVersion: String(identity?.version),
     lowerCaseTableNames: Number(identity?.lowerCase),
-    innodbPageSize: Number(identity?.pageSize),
     gtidExecuted: normaliseGtidSet(String(identity?.gtids)),
   };
 }

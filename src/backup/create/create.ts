@@ -38,8 +38,6 @@ export type CreateBackupOptions = StorageOptions & CloneOptions & {
   readonly namespace: string;
   readonly clusterName: string;
   readonly backupName: string;
-  /** The temporary mysqld's data directory. */
-  readonly dataDirectory: string;
   readonly madeBy: string;
   /**
    * The subfolder of the binary log archive to which the Cluster currently uploads its logs. It is

@@ -19,6 +19,7 @@ import {
 } from "../../archive/archive-index.ts";
 import { readBaseFolder } from "../../archive/bases.ts";
 import { describeChangedChunk } from "../../archive/changed-chunks.ts";
+import { hasManifest } from "../../archive/check.ts";
 import { distrustMarkKey, readDistrust } from "../../archive/distrust.ts";
 import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -221,6 +222,9 @@ async function readBackup(
   if (opened.state === "locked") {
     const problem = "the backup's encryption key was not given: add the key's file to --key-file";
     const base = await readBaseFolder(store, location, signal);
+    if (base && !await hasManifest(store, base, signal)) {
+      return { ...listed, state: "incomplete", problem: "its base is gone", encrypted: true, base };
+    }
     const locked = {
       ...listed,
       state: "locked",

@@ -18,6 +18,7 @@ import {
 } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { renderUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
+import { DamagedCopyError } from "../../backup/create/check-pages.ts";
 import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
 import { storeDump } from "../../backup/dump/dump.ts";
 import { withHold } from "../../backup/holds.ts";
@@ -112,7 +113,8 @@ export async function writeJobResult(
   try {
     await writeResult(await work({ reportDeletion, note: (known) => facts = known }) ?? "");
   } catch (thrown) {
-    const error = await readTemporaryServerError(options) ?? thrown;
+    const isCauseKnown = thrown instanceof DamagedCopyError;
+    const error = isCauseKnown ? thrown : await readTemporaryServerError(options) ?? thrown;
     if (error !== thrown) {
       options.log.warn("the temporary mysqld exited", { err: describeError(thrown) });
     }

@@ -218,6 +218,21 @@ t.test("a mark of the base applies to the differential", async (t) => {
   t.strictSame((await list()).map(({ state }) => state), ["rejected", "rejected"]);
 });
 
+t.test("a lost link to the base is listed, and does not hide the base's rejection", async (t) => {
+  const { base, differential, fileOf, list, restore } = await stage(t);
+  rmSync(fileOf(differential, "base"));
+  t.match((await list()).at(-1), { state: "incomplete", problem: '{"name":"a-1"}' });
+  writeFileSync(fileOf(base, "rejected"), "");
+  await t.rejects(restore(), { message: /is rejected/ });
+});
+
+t.test("backup list needs no key to see that a base is gone", async (t) => {
+  const { base, fileOf, reader } = await stage(t, KEY);
+  rmSync(fileOf(base, ""), { recursive: true });
+  const { clusters } = await readBackupInventory({ ...reader, keys: [] }, signal);
+  t.match(clusters[0]?.backups, [{ state: "incomplete", window: undefined }]);
+});
+
 t.test("backup list and backup extract read a differential, also under another prefix", async (t) => {
   const { fixture, reader, root } = await stage(t, KEY);
   renameSync(`${root}/storage`, `${root}/moved`);
