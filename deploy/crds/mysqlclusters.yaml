@@ -769,6 +769,10 @@ spec:
                 jobVolume:
                   type: object
                   description: "The temporary volume of new backups, restore tests and undos. Default: like a member's."
+                  x-kubernetes-validations:
+                    - rule: "!has(self.size) || !quantity(string(self.size)).isLessThan(quantity('512Mi'))"
+                      message: the volume is too small even for an empty server; use at least 512Mi, with a unit such as Gi
+                      fieldPath: .size
                   properties:
                     size:
                       x-kubernetes-int-or-string: true
@@ -784,10 +788,12 @@ spec:
                       type: string
                       description: Its StorageClass.
                       maxLength: 253
+                      pattern: ^[a-z0-9.-]*$
                     volumeAttributesClassName:
                       type: string
                       description: "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs."
                       maxLength: 253
+                      pattern: ^[a-z0-9.-]*$
                   nullable: true
                 imagePullSecrets:
                   type: array

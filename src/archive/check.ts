@@ -30,10 +30,12 @@ export type CheckedBackup = BackupCatalogEntry & {
   readonly folder: string;
   /** The size of the chunks that the storage lists. */
   readonly listedBytes: number;
+  readonly listedManifestBytes?: number | undefined;
   /** Describes a chunk with wrong content. */
   readonly change?: string | undefined;
   /** The folder of a differential's base. */
   readonly base?: string | undefined;
+  readonly isBaseRejected?: boolean;
 };
 
 export type StoredState = {
@@ -77,15 +79,18 @@ export async function readStoredState(
     const entry = parseBackupCatalogEntry(await getObjectText(store, key, signal));
     if (entry?.epoch !== epoch) continue;
     const folder = backupFolderOfCatalogKey(key);
-    if (await isRejected(store, folder, signal)) continue;
+    const base = await readBaseFolder(store, folder, signal);
+    // The operator may not know the base's mark, so the check reports the differential.
+    const isBaseRejected = base !== undefined && await isRejected(store, base, signal);
+    if (!isBaseRejected && await isRejected(store, folder, signal)) continue;
     let listedBytes = 0;
     for await (const { bytes } of store.list(`${folder}/data/`, signal)) listedBytes += bytes;
     const change = await describeChangedChunk(store, folder, signal);
-    const base = await readBaseFolder(store, folder, signal);
     // Retention deletes the manifest first, so a removal does not look like lost chunks.
-    if (await hasManifest(store, folder, signal)) {
-      backups.push({ ...entry, folder, listedBytes, change, base });
-    } else absent.push(folder);
+    const listedManifestBytes = await readManifestSize(store, folder, signal);
+    const found = { folder, listedBytes, listedManifestBytes, change, base, isBaseRejected };
+    if (listedManifestBytes === undefined) absent.push(folder);
+    else backups.push({ ...entry, ...found });
   }
   backups.sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
   return { index: { ...index, logs }, backups, absent };
@@ -97,8 +102,23 @@ export async function hasManifest(
   folder: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const key = manifestObjectKey(folder);
-  return (await listObjectKeys(store, key, signal)).includes(key);
+  return await readManifestSize(store, folder, signal) !== undefined;
+}
+
+async function readManifestSize(
+  store: ObjectStore,
+  folder: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const wanted = manifestObjectKey(folder);
+  for await (const { bytes, key } of store.list(wanted, signal)) if (key === wanted) return bytes;
+  return undefined;
+}
+
+function hasAllObjects(backup: CheckedBackup): boolean {
+  const { listedBytes, listedManifestBytes, storedBytes = 0 } = backup;
+  const { manifestBytes = listedManifestBytes } = backup;
+  return listedBytes >= storedBytes && listedManifestBytes === manifestBytes;
 }
 
 export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput): CheckResult {
@@ -111,16 +131,14 @@ export function classifyBackups({ backups, index, keys, knownGaps }: CheckInput)
   const causes = new Map<string, string>();
   let repair: Pick<CheckResult, "hole" | "needsNewLog"> = { needsNewLog: false };
   let complete: GtidSet | undefined;
-  const whole = new Set(
-    backups.filter(({ listedBytes, storedBytes = 0 }) => listedBytes >= storedBytes)
-      .map(({ folder }) => folder),
-  );
+  const whole = new Set(backups.filter(hasAllObjects).map(({ folder }) => folder));
   for (const backup of backups) {
     const { base, change, folder, gtids, key } = backup;
     const held = new GtidSet(gtids);
     if (!whole.has(folder)) causes.set(folder, `the backup ${folder} has lost objects`);
     else if (base !== undefined && !whole.has(base)) {
-      causes.set(folder, `the backup ${base}, which is the base of ${folder}, has lost objects`);
+      const state = backup.isBaseRejected ? "is rejected" : "has lost objects";
+      causes.set(folder, `the backup ${base}, which is the base of ${folder}, ${state}`);
     } else if (change !== undefined) causes.set(folder, change);
     else if (lost.has(key)) causes.set(folder, `the backup ${folder} needs ${LOST_KEY}`);
     if (

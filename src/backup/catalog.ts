@@ -92,6 +92,7 @@ export async function syncBackupCatalog(
       gtids: manifest.gtidExecuted,
       key: key && findManifestEncryptionKey(data, [key])?.id,
       storedBytes: sumBytes(manifest.chunks),
+      manifestBytes: data.length,
     };
     await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);

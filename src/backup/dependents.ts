@@ -1,8 +1,10 @@
-// Finds the complete differential backups that need a full backup. A running one has a hold instead.
+// Finds what still depends on a stored backup: its complete differentials (a running one has a hold
+// instead), or every restore, if the newer backups are unusable.
 
 import { storageRootOfBackup } from "../api/backup/log-archive.ts";
 import { readBaseFolder } from "../archive/bases.ts";
 import { hasManifest } from "../archive/check.ts";
+import { readDistrust } from "../archive/distrust.ts";
 import { type ObjectStore, requestEach } from "../objectstore/object-store.ts";
 
 /**
@@ -22,4 +24,30 @@ export async function listDifferentials(
       await hasManifest(store, folder, signal);
   });
   return folders.filter((_, index) => isDependent[index]);
+}
+
+/**
+ * The operator does not see a mark that was made by hand, or the loss of a base that has no Backup
+ * object. Returns such a newer backup if the one at `path` is trusted, and no newer one is.
+ * @throws StoreError
+ */
+export async function findUnusableSuccessor(
+  store: ObjectStore,
+  path: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const isTrusted = async (folder: string): Promise<boolean> => {
+    const base = await readBaseFolder(store, folder, signal);
+    if (base !== undefined && !await hasManifest(store, base, signal)) return false;
+    return await readDistrust(store, folder, signal) === undefined;
+  };
+  const folders = await store.folders(`${storageRootOfBackup(path)}/backups/`, signal);
+  let unusable: string | undefined;
+  // The names start with the time, and all attempts of `path` sort after it.
+  for (const folder of folders.filter((one) => one > path).toSorted().reverse()) {
+    if (!await hasManifest(store, folder, signal)) continue;
+    if (await isTrusted(folder)) return folder.startsWith(`${path}-`) ? unusable : undefined;
+    unusable ??= folder;
+  }
+  return undefined;
 }

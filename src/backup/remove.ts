@@ -7,8 +7,8 @@ import { backupCatalogKey, storageRootOfBackup } from "../api/backup/log-archive
 import type { Recreation } from "../api/backup/record.ts";
 import { TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
-import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
-import { listDifferentials } from "./dependents.ts";
+import { deleteObjects, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { findUnusableSuccessor, listDifferentials } from "./dependents.ts";
 import { assertNotHeld } from "./holds.ts";
 import { findSignOfOriginal } from "./original.ts";
 import { pruneArchivedLogs } from "./archive/prune.ts";
@@ -48,13 +48,7 @@ export async function removeBackup(
     const isDump = isDumpPath(path) || root === path;
     // In this order, because a differential releases its hold only after it is complete.
     await assertNotHeld(store, options, signal);
-    const [differential] = isDump ? [] : await listDifferentials(store, path, signal);
-    if (differential !== undefined) {
-      throw new TerminalError(
-        `nothing was removed, because the differential backup ${differential} needs this backup. ` +
-          "If that has no Backup object any more, delete its folder. To keep both, delete this Backup object",
-      );
-    }
+    if (!isDump) await assertNotNeeded(store, path, signal);
     await store.discardParts(path, signal);
     // A dump is deleted before its mark, without which it would look trustworthy.
     await store.delete(path, signal);
@@ -68,5 +62,26 @@ export async function removeBackup(
     log.info("removed", { path, objects: keys.length, logs });
   } finally {
     await store.close();
+  }
+}
+
+async function assertNotNeeded(
+  store: ObjectStore,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const [differential] = await listDifferentials(store, path, signal);
+  if (differential !== undefined) {
+    throw new TerminalError(
+      `nothing was removed, because the differential backup ${differential} needs this backup. ` +
+        "If that has no Backup object any more, delete its folder. To keep both, delete this Backup object",
+    );
+  }
+  const unusable = await findUnusableSuccessor(store, path, signal);
+  if (unusable !== undefined) {
+    throw new TerminalError(
+      `nothing was removed, because all newer backups, such as ${unusable}, are rejected or ` +
+        "doubtful, or have lost their base. Take a new backup",
+    );
   }
 }

@@ -123,8 +123,8 @@ export const PLUGIN_COMMANDS: Commands = {
   "backup now": defineCommand({
     args: ["CLUSTER"],
     summary: "Create a Backup",
-    description: "The Backup follows the Cluster's BackupSchedule. Without one, it uses the " +
-      "storage and encryption key of spec.archive.",
+    description: "The Backup follows the Cluster's BackupSchedule, but is never a differential. " +
+      "Without a schedule, it uses the storage and encryption key of spec.archive.",
     flags: {
       schedule: { value: "SCHEDULE", help: "Select one of several BackupSchedules" },
       ...WAIT_FLAGS,

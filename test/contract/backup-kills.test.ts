@@ -154,6 +154,7 @@ t.test("a backup completes after any of its processes is killed", async (t) => {
     t.teardown(() => scratch.destroy());
     const copying = cloneMember({
       ...{ clock, log, login, checkTables: false, exitCode: () => Promise.resolve(undefined) },
+      dataDirectory: `${scratch.directory}/data`,
       server: { host: scratch.host, port: scratch.port },
       members: members.map(({ host, port }) => ({ host, port })),
     }, signal);

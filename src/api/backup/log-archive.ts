@@ -24,6 +24,7 @@
 //
 // Stored data up to 0.2.0: positions lack `gtids`, and begin.json lacks `log` and `checkpoint`.
 // Stored data up to 0.3.0: the records lack `key` and `storedBytes`.
+// Stored data up to 0.5.0: the catalog lacks `manifestBytes`.
 // Running Pods up to 0.2.0: those agents read "backup", not catalog/.
 
 import { z } from "zod";
@@ -140,6 +141,7 @@ const catalogSchema = z.object({
   gtids,
   key: z.string().optional(),
   storedBytes: z.int().optional(),
+  manifestBytes: z.int().optional(),
 });
 const checkSchema = z.object({
   /** The check is repeated at this time, or as soon as the hash `inputs` changes. */

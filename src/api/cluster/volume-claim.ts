@@ -134,12 +134,27 @@ export const volumeClaimSchema = (
 
 export type VolumeClaimTemplate = z.output<ReturnType<typeof volumeClaimSchema>>;
 
-export const jobVolumeSchema = z.object({
-  size: quantitySchema.describe("Its size. Required if the members have no volumes.").optional(),
-  storageClassName: z.string().max(253).describe("Its StorageClass.").optional(),
-  volumeAttributesClassName: z.string().max(253).describe(
-    "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs.",
-  ).optional(),
-}).describe(
+const classNameSchema = z.string().max(253).regex(/^[a-z0-9.-]*$/, {
+  error: "must be the name of a class, which has only a-z, 0-9, - and .",
+});
+
+const holdsServer: ValidationRule<{ size?: string | number | undefined }> = {
+  cel: "!has(self.size) || !quantity(string(self.size)).isLessThan(quantity('512Mi'))",
+  check: ({ size = Infinity }) => (quantityValue(size) ?? 0) >= 512 << 20,
+  at: "size",
+  message: "the volume is too small even for an empty server",
+  remedy: "use at least 512Mi, with a unit such as Gi",
+};
+
+export const jobVolumeSchema = withValidationRules(
+  z.object({
+    size: quantitySchema.describe("Its size. Required if the members have no volumes.").optional(),
+    storageClassName: classNameSchema.describe("Its StorageClass.").optional(),
+    volumeAttributesClassName: classNameSchema.describe(
+      "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs.",
+    ).optional(),
+  }),
+  [holdsServer],
+).describe(
   "The temporary volume of new backups, restore tests and undos. Default: like a member's.",
 );

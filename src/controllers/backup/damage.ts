@@ -34,16 +34,6 @@ const FOUND_BY_ARCHIVE = describeDamage(
 /** The message is the only record of when a restore failed, because its Restore may be deleted. */
 const FAILURE_TIME = / failed at (\S+), because /;
 
-const describeFailure = (
-  reader: string,
-  at: string | undefined,
-  error: string | undefined,
-): string =>
-  describeDamage(
-    `${reader} failed at ${at}, because ${error}`,
-    "a successful Restore or restore test of this Backup clears this",
-  );
-
 const timeOf = (text: string | undefined): number => parseTime(text) ?? 0;
 
 /** The Jobs that have failed on a missing or damaged object of a backup. */
@@ -60,7 +50,11 @@ function listFailedReads(
     if (location === undefined) return [];
     const failedAt = [...failures.map((one) => one.lastTransitionTime), notBefore]
       .toSorted((a, b) => timeOf(a) - timeOf(b)).findLast(Boolean);
-    return [{ location, message: describeFailure(reader, failedAt, error) }];
+    const message = describeDamage(
+      `${reader} failed at ${failedAt}, because ${error}`,
+      "a successful Restore or restore test of this Backup clears this",
+    );
+    return [{ location, message }];
   };
   return [
     ...backups.flatMap((backup) => {
@@ -68,7 +62,11 @@ function listFailedReads(
       const location = proposedBaseOf(backup);
       if (!full?.isBaseDamaged || location === undefined) return [];
       const reader = `the check of ${location} by Backup ${backup.metadata.name}`;
-      return [{ location, message: describeFailure(reader, timeStarted, full.because) }];
+      const message = describeDamage(
+        `${reader} failed at ${timeStarted}, because ${full.because}`,
+        "you can restore it again, but it keeps this state until then",
+      );
+      return [{ location, message }];
     }),
     ...restores.flatMap(({ metadata, status }) =>
       failedOn(`Restore ${metadata.name}`, status, { reason: "JobFailed" })

@@ -228,10 +228,24 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
     : last && (describeLostNode(last) ?? problem ?? describeBlockingSidecar(last, container));
-  const remedy = last !== undefined && isWaitingForImage(last)
-    ? ". A Job keeps its images: push the image, or correct its name and start the operation again"
-    : "";
-  return { state: "running", failure, obstacle: noted ?? (obstacle && obstacle + remedy) };
+  const cause = noted ?? obstacle;
+  return {
+    state: "running",
+    failure,
+    obstacle: cause && cause + (last ? describeRemedy(last) : ""),
+  };
+}
+
+/** A Job's Pod template is immutable, so a corrected spec does not reach it. */
+function describeRemedy(pod: Pod): string {
+  if (isWaitingForImage(pod)) {
+    return ". A Job keeps its images: push the image, or correct its name and start the operation again";
+  }
+  const claim = pod.spec.volumes?.find((one) => one.ephemeral)?.ephemeral?.volumeClaimTemplate
+    ?.spec;
+  if (claim === undefined || pod.spec.nodeName || isGated(pod.spec)) return "";
+  return `. Its temporary volume asks for StorageClass ${claim.storageClassName ?? "(default)"}. ` +
+    "To use another volume, change the Cluster's spec.jobVolume, and then delete the Job";
 }
 
 const IMAGE_WAITING_REASONS = [

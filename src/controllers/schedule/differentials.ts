@@ -25,7 +25,7 @@ export function planBase(
   const base = findLastFullBackup(backups);
   const location = base?.status?.outcome?.location;
   if (base?.spec === undefined || location === undefined) {
-    return full("the schedule has no full backup yet");
+    return full("the schedule has no Backup that could be its base");
   }
   const subject = `the last full backup, ${base.metadata.name},`;
   // A Backup starts a little after its due time. Rounding to the nearest due time keeps weekly full

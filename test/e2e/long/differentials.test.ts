@@ -63,7 +63,7 @@ t.test("scheduled differential backups", LIMIT, async (t) => {
   await waitUntilRight(database, 1, STEP_MS);
   const full = await backUp();
   const base = full.status?.outcome?.location;
-  t.match(full.status, { base: undefined, full: { because: /no full backup yet/ } });
+  t.match(full.status, { base: undefined, full: { because: /no Backup that could be its base/ } });
   const columns =
     "-o=jsonpath={range .items[*]}{.spec.storageClassName}:{.spec.resources.requests.storage} {end}";
   t.match(await kubectl(["-n", namespace, "get", "pvc", columns]), "scratch:1Gi");

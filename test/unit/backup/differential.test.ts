@@ -4,6 +4,8 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSyn
 import { randomBytes } from "node:crypto";
 import t, { type Test } from "tap";
 import { parseDamageError } from "../../../src/api/backup/damage.ts";
+import { classifyBackups, readStoredState } from "../../../src/archive/check.ts";
+import { syncBackupCatalog } from "../../../src/backup/catalog.ts";
 import { admitBackup, readDistrust } from "../../../src/archive/distrust.ts";
 import { describeLostData } from "../../../src/backup/chunks.ts";
 import { type Base, findDoubtAboutBase, openBase } from "../../../src/backup/create/choose-base.ts";
@@ -262,6 +264,51 @@ t.test("backup remove keeps a base that a complete or running differential needs
   t.ok(existsSync(fileOf(base, "manifest.json")));
   await remove("a");
   t.notOk(existsSync(fileOf(base, "hashes/000000")), "a dead attempt keeps nothing");
+});
+
+t.test("backup remove keeps a trusted backup while no newer one is", async (t) => {
+  const faults = {
+    "a mark by hand": (folder: string) => writeFileSync(`${folder}/doubtful`, ""),
+    "a lost base": (folder: string) => rmSync(folder, { recursive: true }),
+  };
+  for (const [name, fault] of Object.entries(faults)) {
+    await t.test(name, async (t) => {
+      const { base, differential, fileOf, fixture, job } = await stage(t);
+      const remove = (name: string) =>
+        removeBackup({ ...job, path: `${ROOT}/backups/${name}` }, signal);
+      const [oldest, older] = [await fixture.store("0"), await fixture.store("1")];
+      fault(fileOf(base, ""));
+      await remove("0");
+      await t.rejects(remove("1"), { message: `such as ${differential.folder}, are rejected or` });
+      t.strictSame([oldest, older].map((one) => existsSync(fileOf(one, "manifest.json"))), [
+        false,
+        true,
+      ]);
+      await fixture.store("c");
+      await t.resolves(remove("1"), "after a new backup");
+    });
+  }
+});
+
+t.test("the archive's check reports the differentials of a rejected base", async (t) => {
+  const { base, differential, fileOf, store } = await stage(t);
+  await syncBackupCatalog({ store, root: ROOT, key: undefined }, signal);
+  writeFileSync(fileOf(base, "rejected"), "");
+  const state = await readStoredState({ store, root: ROOT, epoch: "e-0" }, signal);
+  t.strictSame([...classifyBackups({ ...state, keys: [], knownGaps: [] }).causes], [[
+    differential.folder,
+    `the backup ${base.folder}, which is the base of ${differential.folder}, is rejected`,
+  ]]);
+});
+
+t.test("the archive's check reports a truncated manifest, also for the differential", async (t) => {
+  const { base, differential, fileOf, store } = await stage(t);
+  await syncBackupCatalog({ store, root: ROOT, key: undefined }, signal);
+  writeFileSync(fileOf(base, "manifest.json"), "");
+  const state = await readStoredState({ store, root: ROOT, epoch: "e-0" }, signal);
+  const { causes } = classifyBackups({ ...state, keys: [], knownGaps: [] });
+  t.match(causes.get(base.folder), /a-1 has lost objects/);
+  t.match(causes.get(differential.folder), /base of \S+b-1, has lost objects/);
 });
 
 t.test("a Job takes a full backup whenever the base is in doubt", async (t) => {

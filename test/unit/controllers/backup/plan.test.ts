@@ -167,6 +167,19 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
         message: /is taking the backup$/,
       },
     ],
+    [
+      "its volume has a mistyped class",
+      ran("running", [{
+        ...unscheduled("pod has unbound immediate PersistentVolumeClaims"),
+        spec: {
+          volumes: [{ ephemeral: { volumeClaimTemplate: { spec: { storageClassName: "typo" } } } }],
+        } as never,
+      }]),
+      {
+        reason: "Running",
+        message: /StorageClass typo\. .*spec\.jobVolume, and then delete the Job$/,
+      },
+    ],
     ["its Job has failed", ran("failed", [failed]), {
       reason: "JobFailed",
       message: /has failed: cannot list bucket b: 403\. Fix the cause/,

@@ -51,7 +51,7 @@ t.test("the next Backup is a differential of the last full one, unless that is i
     spec: { ...backupTemplate, storageProvider: { s3: { bucket: "c" } } },
   };
   const rows: [string, Backup[], RegExp][] = [
-    ["the first", [], /no full backup yet/],
+    ["the first", [], /no Backup that could be its base/],
     ["after a full backup", [made("08")], /p-08-1$/],
     ["after a differential", [made("08"), made("09", "08")], /p-08-1$/],
     ["after a failed one", [made("08"), made("09", undefined, {}, "Failed")], /p-08-1$/],
