@@ -74,15 +74,17 @@ t.test("scheduled differential backups", LIMIT, async (t) => {
   const differential = await backUp();
   t.equal(differential.status?.base, base);
 
+  const [before] = await query("SELECT REPLACE(@@gtid_executed, '\n', '')");
   await query("DELETE FROM shop.t");
-  const [gtid] = await query("SELECT REGEXP_REPLACE(@@gtid_executed, ':1-', ':')");
+  const [gtid] = await query(`SELECT GTID_SUBTRACT(@@gtid_executed, '${before}')`);
   const deletedAt = Date.now();
   await waitFor("the archived mistake", STEP_MS, async () => {
     const { latest = "" } = (await getClusterStatus(database)).recoveryWindow ?? {};
     return Date.parse(latest) > deletedAt || latest;
   });
   const undo = ["undo", "main", gtid!, "--apply", "--yes"];
-  t.match(await runPlugin(namespace, undo, { limitMs: 2 * STEP_MS }), { status: 0 });
+  const { status, stderr } = await runPlugin(namespace, undo, { limitMs: 2 * STEP_MS });
+  t.equal(status, 0, `${undo.join(" ")}: ${stderr}`);
   t.strictSame(
     await query("SELECT id FROM shop.t"),
     ["1", "2", "3"],
