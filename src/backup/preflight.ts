@@ -9,6 +9,7 @@ import {
   seriesOf,
   SUPPORTED_MYSQL_SERIES,
 } from "../api/cluster/version.ts";
+import { admitBackup } from "../archive/distrust.ts";
 import { runInParallel } from "../base/parallel.ts";
 import { canonicalVariableName } from "../mysql/config/enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "../mysql/config/option-file.ts";
@@ -106,7 +107,10 @@ export async function verifyBackupChunks(
   signal: AbortSignal,
 ): Promise<void> {
   const base = await readBase(manifest, location, signal);
-  if (base) await verifyBackupChunks(base.manifest, { ...location, folder: base.folder }, signal);
+  if (base !== undefined) {
+    await admitBackup(location.store, base.folder, signal);
+    await verifyBackupChunks(base.manifest, { ...location, folder: base.folder }, signal);
+  }
   const layout = computeChunkLayout(manifest);
   const count = startByteProgress(location, "verifying the backup", layout.total);
   await runInParallel(layout.count, location.transfers ?? DEFAULT_TRANSFERS, async (number) => {

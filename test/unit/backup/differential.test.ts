@@ -195,12 +195,15 @@ t.test("every reader notices what the base has lost", async (t) => {
   }
 });
 
-t.test("a lost base is noticed before the previous data is deleted", async (t) => {
-  const { base, fileOf, restore, root } = await stage(t);
+t.test("a lost or rejected base is noticed before the previous data is deleted", async (t) => {
+  const { base, differential, fileOf, restore, root } = await stage(t);
   renameSync(`${root}/source`, `${root}/volume/data`);
   rmSync(fileOf(base, "data/000000"));
   const tight = { beside: "uid", previousData: "Delete", freeSpace: async () => 135 << 20 };
   await t.rejects(restore(tight), { message: /a-1\/data\/000000 is missing/ });
+  rmSync(fileOf(differential, "base"));
+  writeFileSync(fileOf(base, "rejected"), "");
+  await t.rejects(restore(tight), { message: /is rejected/ });
   t.ok(existsSync(`${root}/volume/data/t.ibd`));
 });
 
