@@ -7,6 +7,7 @@ import { describeError } from "../base/errors.ts";
 import { waitForExecutedGtids } from "../mysql/replication/applier.ts";
 import { filterGtidsBySource, unionGtidSets } from "../mysql/replication/gtid.ts";
 import { setSessionLimitsForChecksums } from "../mysql/schemas.ts";
+import { KeptSession } from "../mysql/kept-session.ts";
 import { type Login, openSession, type Row, type Session } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 
@@ -54,7 +55,7 @@ export class Server {
   #groupName = "";
   readonly #access: ServerAccess;
   readonly #clock: Clock;
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
 
   constructor(name: string, access: ServerAccess, clock: Clock) {
     this.name = name;
@@ -65,12 +66,10 @@ export class Server {
 
   /** @throws Obstacle */
   async use<T>(work: (session: Session) => Promise<T>): Promise<T> {
-    if (this.#session?.broken !== false) {
-      this.#session = await this.#connect().catch((error: unknown) => {
-        throw new Obstacle(`${this.name} is unavailable: ${describeError(error)}`, this);
-      });
-    }
-    return await work(this.#session).catch((error: unknown) => {
+    const session = await this.#session.get(() => this.#connect()).catch((error: unknown) => {
+      throw new Obstacle(`${this.name} is unavailable: ${describeError(error)}`, this);
+    });
+    return await work(session).catch((error: unknown) => {
       throw error instanceof Obstacle
         ? error
         : new Obstacle(`${this.name}: ${describeError(error)}`);
@@ -83,7 +82,7 @@ export class Server {
   }
 
   close(): void {
-    this.#session?.close();
+    this.#session.close();
   }
 
   /**

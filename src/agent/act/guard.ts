@@ -9,6 +9,7 @@ import type { Logger } from "../../base/log.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import type { Session } from "../../mysql/session.ts";
 import { isWriteLockMissing, readWriteLock } from "../../mysql/standby/write-lock.ts";
 import {
@@ -98,7 +99,7 @@ async function wouldOpenStandby(
 export class FencingLoop {
   readonly #options: FencingLoopOptions;
   readonly #catchUp: ApplierBacklogCheck;
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
   #isApplying = false;
   #reading: { at: number; member: Promise<MemberFacts> } | undefined;
   #before: MemberFacts | undefined;
@@ -122,7 +123,7 @@ export class FencingLoop {
       await this.#options.clock.rest(pauseMs, signal).catch(() => {}); // an abort ends the loop
     }
     this.#catchUp.close();
-    this.#session?.close();
+    this.#session.close();
   }
 
   /**
@@ -131,8 +132,8 @@ export class FencingLoop {
    * session is closed or is running a fencing statement, which may be slow.
    */
   share(): Promise<MemberStateObservation> | undefined {
-    const session = this.#session;
-    return session?.broken !== false || this.#isApplying ? undefined : this.#read(session);
+    const session = this.#session.current;
+    return session === undefined || this.#isApplying ? undefined : this.#read(session);
   }
 
   async #read(session: Session): Promise<MemberStateObservation> {
@@ -149,22 +150,23 @@ export class FencingLoop {
     const { clock, expulsion, log, open } = this.#options;
     let at = clock.monotonic();
     let member: MemberFacts | undefined;
+    let session: Session | undefined;
     try {
-      if (this.#session?.broken !== false) this.#session = await open();
-      const seen = await this.#read(this.#session);
+      session = await this.#session.get(open);
+      const seen = await this.#read(session);
       at = seen.at;
       member = expulsion.check(seen.member);
     } catch {
-      this.#session?.close(); // the agent's main loop reports why the server does not answer
+      this.#session.close(); // the agent's main loop reports why the server does not answer
     }
     const before = this.#before;
     this.#before = member;
     // The server did not answer, so poll again soon. A frozen mysqld serves clients as soon as it
     // resumes, even if the group has expelled it meanwhile. The agent must then fence it quickly.
-    if (member === undefined || this.#session === undefined) return UNHEALTHY_POLL_INTERVAL_MS;
+    if (member === undefined || session === undefined) return UNHEALTHY_POLL_INTERVAL_MS;
     this.#isApplying = true;
     try {
-      await this.#applyGuards(this.#session, { at, before, member });
+      await this.#applyGuards(session, { at, before, member });
       this.#lastError = "";
     } catch (error) {
       const text = describeError(error);

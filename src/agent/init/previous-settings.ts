@@ -9,9 +9,8 @@
 // could convert the data directory.
 
 import { z } from "zod";
-import { parseJson } from "../../base/json.ts";
 import { mysqldVariablesSchema } from "../settings.ts";
-import { readOptionalFile, replaceFile } from "./files.ts";
+import { StateFile } from "./state-file.ts";
 
 const previousSettingsSchema = z.object({
   version: z.string().regex(/^\d+\.\d+\.\d+$/),
@@ -21,7 +20,8 @@ const previousSettingsSchema = z.object({
 
 export type PreviousSettings = z.infer<typeof previousSettingsSchema>;
 
-const fileOn = (volumeDirectory: string): string => `${volumeDirectory}/settings.json`;
+const fileOn = (volumeDirectory: string): StateFile<PreviousSettings> =>
+  new StateFile(`${volumeDirectory}/settings.json`, previousSettingsSchema, 0o600);
 
 /** Lists the user's malformed lines. my.cnf omits them, so mysqld cannot reject them itself. */
 export const SYNTAX_ERRORS_FILE = "syntax-errors";
@@ -32,15 +32,14 @@ export const previousMyCnfName = (version: string): string => `previous-${versio
 export async function readPreviousSettings(
   volumeDirectory: string,
 ): Promise<PreviousSettings | undefined> {
-  const text = await readOptionalFile(fileOn(volumeDirectory)).catch(() => "");
-  return previousSettingsSchema.safeParse(parseJson(text)).data;
+  return await fileOn(volumeDirectory).read().catch(() => undefined);
 }
 
 export function writePreviousSettings(
   volumeDirectory: string,
   settings: PreviousSettings,
 ): Promise<void> {
-  return replaceFile(fileOn(volumeDirectory), JSON.stringify(settings), 0o600);
+  return fileOn(volumeDirectory).write(settings);
 }
 
 /** Validates like the preflight check. A mysqld that is killed says nothing about the settings. */

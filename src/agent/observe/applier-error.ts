@@ -1,14 +1,11 @@
 // Remembers the applier's last error until the server has the failed transaction. mysqld forgets
 // the error when it restarts, and the member could then be cloned as if it were only behind.
 
-import { existsSync } from "node:fs";
-import { readFile, rm } from "node:fs/promises";
 import { z } from "zod";
-import { parseJson } from "../../base/json.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import type { RecordedApplierError } from "../decide/facts.ts";
-import { replaceFile } from "../init/files.ts";
+import { StateFile } from "../init/state-file.ts";
 
 const recordSchema = z.object({
   errno: z.number(),
@@ -20,20 +17,17 @@ const recordSchema = z.object({
 });
 
 export class ApplierErrorRecord {
-  readonly #file: string;
+  readonly #file: StateFile<RecordedApplierError>;
   #last: RecordedApplierError | undefined;
   #stored: RecordedApplierError | undefined;
 
   constructor(dataDirectory: string) {
-    this.#file = `${dataDirectory}/applier-error`;
+    this.#file = new StateFile(`${dataDirectory}/applier-error`, recordSchema);
   }
 
   /** Records what the server reports now, and returns the error that is still unresolved. */
   async update(data: DataFacts): Promise<RecordedApplierError | undefined> {
-    if (this.#last === undefined && existsSync(this.#file)) {
-      const text = await readFile(this.#file, "utf8");
-      this.#last = this.#stored = recordSchema.safeParse(parseJson(text)).data;
-    }
+    if (this.#last === undefined) this.#last = this.#stored = await this.#file.read();
     this.#last = deriveRecord(this.#last, data);
     // A full disk must not stop the observation. The next one tries again.
     if (this.#last !== this.#stored) await this.#store().catch(() => {});
@@ -41,8 +35,8 @@ export class ApplierErrorRecord {
   }
 
   async #store(): Promise<void> {
-    if (this.#last === undefined) await rm(this.#file, { force: true });
-    else await replaceFile(this.#file, JSON.stringify(this.#last), 0o644, { flush: true });
+    if (this.#last === undefined) await this.#file.remove();
+    else await this.#file.write(this.#last);
     this.#stored = this.#last;
   }
 }

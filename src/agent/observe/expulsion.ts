@@ -5,7 +5,8 @@
 // does so more often when it suspects an expulsion.
 
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
-import { type Session, SqlError } from "../../mysql/session.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
+import { SqlError } from "../../mysql/session.ts";
 import { addressOf, isInView, isOnline, provesExpulsion, stateOf } from "../decide/facts.ts";
 import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 
@@ -40,7 +41,7 @@ const CONFIRMATION_TTL_MS = 1_000;
  */
 const CONFIRMATION_TIMEOUT_MS = 2_500;
 
-type Peer = { session?: Session | undefined; isQuerying: boolean; answeredAt: number };
+type Peer = { readonly session: KeptSession; isQuerying: boolean; answeredAt: number };
 
 /** Asks the peers whether the local server is still a member of the group. */
 export class ExpulsionObserver {
@@ -98,7 +99,7 @@ export class ExpulsionObserver {
 
   /** Closes all sessions to peers. */
   close(): void {
-    for (const { session } of this.#peers.values()) session?.close();
+    for (const { session } of this.#peers.values()) session.close();
     this.#peers.clear();
   }
 
@@ -107,13 +108,14 @@ export class ExpulsionObserver {
     const addresses = member.members.filter(({ uuid }) => uuid !== member.uuid).map(addressOf);
     for (const [address, peer] of this.#peers) {
       if (addresses.includes(address)) continue;
-      peer.session?.close();
+      peer.session.close();
       this.#peers.delete(address);
     }
     const turn = Math.round(now / NORMAL_POLL_INTERVAL_MS) % addresses.length;
     const everyMs = all ? FAST_POLL_INTERVAL_MS : NORMAL_POLL_INTERVAL_MS - FAST_POLL_INTERVAL_MS;
     for (const address of all ? addresses : addresses.slice(turn, turn + 1)) {
-      const peer = this.#peers.get(address) ?? { isQuerying: false, answeredAt: -Infinity };
+      const peer = this.#peers.get(address) ??
+        { session: new KeptSession(), isQuerying: false, answeredAt: -Infinity };
       this.#peers.set(address, peer);
       if (!peer.isQuerying && now - peer.answeredAt >= everyMs) {
         void this.#queryPeer(address, peer, member);
@@ -128,20 +130,17 @@ export class ExpulsionObserver {
     const { clock } = this.#options;
     peer.isQuerying = true;
     try {
-      if (peer.session?.broken !== false) {
-        peer.session = await openPeerSession(address, this.#options);
-      }
-      const peerView = await readMemberFacts(peer.session);
+      const session = await peer.session.get(() => openPeerSession(address, this.#options));
+      const peerView = await readMemberFacts(session);
       if (provesExpulsion(member, peerView)) this.#proof = peerView;
       else if (isOnline(peerView) && isInView(peerView, member.uuid)) {
         this.#confirmedAt = clock.monotonic();
       }
     } catch (error) {
-      peer.session?.close();
+      peer.session.close();
       const isUnreachable = !(error instanceof SqlError && error.alive);
       if (isUnreachable && this.#peers.get(address) === peer) this.#suspectedAt = clock.monotonic();
     }
-    if (this.#peers.get(address) !== peer) peer.session?.close(); // the peer is no longer tracked
     peer.isQuerying = false;
     peer.answeredAt = clock.monotonic();
   }

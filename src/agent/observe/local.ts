@@ -11,6 +11,7 @@ import {
   readMemberFacts,
 } from "../../mysql/queries.ts";
 import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { type LocalServerState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
@@ -55,7 +56,7 @@ const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 /** Observes the local server and opens sessions to it. */
 export class LocalServerObserver {
   readonly #options: LocalOptions;
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
   #data: { key: string; at: number; facts: DataFacts } | undefined;
   #ping: { at: number; result: PingResult } | undefined;
   /** The time of the last clone, and the session on which it was read. */
@@ -75,7 +76,7 @@ export class LocalServerObserver {
 
   /** The session of the last observation, if it is still open. */
   get session(): Session | undefined {
-    return this.#session?.broken === false ? this.#session : undefined;
+    return this.#session.current;
   }
 
   /**
@@ -141,7 +142,7 @@ export class LocalServerObserver {
   }
 
   close(): void {
-    this.#session?.close();
+    this.#session.close();
   }
 
   async #observe(
@@ -150,7 +151,7 @@ export class LocalServerObserver {
   ): Promise<LocalServerState> {
     const now = this.#options.clock.monotonic();
     try {
-      if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
+      const session = await this.#session.get(() => this.open());
       const shared = await share?.()?.catch((error: unknown) => {
         // The query has failed on the fencing loop's session (act/guard.ts). A quick failure means
         // that only that session was closed, so repeat the query below on the observer's own
@@ -158,9 +159,8 @@ export class LocalServerObserver {
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ??
-        { at: now, member: await readMemberFacts(this.#session) };
+        { at: now, member: await readMemberFacts(session) };
       const member = this.#options.checkExpulsion(seen);
-      const session = this.#session;
       const data = await this.#dataOf(session, member);
       if (this.#clone?.session !== session) {
         this.#clone = { session, at: await readLastCloneTime(session) };
@@ -180,8 +180,7 @@ export class LocalServerObserver {
         ...lastApplierError && { lastApplierError },
       };
     } catch (error) {
-      this.#session?.close();
-      this.#session = undefined;
+      this.#session.close();
       return { at: now, ...await this.#diagnose(error, signal) };
     }
   }

@@ -5,6 +5,7 @@
 
 import { describeError } from "../../base/errors.ts";
 import { readGtidsAndMetadata, readMemberFacts } from "../../mysql/queries.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import type { ContextFields } from "../context.ts";
@@ -22,7 +23,7 @@ const MIN_QUERY_INTERVAL_MS = 250;
  */
 const TIMEOUT_BACKOFF_MS = 2_000;
 
-type Peer = { session?: Session | undefined; view?: PeerState; notBefore: number };
+type Peer = { readonly session: KeptSession; view?: PeerState; notBefore: number };
 
 /** Keeps a session to each peer and caches its last observation. */
 export class PeerObserver {
@@ -46,34 +47,31 @@ export class PeerObserver {
 
   /** The open session to a peer, if its last query succeeded. */
   sessionOf(address: string): Session | undefined {
-    const session = this.#peers.get(address)?.session;
-    return session?.broken === false ? session : undefined;
+    return this.#peers.get(address)?.session.current;
   }
 
   /** Closes all sessions. The next observation opens new ones. */
   close(): void {
-    for (const peer of this.#peers.values()) peer.session?.close();
+    for (const peer of this.#peers.values()) peer.session.close();
     this.#peers.clear();
   }
 
   async #observePeer(address: string, fresh: boolean): Promise<PeerState> {
     const { clock } = this.#options;
-    const peer = this.#peers.get(address) ?? { notBefore: -Infinity };
+    const peer = this.#peers.get(address) ?? { session: new KeptSession(), notBefore: -Infinity };
     this.#peers.set(address, peer);
     const at = clock.monotonic();
     if (peer.view !== undefined && at < peer.notBefore && !fresh) return peer.view;
-    if (fresh) peer.session?.close();
+    if (fresh) peer.session.close();
+    let session: Session | undefined;
     try {
-      if (peer.session === undefined || peer.session.broken) {
-        peer.session = await openPeerSession(address, this.#options);
-      }
-      const member = await readMemberFacts(peer.session);
-      const data = await readGtidsAndMetadata(peer.session);
+      session = await peer.session.get(() => openPeerSession(address, this.#options));
+      const member = await readMemberFacts(session);
+      const data = await readGtidsAndMetadata(session);
       peer.view = { address, at, reachable: true, member, data };
       peer.notBefore = at + MIN_QUERY_INTERVAL_MS;
     } catch (error) {
-      peer.session?.close();
-      peer.session = undefined;
+      session?.close();
       const slow = clock.monotonic() - at > CONNECT_TIMEOUT_MS / 2;
       peer.notBefore = clock.monotonic() + (slow ? TIMEOUT_BACKOFF_MS : MIN_QUERY_INTERVAL_MS);
       const alive = error instanceof SqlError && error.alive;

@@ -2,7 +2,7 @@
 // it may be maintenance or a backup.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import type { Session } from "../../mysql/session.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import { isPrimary } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import {
@@ -37,7 +37,7 @@ export class BlockedWritesObserver implements Task {
   readonly #options: Options;
   #observations = 0;
   #message = "";
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
 
   constructor(options: Options) {
     this.#options = options;
@@ -54,8 +54,8 @@ export class BlockedWritesObserver implements Task {
   }
 
   async run(): Promise<void> {
-    if (this.#session?.broken !== false) this.#session = await this.#options.local.open();
-    const [row = {}] = await this.#session.query(BLOCK_SQL);
+    const session = await this.#session.get(() => this.#options.local.open());
+    const [row = {}] = await session.query(BLOCK_SQL);
     let message: string | undefined;
     if (row.holder) {
       message = `all writes wait, because connection ${row.holder} has asked for the global read ` +
@@ -73,6 +73,6 @@ export class BlockedWritesObserver implements Task {
   }
 
   close(): void {
-    this.#session?.close();
+    this.#session.close();
   }
 }

@@ -12,6 +12,7 @@ import {
 } from "../../mysql/clients/applier-blockers.ts";
 import { killConnection } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { ActionRunner } from "../act/actor.ts";
 import { ClosedClients } from "../act/closed-clients.ts";
@@ -68,7 +69,7 @@ export class BlockingClientCloser implements Task {
 
   readonly #options: Options;
   #stop = new AbortController();
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
   #spec: TaskView["spec"];
   #wantedMembers: number | undefined;
   #member: MemberFacts | undefined;
@@ -125,13 +126,13 @@ export class BlockingClientCloser implements Task {
         await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // an abort ends the loop
       }
     } finally {
-      if (signal.aborted) this.standDown(); // the session may have opened since
+      if (signal.aborted) this.standDown(); // the last poll may have changed the state since
     }
   }
 
   standDown(): void {
     this.#stop.abort();
-    this.#session?.close();
+    this.#session.close();
     this.#blocked = undefined;
   }
 
@@ -140,12 +141,13 @@ export class BlockingClientCloser implements Task {
   }
 
   async #connect(): Promise<Session> {
-    if (this.#session?.broken === false) return this.#session;
     const { local } = this.#options;
     try {
-      this.#session = await local.open();
-      this.#closing.clear(); // a restarted server reuses connection IDs
-      return this.#session;
+      return await this.#session.get(async () => {
+        const session = await local.open();
+        this.#closing.clear(); // a restarted server reuses connection IDs
+        return session;
+      });
     } catch (error) {
       // Clients that queue behind the blocked applier can use up all connections.
       if (local.anySession === undefined) throw error;

@@ -9,6 +9,7 @@ import {
   readMemberQueue,
   readOldestTransaction,
 } from "../../mysql/replication/member-queue.ts";
+import { KeptSession } from "../../mysql/kept-session.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import { isPrimary, ownMemberRow, stateOf } from "../decide/facts.ts";
@@ -50,7 +51,7 @@ export class MemberLagObserver implements Task {
   state: LagState = UNMEASURED_LAG;
   readonly #options: Options;
   /** Not the main loop's session, because a stalled disk can block the query. */
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
   #hasQueue = false;
   #queueSeenAt = -Infinity;
   #limitSeconds = DEFAULT_MAX_LAG_SECONDS;
@@ -100,16 +101,14 @@ export class MemberLagObserver implements Task {
   }
 
   close(): void {
-    this.#session?.close();
-    this.#session = undefined;
+    this.#session.close();
   }
 
   /** The lag also grows while the queue cannot be read. */
   async #measure(): Promise<{ queue: MemberQueue; session: Session }> {
     let queue: MemberQueue | undefined;
     try {
-      if (this.#session?.broken !== false) this.#session = await this.#options.local.open();
-      const session = this.#session;
+      const session = await this.#session.get(() => this.#options.local.open());
       queue = await readMemberQueue(session);
       return { queue, session };
     } finally {

@@ -1,5 +1,6 @@
 // The SQL sessions of one switchover: at most one per member and account.
 
+import { KeptSession } from "../../../mysql/kept-session.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { type Endpoint, formatEndpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
@@ -11,7 +12,7 @@ const SQL_TIMEOUT_MS = 3_000;
 
 export class MemberSessions {
   readonly #options: MemberSessionsOptions;
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, KeptSession>();
   #isClosed = false;
 
   constructor(options: MemberSessionsOptions) {
@@ -27,17 +28,12 @@ export class MemberSessions {
     const { clock, identity, open } = this.#options;
     const login = await account();
     const key = `${login.user}@${formatEndpoint(member)}`;
-    const known = this.#sessions.get(key);
-    if (known?.broken === false) return known;
+    const kept = this.#sessions.get(key) ?? new KeptSession();
+    this.#sessions.set(key, kept);
     const isLocal = formatEndpoint(member) === formatEndpoint(ownEndpoint(identity));
-    const session = await open({
-      server: isLocal ? identity.local : { host: member.host, port: member.port },
-      login,
-      connectTimeoutMs: SQL_TIMEOUT_MS,
-      queryTimeoutMs: SQL_TIMEOUT_MS,
-      clock,
-    });
-    this.#sessions.set(key, session);
+    const server = isLocal ? identity.local : { host: member.host, port: member.port };
+    const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
+    const session = await kept.get(() => open({ server, login, clock, ...timeouts }));
     if (this.#isClosed) session.close();
     return session;
   }

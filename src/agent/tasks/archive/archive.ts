@@ -14,6 +14,7 @@ import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
+import { KeptSession } from "../../../mysql/kept-session.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
 import type { ContextFields } from "../../context.ts";
@@ -78,7 +79,7 @@ export class BinlogArchiver implements Task {
   #lastRun: Promise<number> | undefined;
   #isPrimary = false;
   #location: BinlogArchiveLocation | undefined;
-  #session: Session | undefined;
+  readonly #session = new KeptSession();
   #writer: BinlogArchiveWriter | undefined;
   /**
    * True if the BinlogArchiveWriter must be replaced because its upload position may be wrong. This
@@ -225,8 +226,7 @@ export class BinlogArchiver implements Task {
     this.#writer = undefined;
     this.#sample = undefined;
     this.#location = undefined;
-    this.#session?.close();
-    this.#session = undefined;
+    this.#session.close();
     await location?.store.close();
     return IDLE_POLL_INTERVAL_MS;
   }
@@ -256,8 +256,8 @@ export class BinlogArchiver implements Task {
       // Logs with shifted GTIDs would make a replay skip a transaction of the next primary.
       if (numbering === "wrong") throw new Error(MISNUMBERED_MESSAGE);
       if (numbering === "unchecked") return IDLE_POLL_INTERVAL_MS;
-      if (this.#session?.broken !== false) this.#session = await openSession();
-      await this.#archive(this.#location, this.#session, { epoch, local });
+      const session = await this.#session.get(openSession);
+      await this.#archive(this.#location, session, { epoch, local });
       return this.#location.intervalMs * 0.4; // run at least twice per archive interval
     } catch (error) {
       this.#isWriterStale = true;

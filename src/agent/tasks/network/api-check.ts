@@ -4,7 +4,7 @@
 
 import { findUnansweredChange } from "../../../api/agent/report-age.ts";
 import { type Pod, pods } from "../../../api/kinds.ts";
-import type { Session } from "../../../mysql/session.ts";
+import { KeptSession } from "../../../mysql/kept-session.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { NO_API_LOCK } from "../../observe/reachability.ts";
@@ -30,7 +30,7 @@ export class ApiAccessChecker implements Task {
   readonly report: InstanceReportTaskFields = { answersReadiness: true };
   readonly #options: Options;
   readonly #closing = new AbortController();
-  #lockSession: Session | undefined;
+  readonly #lockSession = new KeptSession();
 
   constructor(options: Options) {
     this.#options = options;
@@ -55,20 +55,19 @@ export class ApiAccessChecker implements Task {
       await this.#takeLock();
       throw error;
     }
-    this.#lockSession?.close();
+    this.#lockSession.close();
     const report = publisher.published;
     if (pod && report && findUnansweredChange(pod, report) !== undefined) publisher.republish();
   }
 
   close(): void {
     this.#closing.abort();
-    this.#lockSession?.close();
+    this.#lockSession.close();
   }
 
   async #takeLock(): Promise<void> {
-    if (this.#closing.signal.aborted || this.#lockSession?.broken === false) return;
-    const session = this.#lockSession = await this.#options.local.open();
-    if (this.#closing.signal.aborted) return session.close();
+    if (this.#closing.signal.aborted || this.#lockSession.current !== undefined) return;
+    const session = await this.#lockSession.get(() => this.#options.local.open());
     await session.query("DO GET_LOCK(?, 0)", [NO_API_LOCK]);
   }
 }

@@ -3,7 +3,7 @@
 // agents, MySQL Shell and joining members still connect. The original limits are saved on the Pod's
 // memory-backed volume, so that a restarted agent can restore them.
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { z } from "zod";
 import type { Finding } from "../../../api/agent/findings.ts";
 import {
   changeConnectionLimits,
@@ -15,6 +15,7 @@ import {
 import type { Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { shouldRaiseMaxConnections } from "../../decide/reserve.ts";
+import { StateFile } from "../../init/state-file.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 
 export type ConnectionReserveOptions =
@@ -23,6 +24,8 @@ export type ConnectionReserveOptions =
     readonly runDirectory: string;
     readonly local: Pick<LocalServerObserver, "anySession">;
   };
+
+const limitsSchema = z.object({ total: z.number(), perAccount: z.number() });
 
 const ADMIN_SESSION_TIMEOUT_MS = 3_000;
 /**
@@ -33,7 +36,7 @@ const WARNING_DURATION_MS = 30_000;
 
 export class ConnectionReserve {
   readonly #options: ConnectionReserveOptions;
-  readonly #file: string;
+  readonly #file: StateFile<ConnectionLimits>;
   /** The limits to restore. Undefined while the reserve is closed. */
   original: ConnectionLimits | undefined;
   #refusedCount = Infinity;
@@ -42,8 +45,8 @@ export class ConnectionReserve {
 
   constructor(options: ConnectionReserveOptions) {
     this.#options = options;
-    this.#file = `${options.runDirectory}/connection-limits.json`;
-    if (existsSync(this.#file)) this.original = JSON.parse(readFileSync(this.#file, "utf8"));
+    this.#file = new StateFile(`${options.runDirectory}/connection-limits.json`, limitsSchema);
+    this.original = this.#file.readSync();
   }
 
   get findings(): readonly Finding[] {
@@ -115,8 +118,7 @@ export class ConnectionReserve {
   }
 
   async #openReserve(session: Session, original: ConnectionLimits): Promise<void> {
-    writeFileSync(`${this.#file}.new`, JSON.stringify(original));
-    renameSync(`${this.#file}.new`, this.#file);
+    await this.#file.write(original);
     this.original = original;
     await changeConnectionLimits(session, { from: original, to: raisedConnectionLimits(original) });
     this.#options.log.warn(
@@ -127,7 +129,7 @@ export class ConnectionReserve {
 
   async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
     await changeConnectionLimits(session, { from: raisedConnectionLimits(original), to: original });
-    rmSync(this.#file, { force: true });
+    await this.#file.remove();
     this.original = undefined;
     this.#options.log.info("restored the original connection limits", original);
   }

@@ -4,7 +4,7 @@
 // The operator does so after the preflight check, for one member at a time. The agent then sets the
 // variables, reads them back, and updates my.cnf, so that they also outlast a crash of mysqld.
 
-import { existsSync, readFileSync } from "node:fs";
+import { z } from "zod";
 import { describeError } from "../../../base/errors.ts";
 import {
   type Assignment,
@@ -19,6 +19,7 @@ import { readVariablesWithOrigins } from "../../../mysql/config/variable-origins
 import { isRejection, type Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { replaceFile } from "../../init/files.ts";
+import { StateFile } from "../../init/state-file.ts";
 import type { PendingRestartChecker, PendingSettings } from "../settings/pending.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 
@@ -40,11 +41,13 @@ export class LiveSettings {
    * reverts the change, because mysqld may still have the new values.
    */
   #unconfirmed: readonly string[];
+  readonly #unconfirmedFile: StateFile<readonly string[]>;
 
   constructor(options: LiveSettingsOptions) {
     this.#options = options;
-    const file = `${options.runDirectory}/${UNCONFIRMED_FILE}`;
-    this.#unconfirmed = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : [];
+    const path = `${options.runDirectory}/${UNCONFIRMED_FILE}`;
+    this.#unconfirmedFile = new StateFile<readonly string[]>(path, z.array(z.string()));
+    this.#unconfirmed = this.#unconfirmedFile.readSync() ?? [];
   }
 
   get report(): InstanceReportTaskFields {
@@ -139,8 +142,7 @@ export class LiveSettings {
   }
 
   async #setUnconfirmed(names: readonly string[]): Promise<void> {
-    const file = `${this.#options.runDirectory}/${UNCONFIRMED_FILE}`;
-    await replaceFile(file, JSON.stringify(names), 0o644);
+    await this.#unconfirmedFile.write(names);
     this.#unconfirmed = names;
   }
 }

@@ -1,18 +1,23 @@
 // The sizing's files on the Pod's memory-backed volume. Two of them are read by mysqld.sh.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { z } from "zod";
 import { replaceFile } from "../../init/files.ts";
+import { StateFile } from "../../init/state-file.ts";
 import { DROP_PAGE_CACHE_FILE, START_OPTIONS_FILE } from "../../init/wrapper-script.ts";
 
 export class StartOptionFiles {
   readonly #file: string;
   readonly #dropRequest: string;
-  readonly #connections: string;
+  readonly #connections: StateFile<readonly number[]>;
 
   constructor(runDirectory: string) {
     this.#file = `${runDirectory}/${START_OPTIONS_FILE}`;
     this.#dropRequest = `${runDirectory}/${DROP_PAGE_CACHE_FILE}`;
-    this.#connections = `${runDirectory}/sized-connections.json`;
+    this.#connections = new StateFile<readonly number[]>(
+      `${runDirectory}/sized-connections.json`,
+      z.array(z.number()),
+    );
   }
 
   /**
@@ -27,19 +32,21 @@ export class StartOptionFiles {
 
   async write(options: ReadonlyMap<string, number>): Promise<void> {
     const text = [...options].map(([name, value]) => `${name} ${value}\n`).join("");
-    await writeIfChanged(this.#file, text);
+    if (existsSync(this.#file) && readFileSync(this.#file, "utf8") === text) return;
+    await replaceFile(this.#file, text, 0o644);
   }
 
   /** The values of max_connections that the agent may have given to the running server. */
   readOwnConnections(): number[] {
     const atStart = this.read()?.get("max_connections") ?? [];
-    const isRecorded = existsSync(this.#connections);
-    return [atStart, isRecorded ? JSON.parse(readFileSync(this.#connections, "utf8")) : []].flat();
+    return [atStart, this.#connections.readSync() ?? []].flat();
   }
 
   /** Call before a change, with the old and the new value, because the agent may die in between. */
   async recordOwnConnections(values: readonly number[]): Promise<void> {
-    await writeIfChanged(this.#connections, JSON.stringify(values));
+    if (this.#connections.readSync()?.join() !== values.join()) {
+      await this.#connections.write(values);
+    }
   }
 
   /** Asks mysqld.sh to keep releasing the page cache of mysqld's files, or to stop doing so. */
@@ -47,9 +54,4 @@ export class StartOptionFiles {
     if (isWanted) writeFileSync(this.#dropRequest, "");
     else rmSync(this.#dropRequest, { force: true });
   }
-}
-
-async function writeIfChanged(file: string, text: string): Promise<void> {
-  if (existsSync(file) && readFileSync(file, "utf8") === text) return;
-  await replaceFile(file, text, 0o644);
 }

@@ -6,6 +6,7 @@ import { WRITE_LIMIT_RENEWAL_MS } from "../../../api/agent/instance-report.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { CATCH_UP_CHANNEL } from "../../../mysql/replication/catch-up-channel.ts";
 import { readChannel } from "../../../mysql/replication/channel.ts";
+import { KeptSession } from "../../../mysql/kept-session.ts";
 import type { Session } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
@@ -32,8 +33,8 @@ export class WriteLimitRequester implements Task {
   #pursuit = NO_PURSUIT;
   /** The member to compare with. "channel" stands for the catch-up's source. */
   #leader: Endpoint | "channel" | undefined;
-  /** The open sessions, by address. */
-  readonly #sessions = new Map<string, Session>();
+  /** The sessions, by address. */
+  readonly #sessions = new Map<string, KeptSession>();
 
   constructor(options: Options) {
     this.#options = options;
@@ -89,12 +90,10 @@ export class WriteLimitRequester implements Task {
     this.#pursuit = NO_PURSUIT;
   }
 
-  async #sessionTo({ host, port }: Endpoint): Promise<Session> {
-    const known = this.#sessions.get(`${host}:${port}`);
-    if (known?.broken === false) return known;
-    const session = await openBusySession({ host, port }, this.#options);
+  #sessionTo({ host, port }: Endpoint): Promise<Session> {
+    const session = this.#sessions.get(`${host}:${port}`) ?? new KeptSession();
     this.#sessions.set(`${host}:${port}`, session);
-    return session;
+    return session.get(() => openBusySession({ host, port }, this.#options));
   }
 }
 
