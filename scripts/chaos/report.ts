@@ -30,20 +30,29 @@ export type Verdict = {
   /** Reads through the primary Service. `stale` counts those that missed an acknowledged row. */
   readonly reads: number;
   readonly stale: number;
+  /** The longest time for which these reads stayed stale. */
+  readonly longestStaleMs: number;
+  /** Like `reads` and `stale`, with the consistency level BEFORE. */
+  readonly strictReads: number;
+  readonly strictStale: number;
   /** Rows written directly to members. `splits` counts moments when two members accepted writes. */
   readonly direct: number;
   readonly splits: number;
   /** Moments with two Pods behind the primary Service. */
   readonly twoBehind: number;
-  /** Descriptions of the first stale read and the first split brain. */
+  /** Descriptions of each reader's first stale read, and of the first split brain. */
   readonly firsts: readonly string[];
 };
 
+/** The bound of deploy/docs/failover.md#fencing for reads at the default consistency level. */
+export const MAX_STALE_MS = 10_000;
+
 /** True if the run found no violation. */
 export function isGood(verdict: Verdict): boolean {
-  const { lost, lostDirect, twice, stale, splits, twoBehind, unhealed } = verdict;
-  const wrong = lost.length + lostDirect.length + twice.length + stale + splits + twoBehind;
-  return unhealed === "" && wrong === 0;
+  const { lost, lostDirect, twice, strictStale, splits, twoBehind, unhealed } = verdict;
+  const wrong = lost.length + lostDirect.length + twice.length + strictStale + splits + twoBehind;
+  const hasRead = verdict.reads > 0 && verdict.strictReads > 0;
+  return unhealed === "" && wrong === 0 && hasRead && verdict.longestStaleMs <= MAX_STALE_MS;
 }
 
 const SHOWN = 10;
@@ -55,7 +64,10 @@ export function verdictText(verdict: Verdict): string {
     .slice(0, SHOWN).map((text) => `\n  ${text}`);
   return `${faults} faults, ${acknowledged} rows acknowledged, ${lost.length} lost, ${twice.length} duplicated, ` +
     `${splits} split brain (${direct} rows written directly to members, ${verdict.lostDirect.length} of them lost, ${verdict.twoBehind} times two Pods behind the ` +
-    `Service), ${stale} of ${reads} reads stale, ${failed} writes failed${wrong.join("")}`;
+    `Service), ${stale} of ${reads} reads stale, for at most ${verdict.longestStaleMs} ms, ` +
+    `${verdict.strictStale} of ${verdict.strictReads} reads with BEFORE stale, ${failed} writes failed${
+      wrong.join("")
+    }`;
 }
 
 /**

@@ -60,11 +60,18 @@ export type Watched = Omit<Verdict, "faults" | "unhealed">;
 /** The clients of a three-member Cluster, and their observations. */
 export type Checker = { readonly writer: Writer; verdict(): Promise<Watched> };
 
-/** Starts four clients that write through the Service, one writer per member, and one reader. */
+type CheckerOptions = {
+  readonly pauseMs?: number;
+  /** Adds a reader with the consistency level BEFORE. It needs the local cluster. */
+  readonly hasStrictReader?: boolean;
+  say(text: string): void;
+};
+
+/** Starts four clients that write through the Service, one writer per member, and a reader. */
 export async function startChecker(
   t: Test,
   database: Database,
-  { pauseMs = LOAD.pauseMs, say }: { readonly pauseMs?: number; say(text: string): void },
+  { hasStrictReader, pauseMs = LOAD.pauseMs, say }: CheckerOptions,
 ): Promise<Checker> {
   const members = (await getPods(database)).map(({ metadata }) => metadata.name);
   const behind = watchPrimaryService(t, database);
@@ -72,7 +79,7 @@ export async function startChecker(
   // A writer outside the nodes survives node faults, which only the local cluster has.
   const writer = isExternal
     ? await startWriter(t, database, { ...load, hosts: [`${database.name}-primary`] })
-    : await startWriterOutside(t, database, load);
+    : await startWriterOutside(t, database, { ...load, hasStrictReader });
   const verdict = async () => ({
     ...await judge(database, await writer.stop(), say),
     ...behind(),
@@ -88,7 +95,10 @@ export async function runChaos(
   const ends: (() => Promise<unknown>)[] = [];
   try {
     const t = { teardown: (end: () => Promise<unknown>) => void ends.push(end) };
-    const { verdict, writer } = await startChecker(t, database, { say: options.say });
+    const { verdict, writer } = await startChecker(t, database, {
+      hasStrictReader: true,
+      say: options.say,
+    });
     await options.clients.untilEachRan(0);
     const outcomes: Outcome[] = [];
     let faults = 0;
@@ -180,8 +190,9 @@ async function judge(
   say: (text: string) => void,
 ): Promise<Omit<Verdict, "faults" | "unhealed" | "twoBehind">> {
   const { lost, twice } = await wrongRows(database, report, say);
-  const { reads = 0, stale = 0, direct = 0, splits = 0 } = report;
-  const firsts = [report.firstStale, report.firstSplit].filter((text) => text !== undefined);
+  const { reads = 0, stale = 0, longestStaleMs = 0, strict, direct = 0, splits = 0 } = report;
+  const firsts = [strict?.firstStale, report.firstStale, report.firstSplit]
+    .filter((text) => text !== undefined);
   return {
     acknowledged: countOf(report),
     failed: report.failed,
@@ -190,6 +201,9 @@ async function judge(
     twice: [...twice],
     reads,
     stale,
+    longestStaleMs,
+    strictReads: strict?.reads ?? 0,
+    strictStale: strict?.stale ?? 0,
     direct,
     splits,
     firsts,

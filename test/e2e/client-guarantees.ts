@@ -3,7 +3,7 @@
 
 import process from "node:process";
 import type { Test } from "tap";
-import { faultTable, type Outcome, verdictText } from "../../scripts/chaos/report.ts";
+import { faultTable, MAX_STALE_MS, type Outcome, verdictText } from "../../scripts/chaos/report.ts";
 import { type Checker, runChaos, startChecker, type Watched } from "../../scripts/chaos/run.ts";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
 import { safety } from "../safety.ts";
@@ -57,6 +57,7 @@ export async function eachOnce(
   t.comment(`${faultTable(outcomes)}\n${verdictText(verdict)}`);
   t.equal(verdict.unhealed, "", "whole again after each");
   t.equal(verdict.faults, kinds.length);
+  t.ok(verdict.strictReads > 0, `${verdict.strictReads} reads with BEFORE`);
   nothingIsWrong(t, verdict);
   return outcomes;
 }
@@ -82,6 +83,10 @@ function nothingIsWrong(t: Test, verdict: Watched): void {
   );
   t.strictSame(twice, [], safety("none is there twice"));
   t.strictSame({ splits, twoBehind }, { splits: 0, twoBehind: 0 }, safety("never two primaries"));
-  // Told, and not held to 0: for part of a second a primary that is shut down or was expelled answers reads.
-  t.comment(`${verdict.stale} of ${reads} reads were stale`);
+  const { longestStaleMs, stale, strictStale } = verdict;
+  t.equal(strictStale, 0, safety("no read with BEFORE is stale"));
+  t.ok(
+    longestStaleMs <= MAX_STALE_MS,
+    `${stale} of ${reads} reads were stale, for at most ${longestStaleMs} ms`,
+  );
 }

@@ -20,12 +20,14 @@ export const CONTROL_PLANE_NETWORK = `--net=/run/netns/${process.env["PREFIX"] ?
 export async function startWriterOutside(
   t: { teardown(end: () => Promise<void>): void },
   database: Database,
-  { clients, number, pauseMs = PAUSE_MS, members = [], standby }: {
+  { clients, number, pauseMs = PAUSE_MS, members = [], hasStrictReader, standby }: {
     clients: number;
     number: number;
     pauseMs?: number;
     /** Pods that are watched as well (fixtures/writer/witness.ts). */
     members?: readonly string[];
+    /** Adds a reader with the consistency level BEFORE. */
+    hasStrictReader?: boolean | undefined;
     /** As many clients again keep trying to write to this address. `members` are its Pods. */
     standby?: Database & { readonly address: string };
   },
@@ -41,7 +43,12 @@ export async function startWriterOutside(
   const hosts = standby ? [address, standby.address] : [address];
   const args = [clients * hosts.length, number, password, pauseMs, ...watched].map(String);
   const socket = join(folder, "socket");
-  const env = { ...process.env, WRITER_SOCKET: socket, WRITER_REFUSALS: standby ? "20" : "0" };
+  const env = {
+    ...process.env,
+    WRITER_SOCKET: socket,
+    WRITER_REFUSALS: standby ? "20" : "0",
+    WRITER_STRICT_READS: hasStrictReader ? "1" : "0",
+  };
   const argv = [CONTROL_PLANE_NETWORK, ...program, hosts.join(), ...args];
   const child = spawn("nsenter", argv, { stdio: "inherit", env });
   t.teardown(async () => {

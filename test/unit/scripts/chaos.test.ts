@@ -91,14 +91,18 @@ t.test("each selected kind occurs once", (t) => {
 t.test("a verdict passes only if no guarantee was violated", (t) => {
   const good: Verdict = {
     ...{ faults: 15, acknowledged: 9, failed: 3, lost: [], lostDirect: [], twice: [] },
-    ...{ reads: 5, stale: 0, direct: 4, splits: 0, twoBehind: 0, firsts: [], unhealed: "" },
+    ...{ reads: 50, stale: 20, longestStaleMs: 10_000, strictReads: 5, strictStale: 0 },
+    ...{ direct: 4, splits: 0, twoBehind: 0, firsts: [], unhealed: "" },
   };
   t.ok(isGood(good));
   const wrong: Partial<Verdict>[] = [
     { lost: ["7 main-1"] },
     { lostDirect: ["8 main-1"] },
     { twice: ["7\t2"] },
-    { stale: 1 },
+    { longestStaleMs: 10_001 },
+    { strictStale: 1 },
+    { strictReads: 0 },
+    { reads: 0 },
     { splits: 1 },
     { twoBehind: 1 },
     { unhealed: "main-0 is Recovering" },
