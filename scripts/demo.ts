@@ -1,5 +1,5 @@
 // The second half of demo.sh, once the operator runs: applies the example, shows its members
-// starting, runs a client through a switchover, and prints commands to try. The arguments are the
+// starting, runs a client through a switchover, and prints the members. The arguments are the
 // kubectl command to use. After a failure, it saves the Cluster's state in the file DEMO_LOG.
 
 import { spawn, spawnSync } from "node:child_process";
@@ -108,39 +108,15 @@ function queryPrimary(): string {
   return kubectl(args, `[client]\npassword="${password}"\n`);
 }
 
-/** The closing text: the Cluster's status, and commands to try. */
+/** The closing text: the Cluster's status, and its members as MySQL lists them. */
 function renderSummary(readyMs: number): string {
-  const password = `${PRINTED_KUBECTL} -n ${NAMESPACE} get secret ${NAME}-root-password ` +
-    `-o go-template='{{.data.password | base64decode}}{{"\\n"}}'`;
-  const client = [
-    PRINTED_KUBECTL,
-    "-n",
-    NAMESPACE,
-    "exec",
-    "-it",
-    `${NAME}-0`,
-    ...CLIENT,
-    ...PRIMARY,
-    "-p",
-  ];
-  const stopMember = IS_LOCAL_CLUSTER
-    ? `${PREFIX_ASSIGNMENT}./scripts/cluster.sh stop-node node1    # powers the node off; start-node brings it back`
-    : `${PRINTED_KUBECTL} -n ${NAMESPACE} delete pod ${NAME}-0`;
   return `
 apply -> Ready=True: ${(readyMs / 1000).toFixed(1)} s
 
 $ ${PRINTED_KUBECTL} -n ${NAMESPACE} get mysqlclusters
 ${kubectl(["-n", NAMESPACE, "get", "mysqlclusters"])}
 $ mysql> ${QUERY};
-${queryPrimary()}
-Connect to the primary. The first command prints the password that the second one asks for
-  ${password}
-  ${client.join(" ")}
-
-See a failover: watch in one terminal, and stop a member in another
-  ${PRINTED_KUBECTL} -n ${NAMESPACE} get mysqlclusters --watch
-  ${stopMember}
-`;
+${queryPrimary()}`;
 }
 
 /** The example manifest, with the version from MYSQL_VERSION if that is set. */
@@ -165,6 +141,14 @@ async function untilClientWritesOn(member: string): Promise<string[]> {
   throw new Error(`the Pod visits does not write on ${member}; its last line: ${log.at(-1)}`);
 }
 
+/** Also drops its database and account, so that the tutorial can create them. */
+function removeApplication(): void {
+  const objects = ["mysqluser/visits", "mysqldatabase/visits"];
+  inNamespace("delete", "pod/visits");
+  inNamespace("patch", ...objects, "--type=merge", "-p", '{"spec":{"deletionPolicy":"Delete"}}');
+  inNamespace("delete", ...objects);
+}
+
 /** Runs the example application through a switchover, and returns its log around that moment. */
 async function showApplication(): Promise<string> {
   say(`kubectl -n ${NAMESPACE} apply -f ${APPLICATION}`);
@@ -185,7 +169,7 @@ async function showApplication(): Promise<string> {
     `mysql.oracle.com/set-primary=${after}`,
   );
   const log = await untilClientWritesOn(after);
-  inNamespace("delete", "pod/visits");
+  removeApplication();
   const from = log.findLastIndex((line) => line.endsWith(`\t${before}`)) - 2;
   const to = log.findIndex((line) => line.endsWith(`\t${after}`)) + 3;
   return `\n$ ${PRINTED_KUBECTL} -n ${NAMESPACE} logs visits\n${log.slice(from, to).join("\n")}\n`;

@@ -18,7 +18,7 @@ done
 source "$(dirname "${BASH_SOURCE[0]}")/images.sh"
 
 NAMESPACE=mysql-cluster-operator
-MANUAL=deploy/docs/install.md
+MANUAL=deploy/docs/install-variants.md
 # `kubectl apply` of any other entry point removes this annotation from the Deployment.
 INSTALLED_BY="scripts/install.sh${watched:+ --core $watched}"
 TIMEOUT=${TIMEOUT:-5m}
@@ -37,7 +37,7 @@ refuse_other_installations() {
     # Applying one over the other would leave the earlier permissions in place.
     [[ $installer != scripts/install.sh* ]] ||
       die "the operator was installed with \"$installer REGISTRY\". Nothing was changed: upgrade it with that command, or see $MANUAL#switch-to-or-from-the-core"
-    die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see deploy/docs/upgrade.md#upgrade-the-operator or $MANUAL#uninstall"
+    die "the namespace $namespace has an operator that this script did not install. Nothing was changed: see deploy/docs/upgrade.md#upgrade-the-operator or deploy/docs/install.md#uninstall"
   done <<<"$found"
 }
 

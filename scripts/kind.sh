@@ -4,6 +4,7 @@
 #   up     creates the cluster, installs the operator, and prints the path of its kubeconfig
 #   down   deletes the cluster
 #   test   creates the cluster, runs one Cluster's life on it (or the files of E2E), and deletes it
+# KIND_NODE_IMAGE=IMAGE: kind's node image, which selects the version of Kubernetes.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
@@ -34,7 +35,7 @@ up() {
   say "2/3  the kind cluster $NAME"
   trap down EXIT
   trap 'exit 130' INT TERM
-  kind create cluster --name $NAME --wait 5m
+  kind create cluster --name $NAME --wait 5m ${KIND_NODE_IMAGE:+--image "$KIND_NODE_IMAGE"}
   kind load docker-image --name $NAME "mysql-operator:$VERSION" "mysql-operator-minimal:$VERSION"
   say "3/3  the operator: kubectl apply -k deploy/install"
   kubectl apply -f deploy/crds/mysqlbackups.yaml >/dev/null
@@ -56,5 +57,5 @@ case ${1:-} in
     up
     E2E_KUBECONFIG=$KUBECONFIG E2E=${E2E:-test/e2e/life.test.ts} scripts/test.sh e2e
     ;;
-  *) sed -n '2,6s/^# //p' "$0" >&2 && exit 2 ;;
+  *) sed -n '2,7s/^# //p' "$0" >&2 && exit 2 ;;
 esac

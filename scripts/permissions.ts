@@ -214,7 +214,7 @@ export const PERMISSIONS: readonly Permission[] = [
     verbs: ["get"],
     features: [],
     purpose: "confirm that a node is out of service; check capacity before rolling restarts; " +
-      "read the members' zones. [Optional](install.md#watch-selected-namespaces) in a " +
+      "read the members' zones. [Optional](install-variants.md#watch-selected-namespaces) in a " +
       "namespaced installation",
   },
   {

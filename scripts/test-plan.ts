@@ -62,9 +62,8 @@ const LONG_E2E = {
     VERIFY_RUNS: "20",
   },
 };
-/** These remove the operator, or start a cluster of their own. */
-const MANUAL = "e2e/long/manual";
-const OWN_KUBERNETES = "e2e/long/{kind,kind-scripts,manual-tasks}";
+/** These start a cluster of their own. */
+const OWN_KUBERNETES = "e2e/long/{kind,kind-scripts,manual,manual-tasks,manual-tutorial}";
 const ALL_IMAGES = ["operator-deno", "operator-minimal-deno", "exporter"];
 
 export const e2e = (...names: string[]): string[] => names.map((name) => `e2e/${name}`);
@@ -301,11 +300,10 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       {
         ...LONG_E2E,
         files: e2e("api-down", "changes", "long/*", "memory", "verify"),
-        except: [MANUAL, OWN_KUBERNETES],
+        except: [OWN_KUBERNETES],
       },
       extended("e2e/upgrade-previous", { UPGRADE_FROM: "0.4.0" }),
       { command: ["scripts/chaos.sh", "1", "20m"] },
-      { ...LONG_E2E, files: [MANUAL] },
     ],
   },
   { part: "manual", needs: "servers", steps: [{ ...LONG_E2E, files: [OWN_KUBERNETES] }] },

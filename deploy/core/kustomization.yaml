@@ -1,6 +1,6 @@
 # The core alone, for the Clusters of the namespace `databases`: no optional feature, and none of their
 # CRDs and permissions. `scripts/install.sh --core NAMESPACE REGISTRY` applies it for any namespace. See
-# ../docs/install.md.
+# ../docs/install-variants.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,6 +1,6 @@
 # The entry point for new installations: kubectl apply -k deploy/install
 # No object has a name that Oracle's operator uses, so the Backup CRD is installed separately. See
-# ../docs/install.md.
+# ../docs/install-variants.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # For a variant, replace this list with [../namespaced], [../openshift] or [../without-backups].

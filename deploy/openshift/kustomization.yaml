@@ -1,6 +1,6 @@
 # The operator on OpenShift. New installations use this folder through ../install.
 # `kubectl apply -k deploy/openshift` upgrades one made that way.
-# Clusters need further settings there; see ../docs/install.md.
+# Clusters need further settings there; see ../docs/install-variants.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

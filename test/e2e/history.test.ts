@@ -159,7 +159,10 @@ async function runSteps(t: Test, history: History, { seed, steps }: Plan): Promi
     const problems = summarize(`after "${name}" the primary is wrong`, await history.settle());
     if (problems.length > 0) throw new WrongData(problems);
     for (const check of history.lastingChecks) await check();
-    await history.waitForNoAlarm();
+    await history.waitForNoAlarm().catch((error: unknown) => {
+      t.comment(clients.describe());
+      throw error;
+    });
   }
   await finishCarelessClients(t, clients, { hasSecondary: history.members > 1 });
   await history.stopLoad();

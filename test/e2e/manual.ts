@@ -8,8 +8,8 @@ import process from "node:process";
 const ROOT = resolve(import.meta.dirname, "../..");
 const LIMIT_MS = 900_000;
 
-/** Lines that no test runs: those marked for readers, and the command that runs the tests. */
-const EXEMPT_LINE = /# needs Docker$|^\.\/scripts\/test\.sh /;
+/** The only line that no test runs: the command that runs the tests. */
+const EXEMPT_LINE = /^\.\/scripts\/test\.sh /;
 
 export type Block = {
   /** The page and the heading's anchor, such as `deploy/docs/operations.md#scale`. */
@@ -23,6 +23,11 @@ export type ShellOptions = {
   readonly env?: Readonly<Record<string, string>>;
   /** The script is interrupted, as with Ctrl-C, once it has printed this. */
   readonly until?: string;
+  /** Runs before that interruption, with the output so far. */
+  readonly meanwhile?: (output: string) => Promise<void>;
+  /** A command that runs bash. */
+  readonly within?: readonly string[];
+  readonly limitMs?: number;
 };
 
 export function parseBlocks(page: string, markdown: string): Block[] {
@@ -70,29 +75,40 @@ export function scriptOf(section: string): string {
 
 /** Runs a script in bash and returns its output. @throws with the output if any command fails */
 export function shell(script: string, options: ShellOptions = {}): Promise<string> {
-  const { cwd = ROOT, until } = options;
-  const child = spawn("bash", ["-e", "-o", "pipefail", "-c", script], {
+  const { cwd = ROOT, limitMs = LIMIT_MS, meanwhile, until, within = [] } = options;
+  const [file = "", ...args] = [...within, "bash", "-e", "-o", "pipefail", "-c", script];
+  const child = spawn(file, args, {
     cwd,
     env: { ...process.env, ...options.env },
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
   });
   const signalGroup = (signal: string) => child.pid && process.kill(-child.pid, signal);
-  const limit = setTimeout(signalGroup, LIMIT_MS, "SIGKILL");
+  let limit = setTimeout(signalGroup, limitMs, "SIGKILL");
   let output = "";
-  let isInterrupted = false;
+  let interruption: Promise<void> | undefined;
+  const interrupt = async (): Promise<void> => {
+    clearTimeout(limit);
+    try {
+      await meanwhile?.(output);
+    } finally {
+      limit = setTimeout(signalGroup, limitMs, "SIGKILL").unref();
+      signalGroup("SIGINT");
+    }
+  };
   for (const stream of [child.stdout, child.stderr]) {
     stream.on("data", (chunk) => {
       output += chunk;
-      if (isInterrupted || until === undefined || !output.includes(until)) return;
-      isInterrupted = true;
-      signalGroup("SIGINT");
+      if (interruption !== undefined || until === undefined || !output.includes(until)) return;
+      interruption = interrupt();
+      interruption.catch(() => {}); // reported when the script has ended
     });
   }
   return new Promise((done, fail) =>
     child.on("close", (code) => {
       clearTimeout(limit);
-      if (until === undefined ? code === 0 : isInterrupted) done(output);
+      if (interruption !== undefined) interruption.then(() => done(output), fail);
+      else if (until === undefined && code === 0) done(output);
       else fail(new Error(`${script}\nexited with ${code}: ${output.slice(-2000)}`));
     })
   );

@@ -108,7 +108,10 @@ function runsSpecifiedAgent({ metadata, spec, status }: Pod): boolean {
 }
 
 /** Waits until all members run an agent of this version. */
-export async function haveAgentsOf({ image }: Version, database: Database): Promise<void> {
+export async function haveAgentsOf(
+  { image }: Pick<Version, "image">,
+  database: Database,
+): Promise<void> {
   await waitFor(`${database.name}'s agents of ${image}`, 180_000, async () => {
     const pods = await podsOf(database.namespace, `${CLUSTER_LABEL}=${database.name}`);
     const images = pods.map((pod) => runsSpecifiedAgent(pod) ? agentOf(pod.spec) : "restarting");

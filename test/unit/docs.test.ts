@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import t from "tap";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
-import { agentFlags, operatorFlags } from "../../src/commands/config.ts";
+import { operatorFlags } from "../../src/commands/config.ts";
 import { RELEASE_COMMITS } from "../releases.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -109,13 +109,10 @@ t.test("src/README.md gives the reason for every direct package", async (t) => {
   t.strictSame(listed.sort(), Object.keys(dependencies).sort());
 });
 
-t.test("flags.md lists every flag and no other", async (t) => {
+t.test("flags.md lists every flag of the operator and no other", async (t) => {
   const page = read("deploy/docs/reference/flags.md");
-  const listed = (heading: string): string[] =>
-    [...firstColumn(page, heading), ...firstColumn(page, "Common flags")].sort();
-  const names = (flags: readonly { name: string }[]) => flags.map(({ name }) => `--${name}`).sort();
-  t.strictSame(listed("Operator flags"), names(operatorFlags));
-  t.strictSame(listed("Agent flags"), names(agentFlags));
+  const names = operatorFlags.map(({ name }) => `--${name}`);
+  t.strictSame(firstColumn(page, "Operator flags").sort(), names.sort());
 });
 
 t.test("metrics.md lists every metric and no other", async (t) => {

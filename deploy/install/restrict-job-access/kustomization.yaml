@@ -1,5 +1,5 @@
 # Lets Backups and Restores use only the ServiceAccounts and claims that are labelled for them. See
-# ../../docs/install.md.
+# ../../docs/install-variants.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

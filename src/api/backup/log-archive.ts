@@ -1,5 +1,5 @@
 // The layout and records of a Cluster's binary log archive. The primary's agent writes it, and
-// point-in-time recovery reads it. See deploy/docs/reference/backup-format.md.
+// point-in-time recovery reads it. See src/backup/FORMAT.md.
 //
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup

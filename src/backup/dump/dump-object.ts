@@ -1,5 +1,5 @@
 // The stored form of a dump: one gzip object, or a series of sealed pieces if it is encrypted.
-// deploy/docs/reference/backup-format.md describes both.
+// src/backup/FORMAT.md describes both.
 
 import { randomBytes } from "node:crypto";
 import { createGzip } from "node:zlib";

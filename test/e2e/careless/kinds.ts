@@ -174,7 +174,7 @@ async function runApplication({ chance, done, link, pause, record }: Step): Prom
     });
     const { serverStatus } = await link.query<ResultSetHeader>("DO 0");
     if ((serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT) continue;
-    // A parallel applier can overtake a cascade (deploy/docs/connect.md), which would add a random
+    // A parallel applier can overtake a cascade (deploy/docs/statements-to-avoid.md), which would add a random
     // fault to the test's own. No transaction overtakes two writes to the same row.
     await link.run(TAKE_TURN, TAKE_TURN);
     await pause(0.3, 0.9);

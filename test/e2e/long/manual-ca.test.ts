@@ -47,14 +47,14 @@ t.test("no connection fails while the CA is replaced", { timeout: TIMEOUT_MS }, 
     }
   });
   try {
-    await follow("deploy/docs/connect.md#replace-the-ca");
+    await follow("deploy/docs/tls.md#replace-the-ca");
     ca = await readCa();
-    await follow("deploy/docs/connect.md#switch-the-servers");
+    await follow("deploy/docs/tls.md#switch-the-servers");
     t.equal(await countAccepted(oldCa), 0, "every member has switched");
-    await follow("deploy/docs/connect.md#replace-the-ca");
+    await follow("deploy/docs/tls.md#replace-the-ca");
     t.equal(await countAccepted(oldCa), 3, "the way back");
-    await follow("deploy/docs/connect.md#switch-the-servers");
-    await follow("deploy/docs/connect.md#withdraw-the-unused-ca");
+    await follow("deploy/docs/tls.md#switch-the-servers");
+    await follow("deploy/docs/tls.md#withdraw-the-unused-ca");
   } finally {
     isDone = true;
     await Promise.all(clients);

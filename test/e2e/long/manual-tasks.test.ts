@@ -51,7 +51,8 @@ async function startOver(): Promise<void> {
   await waitUntilRight(MAIN, 3, 5 * MINUTE);
 }
 
-async function startDemo(): Promise<void> {
+/** Returns what the demo has printed. */
+async function startDemo(): Promise<string> {
   const script = scriptOf("deploy/docs/README.md#use-the-demo");
   const demo = spawn("bash", ["-c", `unset KUBECONFIG; ${script}`], { cwd: ROOT, stdio: "pipe" });
   demoExited = once(demo, "exit");
@@ -65,6 +66,7 @@ async function startDemo(): Promise<void> {
       });
     }
   });
+  return output;
 }
 
 t.teardown(async () => {
@@ -75,8 +77,7 @@ t.teardown(async () => {
 });
 
 t.before(async () => {
-  await startDemo();
-  const setUp = scriptOf("deploy/docs/README.md#set-up-kubectl");
+  const setUp = /^ +(source .*)$/m.exec(await startDemo())?.[1] ?? "false";
   const output = await type(`${setUp}\necho "PATH=$PATH"; echo "KUBECONFIG=$KUBECONFIG"`);
   for (const [, name = "", value = ""] of output.matchAll(/^(PATH|KUBECONFIG)=(.*)$/gm)) {
     env[name] = value;
@@ -216,10 +217,6 @@ t.test("back up to S3, and restore", async (t) => {
   await type("kubectl delete mysqlbackupschedules,mysqlclusters --all");
 });
 
-t.test("point-in-time recovery on a volume", async (t) => {
-  t.match(await follow("deploy/docs/restore.md#practise-on-the-demo"), /^precious$/m);
-});
-
 t.test("a Helm release with a Cluster", async (t) => {
   const chart = join(home, "chart");
   mkdirSync(join(chart, "templates"), { recursive: true });
@@ -247,7 +244,7 @@ t.test("alerts and the dashboard", async (t) => {
 
 t.test("uninstall", async (t) => {
   await follow("deploy/docs/install.md#uninstall");
-  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
+  await follow("deploy/docs/install-variants.md#remove-an-installation-made-from-deploy");
   t.notMatch(await type("kubectl get crds"), /mysqlclusters/);
   t.notMatch(await type("kubectl get pvc"), /^data-/m);
 });

@@ -1,22 +1,26 @@
-// README.md, deploy/docs/install.md and upgrade.md, followed as a new user would: in a fresh clone, on
-// a cluster without an operator. fixtures/kind/docker stands in for Docker and the registry. The test
-// leaves no operator behind. manual-tasks.test.ts follows the other pages.
+// README.md and the pages on installation and upgrades, followed as a new user would: in a fresh clone,
+// with real Docker, a registry and a kind cluster. manual-tasks.test.ts follows the other pages.
 
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import process from "node:process";
+import {
+  bin,
+  home,
+  KUBECONFIG,
+  leavesNothing,
+  push,
+  REGISTRY,
+  startDockerHost,
+  type,
+} from "./docker-host.ts";
+import { mkdirSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import packageJson from "../../../package.json" with { type: "json" };
-import { DEFAULT_MYSQL_VERSION } from "../../../src/api/cluster/version.ts";
 import { manifest } from "../database.ts";
-import { tagImage } from "../day-two.ts";
-import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
+import { apply, kubectl, ROOT } from "../kubectl.ts";
 import { manualBlocks, scriptOf, shell, type ShellOptions } from "../manual.ts";
-import { haveAgentsOf, lives, releasedVersion } from "../versions.ts";
+import { haveAgentsOf, lives } from "../versions.ts";
 import { waitFor } from "../wait.ts";
 
-const REGISTRY = "localhost/team";
 const IMAGE = `${REGISTRY}/mysql-operator:${packageJson.version}`;
 const MINIMAL_IMAGE = `${REGISTRY}/mysql-operator-minimal:${packageJson.version}`;
 const RELEASE_0_3_0 = "cfb2c0a";
@@ -25,19 +29,13 @@ const OLD_TAG = "0.1.0";
 const SERVER_IMAGE = "jsonpath={.spec.template.spec.containers[?(@.name=='mysql')].image}";
 const MAIN = { namespace: "default", name: "main" };
 
-const home = mkdtempSync(join(tmpdir(), "manual-"));
-t.teardown(() => rmSync(home, { recursive: true }));
-const clone = join(home, "clone");
 const oldClone = join(home, "old-clone");
-const bin = join(home, "bin");
 const empty = join(home, "empty");
-const [program = "", , KUBECONFIG = ""] = kubectlArgv();
-const PATH = [bin, join(ROOT, "fixtures/kind"), dirname(process.execPath), process.env["PATH"]]
-  .join(":");
+t.setTimeout(5_000_000);
 
-function type(script: string, options: ShellOptions = {}): Promise<string> {
-  return shell(script, { cwd: clone, env: { KUBECONFIG, PATH, KIND_STAND_IN: home }, ...options });
-}
+/** Runs a script of this checkout that prints a folder on its last line. */
+const folderOf = async (script: string): Promise<string> =>
+  (await shell(script)).trim().split("\n").at(-1) ?? "";
 
 /** Runs a section with its placeholders filled in, and returns the output. */
 function follow(section: string, options: ShellOptions = {}): Promise<string> {
@@ -59,25 +57,23 @@ async function uninstall(): Promise<void> {
 
 async function uninstallFromDeploy(): Promise<void> {
   await follow("deploy/docs/install.md#uninstall");
-  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
+  await follow("deploy/docs/install-variants.md#remove-an-installation-made-from-deploy");
 }
 
 t.before(async () => {
-  for (const folder of [bin, empty]) mkdirSync(folder);
-  const helm = await run(["fixtures/get-package.sh", "kubernetes-helm", "4.2.0"], {
-    limitMs: 300_000,
-  });
-  symlinkSync(join(helm.stdout.trim(), "bin/helm"), join(bin, "helm"));
-  symlinkSync(program, join(bin, "kubectl"));
-  await type(`git clone -q . ${clone}`, { cwd: ROOT });
-  const server = /^ARG MYSQL_IMAGE=(.*)/m.exec(await type("cat deploy/Dockerfile"))?.[1] ?? "";
-  await tagImage(`localhost/mysql-server:${DEFAULT_MYSQL_VERSION}`, server);
-  await uninstallFromDeploy();
+  await startDockerHost(t);
+  mkdirSync(empty);
+  const helm = await folderOf("fixtures/get-package.sh kubernetes-helm 4.2.0");
+  symlinkSync(join(helm, "bin/helm"), join(bin, "helm"));
+  await type("kind create cluster --wait 5m");
 });
 
 t.test("installation by the README", async (t) => {
   await follow("README.md#install");
   t.equal(await type("git status --porcelain"), "", "no file of the checkout has changed");
+  const contents = scriptOf("deploy/docs/security.md#bill-of-materials").replace("IMAGE", IMAGE);
+  await type(contents);
+  t.match(await type("cat mysql-operator.spdx.json; rm mysql-operator.spdx.json"), /"spdxVersion"/);
   await type("kubectl wait mysqlcluster/main --for=condition=Ready --timeout=10m");
   const images = await type("kubectl get pods -A -o jsonpath={..spec..image}");
   for (const image of [IMAGE, MINIMAL_IMAGE]) t.ok(images.split(" ").includes(image), image);
@@ -90,9 +86,9 @@ t.test("installation by the README", async (t) => {
 });
 
 t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", async (t) => {
-  const released = await releasedVersion(RELEASE_0_3_0);
+  const released = await folderOf(`fixtures/images/released.sh ${RELEASE_0_3_0}`);
   const oldImage = `${REGISTRY}/mysql-operator:${OLD_TAG}`;
-  await tagImage(released.image, oldImage);
+  await push(join(released, "operator.tar"), `team/mysql-operator:${OLD_TAG}`);
   await type(`
     git clone -q . ${oldClone} && cd ${oldClone} && git checkout -q ${RELEASE_0_3_0}
     sed -i.bak 's|newName: .*|newName: ${REGISTRY}/mysql-operator|' deploy/operator/kustomization.yaml
@@ -108,12 +104,12 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   );
   const pods = await follow("deploy/docs/upgrade.md#check-the-upgrade");
   t.equal(pods.match(new RegExp(`^main-\\d +${IMAGE} +\\d+$`, "gm"))?.length, 3, pods);
-  await haveAgentsOf({ ...released, image: IMAGE }, MAIN);
+  await haveAgentsOf({ image: IMAGE }, MAIN);
   t.match(await follow("deploy/docs/upgrade.md#move-to-the-minimal-image"), MINIMAL_IMAGE);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the upgrade");
 
   t.match(await follow("deploy/docs/upgrade.md#apply-the-older-release"), /condition met/);
-  await haveAgentsOf({ ...released, image: oldImage }, MAIN);
+  await haveAgentsOf({ image: oldImage }, MAIN);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the downgrade");
 
   // Only a downgrade to release 0.2.0 or earlier needs this step, which restarts the members.
@@ -142,7 +138,7 @@ t.test("installation with the scripts, which also upgrade it", async (t) => {
 });
 
 t.test("installation with kustomize", async (t) => {
-  t.match(await follow("deploy/docs/install.md#install-with-kustomize"), /successfully/);
+  t.match(await follow("deploy/docs/install-variants.md#install-with-kustomize"), /successfully/);
   t.match(await follow("deploy/docs/install.md#create-a-cluster"), /3\/3 +AllMembersOnline/);
   t.match(await follow("deploy/docs/upgrade.md#upgrade-with-kustomize"), /successfully/);
 });
@@ -176,33 +172,33 @@ t.test("the demo on that cluster", async (t) => {
 });
 
 t.test("installation and upgrade with Helm", async (t) => {
-  t.match(await follow("deploy/docs/install.md#install-with-helm"), /successfully/);
+  t.match(await follow("deploy/docs/install-variants.md#install-with-helm"), /successfully/);
   t.match(await follow("deploy/docs/upgrade.md#upgrade-with-helm"), /REVISION: 2.*successfully/s);
-  await follow("deploy/docs/install.md#remove-a-helm-installation");
+  await follow("deploy/docs/install-variants.md#remove-a-helm-installation");
   t.notMatch(await kubectl(["get", "crds"]), /mysql/);
   await type("kubectl delete namespace mysql-cluster-operator");
 });
 
 t.test("installation for selected namespaces", async (t) => {
-  await follow("deploy/docs/install.md#watch-selected-namespaces");
-  const output = await follow("deploy/docs/install.md#install-with-kustomize");
+  await follow("deploy/docs/install-variants.md#watch-selected-namespaces");
+  const output = await follow("deploy/docs/install-variants.md#install-with-kustomize");
   t.match(output, /mysql-operator-leader created.*successfully/s);
   await uninstall();
   await type("kubectl delete namespace databases");
 });
 
 t.test("the core installation, and the switch to all features", async (t) => {
-  t.match(await follow("deploy/docs/install.md#install-only-the-core"), /condition met/);
-  await follow("deploy/docs/install.md#remove-the-core-installation");
+  t.match(await follow("deploy/docs/install-variants.md#install-only-the-core"), /condition met/);
+  await follow("deploy/docs/install-variants.md#remove-the-core-installation");
   t.notMatch(await kubectl(["get", "crds"]), /mysql/);
   await type(`./scripts/install.sh --core databases ${REGISTRY}`);
-  t.match(await follow("deploy/docs/install.md#switch-to-or-from-the-core"), /is running/);
+  t.match(await follow("deploy/docs/install-variants.md#switch-to-or-from-the-core"), /is running/);
   await uninstall();
   await type("kubectl delete namespace databases");
 });
 
 t.test("installation without backups", async (t) => {
-  t.match(await follow("deploy/docs/install.md#beside-oracles-operator"), /successfully/);
+  t.match(await follow("deploy/docs/install-variants.md#beside-oracles-operator"), /successfully/);
   t.notMatch(await kubectl(["get", "crds"]), /mysqlbackups\./);
   await uninstall();
 });
@@ -211,21 +207,26 @@ t.test("the variant for OpenShift", async (t) => {
   // The section changes an existing Cluster. This one is paused, so it gets no Pods.
   await type("kubectl apply -k deploy/crds && kubectl wait crd --all --for=condition=Established");
   await apply(manifest(MAIN, { paused: true }));
-  t.match(await follow("deploy/docs/install.md#openshift"), /main patched/);
+  t.match(await follow("deploy/docs/install-variants.md#openshift"), /main patched/);
   t.match(await type("kubectl apply -k deploy/install"), /mysql-operator-owners created/);
   await uninstall();
 });
 
 t.test("the files of a release", async (t) => {
-  t.match(await follow("deploy/docs/install.md#release-files"), /^operator\.yaml: OK/m);
+  t.match(await follow("deploy/docs/install-variants.md#release-files"), /^operator\.yaml: OK/m);
 });
 
 t.test("the operator as a process outside Kubernetes", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/, "nothing is installed before");
   const until = "controller started";
-  const output = await follow("deploy/docs/install.md#run-outside-kubernetes", {
+  const output = await follow("deploy/docs/install-variants.md#run-outside-kubernetes", {
     cwd: empty,
     until,
   });
   t.match(output, until);
+});
+
+t.test("nothing is left", async (t) => {
+  await type("kind delete cluster");
+  await leavesNothing(t);
 });

@@ -216,10 +216,10 @@ t.test("a failed extraction names its cause and leaves nothing", async (t) => {
   }
 });
 
-t.test("the sample code in backup-format.md decrypts a stored backup", async (t) => {
+t.test("the sample code in FORMAT.md decrypts a stored backup", async (t) => {
   const { home } = await stage(t);
   const page = readFileSync(
-    new URL("../../../deploy/docs/reference/backup-format.md", import.meta.url),
+    new URL("../../../src/backup/FORMAT.md", import.meta.url),
     "utf8",
   );
   const code = /```js\n([^`]*)```/.exec(page)?.[1] ?? "";

@@ -31,8 +31,8 @@ t.test("annotations.md lists every label and no other", async (t) => {
   t.strictSame(rows.flatMap(([cell]) => quoted(cell)).sort(), keysNamed(/_LABEL$/).sort());
 });
 
-t.test("annotations.md names every annotation and no other", async (t) => {
-  const page = read("deploy/docs/reference/annotations.md");
+t.test("the two pages on annotations name every annotation and no other", async (t) => {
+  const page = read("deploy/docs/reference/annotations.md") + read("src/api/ANNOTATIONS.md");
   const prefix = "mysql.oracle.com/";
   const sources = globSync("src/**/*.ts", { cwd: ROOT }).map(read).join("\n");
   const defined = [...sources.matchAll(/"mysql\.oracle\.com\/([a-z-]+)"/g)].map(([, key]) => key);
@@ -52,7 +52,8 @@ t.test("annotations.md names every annotation and no other", async (t) => {
   for (const key of keysNamed(/_ANNOTATION$/)) t.ok(annotations.includes(key.slice(prefix.length)));
   const named = quoted(page);
   t.strictSame(annotations.filter((key = "") => !named.includes(key)), [], "undocumented");
-  const listed = rowsOf(page, "Other annotations").flatMap(([cell]) => quoted(cell));
+  const listed = ["Annotations", "Other annotations"].flatMap((heading) => rowsOf(page, heading))
+    .flatMap(([cell]) => quoted(cell));
   t.strictSame(listed.filter((key) => !annotations.includes(key)), [], "not in the code");
 });
 

@@ -6,8 +6,11 @@ import { planLiveChanges } from "../../../src/mysql/config/live-variables.ts";
 import { FORMS, generateRounds } from "../../contract/application-sql/generator.ts";
 import { LEFT_OUT } from "../../contract/application-sql/left-out.ts";
 
-const page = readFileSync(new URL("../../../deploy/docs/connect.md", import.meta.url), "utf8");
-const section = page.split(/^#+ /m).find((text) => text.startsWith("Statements to avoid\n")) ?? "";
+const page = readFileSync(
+  new URL("../../../deploy/docs/statements-to-avoid.md", import.meta.url),
+  "utf8",
+);
+const section = page.split(/^#+ /m)[1] ?? "";
 const listed = [...section.matchAll(/^\| (.*?) \|/gm)].slice(1).map(([, form = ""]) => form);
 
 t.test("the table lists exactly the forms that the generator leaves out", async (t) => {

@@ -122,14 +122,13 @@ export function describeOutdatedChoice(
 export function describeApplierError(message: string): string {
   return `the applier stopped with ${message}. This does not show which member has the right ` +
     "rows: some statements also fail between equal members " +
-    "(deploy/docs/connect.md#statements-to-avoid). To retry the transaction, restart this member";
+    "(deploy/docs/statements-to-avoid.md). To retry the transaction, restart this member";
 }
 
 /** The warning that keeps an error which the agent handles by itself, in the way that `step` says. */
 export function deriveApplierFinding(error: string, step: string): Finding {
   return {
     reason: "ApplierStopped",
-    message:
-      `the applier stopped with ${error}. ${step}. See deploy/docs/connect.md#statements-to-avoid`,
+    message: `the applier stopped with ${error}. ${step}. See deploy/docs/statements-to-avoid.md`,
   };
 }

@@ -152,7 +152,7 @@ export function describeSchemaDifferences(
     "Possible causes are statements with sql_log_bin = 0, as in a dump made with " +
     "mysqldump's default options, and DDL that MySQL replicates inexactly, such as CREATE TABLE with " +
     "non-ASCII text and no primary key, or DDL under session settings " +
-    "(deploy/docs/connect.md#statements-to-avoid). Stop writing to the listed objects, and do not " +
+    "(deploy/docs/statements-to-avoid.md). Stop writing to the listed objects, and do not " +
     "delete any volume. Then follow deploy/docs/troubleshooting.md#schemasdiffer";
 }
 

@@ -54,14 +54,9 @@ t.test("the error for an invalid command line names the flag", async (t) => {
   }
 });
 
-t.test("--help and backup-format.md name every flag", async (t) => {
-  const page = readFileSync(
-    new URL("../../../../deploy/docs/reference/backup-format.md", import.meta.url),
-    "utf8",
-  );
+t.test("--help names every flag", async (t) => {
   for (const { name } of Object.values(backupExtractFlagDefinitions)) {
     t.match(parse("extract --help"), { text: `--${name} ` });
-    t.ok(page.includes(`\`--${name}\``), name);
   }
   t.match(parse("--help"), { text: "backup list --help" });
 });
