@@ -39,15 +39,6 @@ export const RETRIES: readonly Retry[] = [
     files: "test/e2e/topologies.test.ts",
     reason: "on a busy machine a member can be silent while others join, which causes an Event",
   },
-  {
-    files: "test/integration/agent-scale-down.test.ts",
-    reason: "a server sometimes closes one of the test's own connections; the cause is not known",
-  },
-  {
-    files: "test/integration/agent-diverged.test.ts",
-    reason:
-      "on a busy machine the approved restart can fail to start in 90 s; the cause is not known",
-  },
 ];
 
 export type FailedTry = {

@@ -1,6 +1,8 @@
 // The assumptions of src/agent/decide/guards.ts: a server in offline_mode refuses clients but is
 // otherwise a normal member, and nothing can block it from entering offline_mode.
 
+import { once } from "node:events";
+import { connect } from "node:net";
 import t from "tap";
 import { keep, query, type Row } from "../../fixtures/mysqld/client.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -39,6 +41,16 @@ await t.test("offline_mode fences clients", async (t) => {
     t.equal(await ask(), refused);
     await joiner.query("SET GLOBAL offline_mode = OFF");
     t.same(await ask(), [{ one: 1 }]);
+  });
+
+  await t.test("it also ends a login in progress, which may be an administrator's", async (t) => {
+    const socket = connect(joiner.port, joiner.host).on("error", () => {});
+    await once(socket, "data");
+    // The server itself would give up on the login after 10 s.
+    const closed = once(socket, "end", { signal: AbortSignal.timeout(5_000) });
+    await joiner.query("SET GLOBAL offline_mode = ON");
+    await t.resolves(closed);
+    await joiner.query("SET GLOBAL offline_mode = OFF");
   });
 
   await t.test("immediately, even while commits wait for a quorum", async (t) => {

@@ -30,7 +30,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
 
   await follow("upgrade-an-installation-made-from-deploy");
   await follow("check-the-upgrade");
-  await haveAgentsOf({ overlay: "deploy", image: FULL_IMAGE }, database);
+  await haveAgentsOf({ image: FULL_IMAGE }, database);
   await versionWarning(database, /^$/);
   const selector = "--field-selector=reason=AgentVersionDiffers";
   const events = ["get", "events", selector, "-o", "jsonpath={.items[*].message}"];

@@ -155,8 +155,8 @@ export async function untilApplied(source: Instance, members: readonly Instance[
 }
 
 /**
- * The first answer of a member that has just left its group. Fencing closes its connections, also
- * those of root, so a read may get no answer.
+ * The first answer of a member that has just left its group. Its agent turns offline_mode on, which
+ * also ends a login of root that is in progress (contract/mysql-offline), so a read may get no answer.
  */
 export async function firstAnswer<T>(read: () => Promise<T>): Promise<T> {
   let answer: T | undefined;

@@ -152,7 +152,10 @@ async function apart(instance: Instance, statements: string[]): Promise<void> {
   await instance.startAgent();
 }
 
-/** Asks the server, because its Pod may still have the report of the agent that `apart` stopped. */
+/**
+ * Asks the server, because its Pod may still have the report of the agent that `apart` stopped. An
+ * earlier write would reach the member through distributed recovery, and never enter its relay log.
+ */
 async function untilRejoined(instance: Instance): Promise<void> {
   await waitFor(`${instance.pod} has rejoined`, HEAL_MS, async () => {
     const online = await onlineIn(instance);
