@@ -225,8 +225,10 @@ export class BlockingClientCloser implements Task {
       return;
     }
     this.#primary = undefined;
-    // After a switchover, the former primary is still there, and has dealt with this member's locks.
-    if (former !== undefined && !member.members.some(({ uuid }) => uuid === former)) {
+    // In a switchover, the former primary's agent closes the locks here only until the roles change.
+    // Clients can take more while this member applies its backlog.
+    const isSwitchover = member.members.some(({ uuid }) => uuid === former);
+    if (former !== undefined && (!isSwitchover || member.superReadOnly)) {
       this.#election = { at, users: new Set() };
     }
     const { users, writableAt } = this.#election ?? {};

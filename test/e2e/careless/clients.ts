@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "mysql2/promise";
 import { Chance } from "../../model/random.ts";
 import { waitFor } from "../wait.ts";
-import { IDLE_READ, type KindName, KINDS, REBUILD, type Role } from "./kinds.ts";
+import { IDLE_READ, type KindName, KINDS, REBUILD, requireRole, type Role } from "./kinds.ts";
 import { Link } from "./link.ts";
 import { WriteRecord } from "./record.ts";
 
@@ -161,8 +161,7 @@ export class CarelessClients {
     const hold = (from: number, to: number): Promise<void> =>
       pause(from, to).then(() => this.#untilWritable(signal));
     do {
-      const [row] = await link.query("SELECT IF(@@read_only, 'secondary', 'primary') role");
-      if (row?.role !== role) throw new Error(`not a ${role}`);
+      await requireRole(link, role);
       await run({ chance, done, hold, link, pause, record: this.record });
     } while (!signal.aborted);
   }

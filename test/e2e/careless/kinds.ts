@@ -46,11 +46,19 @@ export type Step = {
 };
 export type Kind = { readonly role: Role; readonly run: (step: Step) => Promise<void> };
 
+/** @throws if the member has changed its role */
+export async function requireRole(link: Link, role: Role): Promise<void> {
+  const [row] = await link.query("SELECT IF(@@read_only, 'secondary', 'primary') role");
+  if (row?.role !== role) throw new Error(`not a ${role}`);
+}
+
 /** The pause lets the appliers catch up, and lets a planned switchover start. */
 const holding = (role: Role, begin: readonly string[], end: string): Kind => ({
   role,
   async run({ done, hold, link, pause }) {
     await link.run(...begin);
+    // No agent ends a lock that was taken on a writable primary, so holding it would never end.
+    await requireRole(link, role);
     await hold(0.5, 3);
     await link.run(end);
     done();

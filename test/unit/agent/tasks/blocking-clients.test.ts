@@ -104,6 +104,18 @@ t.test("an election is noticed without the main loop, also at max_connections", 
   t.strictSame(closed, [7, 8], "the user may lock tables again after five seconds");
 });
 
+t.test("a switchover's new primary closes the locks from before it is writable", async (t) => {
+  const members = [a.row(0, { role: "SECONDARY" }), a.row(1, { role: "PRIMARY" }), a.row(2)];
+  for (const [superReadOnly, expected] of [[true, [7]], [false, []]] as const) {
+    const { closed, pass, server } = world(t);
+    server.isWaiting = false;
+    await pass(2);
+    server.member = { ...a.member(1, { members }), superReadOnly };
+    await pass(2);
+    t.strictSame(closed, expected, superReadOnly ? "it applies its backlog" : "it is writable");
+  }
+});
+
 t.test("a member that a scale-down removes is unblocked", async (t) => {
   const { closed, pass } = world(t, { members: 1 });
   await pass(2);
