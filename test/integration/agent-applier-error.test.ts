@@ -142,7 +142,7 @@ t.test("applier errors", async (t) => {
     await primary.session(["USE app", ...JOINED_DELETE]);
     const plan = await untilReported(
       [second, third],
-      /error 1032: .*app\.comments.*#statements-to-avoid/,
+      /error 1032: .*app\.comments.*statements-to-avoid\.md/,
     );
     t.match(plan.cost, /any row in which it differs from the group is lost/);
     for (const n of [1, 2]) {

@@ -1,4 +1,4 @@
-// The runbook of deploy/docs/connect.md that replaces a Cluster's CA, while verifying clients connect.
+// The runbook of deploy/docs/tls.md that replaces a Cluster's CA, while verifying clients connect.
 
 import t from "tap";
 import { addressesOf, credentialsOf, readSecret } from "../applications.ts";

@@ -96,7 +96,7 @@ t.test("the message says which member has what", async (t) => {
   t.equal(describe({ "main-1": [] }), undefined);
   t.match(
     describe({ "main-1": shop }),
-    /Possible causes are .*sql_log_bin = 0.*CREATE TABLE .* no primary key.*#statements-to-avoid/,
+    /Possible causes are .*sql_log_bin = 0.*CREATE TABLE .* no primary key.*statements-to-avoid\.md/,
     "no cause is asserted",
   );
   t.match(
