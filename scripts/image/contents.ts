@@ -35,7 +35,7 @@ export const PURPOSES: Purposes = [
 export const MINIMAL_PURPOSES: Purposes = [
   {
     files:
-      /^app\/src\/((main|commands\/(config|.*flags))\.ts$|(access|api|base|commands\/operator|controllers|kube|mysql|pki|runtime)\/)/,
+      /^app\/src\/((main|commands\/(config|prefer-speed|.*flags))\.ts$|(access|api|base|commands\/operator|controllers|kube|mysql|pki|runtime)\/)/,
     what: "the operator",
   },
   { files: /^app\/node_modules\/(croner|undici|yaml|zod)\//, what: "the npm packages" },
