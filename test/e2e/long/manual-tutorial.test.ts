@@ -8,7 +8,7 @@ import { readPaths } from "../../../fixtures/kubernetes/paths.ts";
 import { scriptOf, shell } from "../manual.ts";
 import { followTutorial } from "./tutorial-steps.ts";
 
-process.env["PREFIX"] = "tutorial";
+process.env["PREFIX"] = "tutor";
 const LIMIT = { timeout: 3_000_000 };
 t.setTimeout(LIMIT.timeout);
 
@@ -19,5 +19,5 @@ t.test("the tutorial", LIMIT, async (t) => {
     meanwhile: (output) => followTutorial(t, output, shell),
   });
   t.match(output, "nothing is left running");
-  t.notOk(existsSync(join(readPaths().cache, "demo-tutorial")), "the kubeconfig is removed");
+  t.notOk(existsSync(join(readPaths().cache, "demo-tutor")), "the kubeconfig is removed");
 });
