@@ -12,7 +12,12 @@ import {
 } from "../../mysql/replication/reboot-record.ts";
 import type { Session } from "../../mysql/session.ts";
 import { formatEndpoint } from "../../mysql/shell/request.ts";
-import { discardRelayLog, dropMetadata, enableSuperReadOnly } from "../../mysql/statements.ts";
+import {
+  discardRelayLog,
+  dropMetadata,
+  enableSuperReadOnly,
+  purgeAppliedRelayLog,
+} from "../../mysql/statements.ts";
 import type { ContextFields } from "../context.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import { type Facts, whyCannotApply } from "../decide/facts.ts";
@@ -20,6 +25,7 @@ import { deriveApplierFinding } from "../decide/recovery/applier-error.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
 import { isPlanApproved } from "../decide/recovery/recovery-plan.ts";
 import type { ClusterResourceClient } from "../observe/cluster.ts";
+import { withPeerSession } from "../observe/peers.ts";
 import { ownEndpoint } from "../settings.ts";
 import {
   type ActionContext,
@@ -47,9 +53,27 @@ export async function rebootCluster(
     assertLeaseHeld(context.permit);
     await context.options.local.withSession((session) => recordForcedReboot(session, record));
   }
+  if (plan === undefined) await purgeAppliedRelayLogs(facts, context);
   const reboot = () =>
     callMysqlShell({ type: "reboot-cluster", name, seed, force }, formatEndpoint(seed), context);
   await (plan === undefined ? reboot() : withMembersExcluded({ ...context, facts, plan }, reboot));
+}
+
+// After a power failure, a member reads its whole relay log again, which can delay its join by minutes.
+// A failure only costs that time, so it does not stop the reboot.
+async function purgeAppliedRelayLogs(
+  { peers }: Facts,
+  { options, permit }: ActionContext,
+): Promise<void> {
+  assertLeaseHeld(permit);
+  const purges = [
+    options.local.withSession(purgeAppliedRelayLog),
+    ...peers.filter(({ reachable }) => reachable)
+      .map(({ address }) => withPeerSession(address, options, purgeAppliedRelayLog)),
+  ];
+  const warn = (err: unknown): void =>
+    options.log.warn("cannot purge an applied relay log", { err });
+  await Promise.all(purges.map((purge) => purge.catch(warn)));
 }
 
 // Discards the transactions that the seed (the member that reboots the group) has received but

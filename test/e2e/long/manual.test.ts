@@ -218,6 +218,8 @@ t.test("the files of a release", async (t) => {
 
 t.test("the operator as a process outside Kubernetes", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/, "nothing is installed before");
+  // The Docker host has no network, so an installation outside it fills npm's cache.
+  await shell(`npm install --prefix '${join(home, "npm")}' 'git+file://${ROOT}'`);
   const until = "controller started";
   const output = await follow("deploy/docs/install-variants.md#run-outside-kubernetes", {
     cwd: empty,
