@@ -109,3 +109,26 @@ t.test("the marks of a search", { timeout }, async (t) => {
     t.equal(String(new GtidSet(archiveEnd?.gtids)), String(new GtidSet(await stage.executed())));
   });
 });
+
+t.test("a secondary's log, whose connection IDs are its appliers'", { timeout }, async (t) => {
+  const stage = await UndoStage.start(t, 17_960, { size: 2 });
+  const recovery = new Recovery(t.testdir({}), 17_969);
+  await stage.clear();
+  await stage.write("CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL)");
+  await stage.write("DROP TABLE IF EXISTS app.t", "CREATE TABLE app.t (id SERIAL)");
+  const before = new GtidSet(await stage.executed());
+  const loop = () => stage.write(...Array(100).fill("INSERT app.t VALUES ()"));
+  await Promise.all([loop(), loop()]);
+  const inserted = new GtidSet(await stage.executed()).minus(before);
+  await stage.catchUp();
+  await recovery.archive(stage.group.members[1]!);
+  const store = new FolderStore(recovery.place.backupsDirectory);
+  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h", runs: true };
+  const found = await findChanges({ ...options, match: "app.t" }, AbortSignal.timeout(timeout));
+  t.strictSame(
+    found.changes.filter(({ kind }) => kind === "INSERT")
+      .map(({ gtids, hasSeveralSessions }) => ({ gtids, hasSeveralSessions })),
+    [{ gtids: String(inserted), hasSeveralSessions: true }],
+  );
+  t.strictSame(found.loads, []);
+});

@@ -25,6 +25,7 @@ export class LoadFinder {
 
   add(start: GtidEvent, found: ChangeTransaction | undefined, origin: TransactionOrigin): void {
     const { session, statement } = origin;
+    if (session === undefined) return;
     const change = found?.change ?? NO_CHANGE;
     const pause = start.committedAt - (this.#bySession.get(session)?.lastAt ?? 0);
     if (pause > MAX_PAUSE_MS || change.kind === "DELETE" || change.kind === "UPDATE") {

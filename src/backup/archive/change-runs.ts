@@ -17,6 +17,7 @@ export type ArchivedChange = LoggedChange & {
   /** Exactly its transactions. Absent if the set has too many ranges; it is never shortened. */
   readonly gtids?: string;
   readonly transactions: number;
+  /** Also set if the sessions are unknown. */
   readonly hasSeveralSessions?: true;
   /** Set if the run continues outside the searched period. The other fields leave that part out. */
   readonly isPartial?: true;
@@ -93,7 +94,8 @@ export class Run {
     this.#first ??= transaction;
     this.#endAt = Math.max(this.#endAt, committedAt);
     this.#transactions++;
-    this.#hasSeveralSessions ||= session !== this.#first.session;
+    const isSameSession = session !== undefined && session === this.#first.session;
+    this.#hasSeveralSessions ||= this.#transactions > 1 && !isSameSession;
     this.#totals.add(change.counts, change.bytes, change.mayCascade);
     if (this.#gtids?.has({ source: gtid.source, number: gtid.number - 1n }) === false) {
       this.ranges++;
@@ -215,7 +217,8 @@ class SeriesByKey {
 
 /**
  * Takes one history's transactions in the order of the log. Those that form no run within their
- * session are then compared across sessions, because a script may reconnect for each statement.
+ * session, or whose session is unknown, are then compared across sessions, because a script may
+ * reconnect for each statement.
  */
 export class RunFinder {
   readonly #options: RunOptions;
@@ -244,7 +247,8 @@ export class RunFinder {
       return new Run(this.#options).add(transaction).report();
     }
     if (Math.abs(committedAt - this.#sweptAt) > SWEEP_INTERVAL_MS) this.#sweep(committedAt);
-    this.#bySession.add(`${session} ${shape}`, transaction);
+    if (session === undefined) this.#leftovers.push(transaction);
+    else this.#bySession.add(`${session} ${shape}`, transaction);
   }
 
   end(): void {

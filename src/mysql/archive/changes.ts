@@ -12,6 +12,7 @@ import {
   type QueryEvent,
   readEventHeader,
   readGtidEvent,
+  readServerId,
   readSession,
   readTableId,
 } from "./events.ts";
@@ -48,11 +49,15 @@ export type LoggedChange = {
   readonly needsCopy?: "AltersTable" | "AlteredLater" | "OtherStatement" | "SystemTable" | "XA";
 };
 
-/** The session of any transaction, and its first statement, which may hold a password. */
-export type TransactionOrigin = { readonly session: string; readonly statement: string };
+export type TransactionOrigin = {
+  /** Unknown for a transaction that the log's server received by replication. */
+  readonly session: string | undefined;
+  /** The first statement, which may hold a password. */
+  readonly statement: string;
+};
 
 export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
-  readonly session: string;
+  readonly session: string | undefined;
   /** Equal for similar transactions, however many rows their triggers and cascades have changed. */
   readonly shape: string;
   readonly change: LoggedChange;
@@ -108,9 +113,11 @@ class TransactionSummary {
   origin: TransactionOrigin | undefined;
   #ddl: LoggedChange | undefined;
   readonly #marks: { isUndo?: true; needsCopy?: "SystemTable" | "XA" } = {};
+  readonly #writerId: number | undefined;
 
-  constructor(start: GtidEvent) {
+  constructor(start: GtidEvent, writerId: number | undefined) {
     this.start = start;
+    this.#writerId = writerId;
   }
 
   add(event: Buffer, type: number): void {
@@ -124,7 +131,7 @@ class TransactionSummary {
       const query = decodeQueryEvent(event.subarray(0, MAX_STATEMENT_BYTES));
       if (UNDO_SAVEPOINT.test(query.text)) this.#marks.isUndo = true;
       if (this.origin !== undefined) return;
-      this.origin = { session: readSession(event), statement: query.text };
+      this.origin = { session: readSession(event, this.#writerId), statement: query.text };
       if (query.text.startsWith("XA ")) this.#marks.needsCopy = "XA";
       this.#ddl = classifyDestructiveStatement(query);
     }
@@ -143,7 +150,7 @@ class TransactionSummary {
     const { committedAt, gtid } = this.start;
     const totals = Object.values(this.#totalsByKind);
     const split = totals.length > 1 && { parts: totals.flatMap((one) => one.change ?? []) };
-    return { gtid, committedAt, session: this.origin?.session ?? "", shape, change, ...split };
+    return { gtid, committedAt, session: this.origin?.session, shape, change, ...split };
   }
 
   #addRows(event: Buffer, kind: RowChange): void {
@@ -186,9 +193,11 @@ export function scanChanges(
 ): Promise<void> {
   let summary: TransactionSummary | undefined;
   let isSkipped = false;
+  let writerId: number | undefined;
   const onEvent = (event: Buffer, type: number): void => {
-    if (isGtidEvent(type)) {
-      summary = new TransactionSummary(readGtidEvent(event));
+    if (type === BINLOG_EVENT_TYPES.formatDescription) writerId = readServerId(event);
+    else if (isGtidEvent(type)) {
+      summary = new TransactionSummary(readGtidEvent(event), writerId);
       isSkipped = !isWanted(summary.start);
     } else if (!isSkipped) summary?.add(event, type);
   };

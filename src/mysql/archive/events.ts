@@ -184,6 +184,14 @@ export function decodeQueryEvent(event: Buffer): QueryEvent {
   };
 }
 
-/** The server ID and connection ID of a Query event. An applier logs those of the origin. */
-export const readSession = (event: Buffer): string =>
-  `${event.readUInt32LE(5)}/${event.readUInt32LE(EVENT_HEADER_BYTES)}`;
+/** The ID of the server on which the event originated. */
+export const readServerId = (event: Buffer): number => event.readUInt32LE(5);
+
+/**
+ * The server ID and connection ID of a Query event in the log of the server `writerId`. Undefined
+ * for a replicated event, because an applier logs its own connection ID.
+ */
+export function readSession(event: Buffer, writerId: number | undefined): string | undefined {
+  if (readServerId(event) !== writerId) return undefined;
+  return `${writerId}/${event.readUInt32LE(EVENT_HEADER_BYTES)}`;
+}
