@@ -2,6 +2,7 @@
 // not reach into the original.
 
 import { toBinaryText } from "../../binary-text.ts";
+import { WARNING_TAG } from "../error.ts";
 import { NAME, pattern, quoteName, type SqlText } from "../sql-text.ts";
 import { INSERT, isDatabaseAction, parseSubject } from "../syntax.ts";
 import { keyOf, type Target } from "../target.ts";
@@ -12,6 +13,8 @@ export type Renames = ReadonlyMap<string, string>;
 
 /** A sign, or a name with the next part of its path and the sign that follows that. */
 const TOKEN = pattern`[(),;]|(?<![@.])(${NAME})(\s*\.\s*(${NAME})(?=(\s*[.(])?))?`;
+/** Runs the SQL in a variable, whose value can come from an argument or a table. */
+const RUNS_COMPUTED_SQL = pattern`\bPREPARE\s*${NAME}\s*FROM\s*@|\bexecute_prepared_stmt\b`;
 const BEFORE_OBJECT =
   /^(FROM|(STRAIGHT_)?JOIN|INTO|INSERT|REPLACE|IGNORE|UPDATE|TRUNCATE|TABLES?|USING|TO|EXISTS|REFERENCES|CALL|VIEW|TRIGGER|EVENT)$/;
 const AFTER_OBJECTS = /^(SELECT|SET|WHERE|BY|HAVING|VALUES|DUPLICATE|;)$/;
@@ -49,7 +52,7 @@ function namesDynamically(sql: SqlText, database: string): boolean {
 export function renameDatabases(
   sql: SqlText,
   { renames, target }: { readonly renames: Renames; readonly target: Target },
-  { refuse }: Reporter,
+  { note, refuse }: Reporter,
 ): SqlText {
   const changes = [...renames].filter(([from, to]) => from !== to);
   if (changes.length === 0) return sql;
@@ -64,6 +67,12 @@ export function renameDatabases(
   if (INSERT.test(sql.text) && !sql.has(/\.\s*[`"a-z_$]|[`"a-z_$]\s*\./i)) return sql;
   for (const [from] of changes.filter(([name]) => namesDynamically(sql, name))) {
     refuse(`Dynamic SQL names ${from}, and could change it; load the dump into another Cluster`);
+  }
+  if (sql.has(RUNS_COMPUTED_SQL)) {
+    note(
+      `${WARNING_TAG}SQL that is built at run time keeps its database names, and could change the ` +
+        "original. Check what it runs before you call it",
+    );
   }
   const lastNames = new Set(
     sql.findAll(TOKEN).map(({ parts: [, first, , second] }) => (second ?? first)?.name),

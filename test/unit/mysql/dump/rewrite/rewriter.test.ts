@@ -149,6 +149,22 @@ t.test("import refuses statements that it cannot convert", async (t) => {
   }
 });
 
+t.test("a rename warns of SQL whose text the dump does not show", async (t) => {
+  const rows: [body: string, warns: boolean, state?: State][] = [
+    ["SELECT job INTO @s FROM jobs; PREPARE s FROM @s; EXECUTE s", true, RENAMING],
+    ["prepare`a b`from@s", true, RENAMING],
+    ["CALL sys.execute_prepared_stmt(job)", true, RENAMING],
+    ["PREPARE s FROM 'DELETE FROM t'", false, RENAMING],
+    ["SELECT 'PREPARE s FROM @s'", false, RENAMING],
+    ["PREPARE s FROM @s", false],
+  ];
+  for (const [body, warns, state] of rows) {
+    const { notes, refusal } = decide(`CREATE PROCEDURE p () BEGIN ${body}; END`, state);
+    const hasWarning = notes.some((note) => /^Warning: SQL that is built at run time/.test(note));
+    t.strictSame([hasWarning, refusal], [warns, undefined], body);
+  }
+});
+
 t.test("a rename changes the database's name, and no table, alias or string", async (t) => {
   const rows = [
     "DROP DATABASE IF EXISTS $",
