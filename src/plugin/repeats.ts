@@ -25,7 +25,7 @@ export function createRepeatFilter(): (message: string) => string {
     seen.push(...[bare, ...bare.split(". ")].filter(({ length }) => length >= MIN_LENGTH));
     const rest = marked.replace(/\uFFFF(\. \uFFFF)+/g, GAP).replace(/ \((\w+: )?\uFFFF\)/g, "")
       .replace(/^\uFFFF([.;] )?|[.:;]? ?\uFFFF/g, "");
-    const isOnlyLabel = rest !== message && !rest.includes(" ");
-    return isOnlyLabel ? "" : rest;
+    const hasOnlyLabels = rest !== message && !rest.replace(/[.;] /g, "").includes(" ");
+    return hasOnlyLabels ? "" : rest;
   };
 }

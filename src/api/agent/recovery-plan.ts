@@ -82,7 +82,12 @@ export function listUnprovenMembers({ members }: Pick<RecoveryPlan, "members">):
 export function describePlanCost({ cost, members, promotion }: RecoveryPlan): string {
   const losses = members.flatMap(({ beyond, fate, name }) => [
     ...beyond ? [`The group will lack ${beyond} of ${name}`] : [],
-    ...fate === "Absent" ? [`Acknowledged transactions that only ${name} has are lost`] : [],
+    ...fate === "Absent"
+      ? [
+        `Acknowledged transactions that only ${name} has are lost`,
+        `If ${name} is starting, or can return with its data, wait for it instead`,
+      ]
+      : [],
     ...fate === "Reclone" || fate === "Differs"
       ? [`A clone replaces the data of ${name}, and only what is in its logs is saved`]
       : [],

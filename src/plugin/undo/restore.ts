@@ -86,7 +86,8 @@ export async function restoreInPlace(io: UndoIo, request: Request): Promise<Plug
     "All members stop, and all later writes to all databases are discarded.",
     ...isPreviewed && point && optional(() => describeLaterWrites(io, cluster, point)) || [],
   ].join("\n");
-  const preview = `${summary}\nTo keep the later writes, use --apply instead.`;
+  const preview =
+    `${summary}\nTo keep the later writes, undo the mistake's GTIDs with --apply instead.`;
   if (flags["dry-run"]) return { text: `${preview}\n${DRY_RUN.text}` };
   if (warn === undefined) io.progress(summary);
   else if (!await warn(preview, "Discard these writes?")) {

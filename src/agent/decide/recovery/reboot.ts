@@ -207,7 +207,7 @@ function rebootWithApproval(
   if (!isSeed) {
     const first = isPlanApproved(plan, cluster) ? leaveIfInError(facts) : undefined;
     return first ??
-      wait("CompleteOutage", `${reason}. Approve the recovery plan that ${plan.seed} reports`);
+      wait("CompleteOutage", `${reason}. See the recovery plan that ${plan.seed} reports`);
   }
   const running = listUnprovenMembers(plan);
   if (running.length > 0) {

@@ -72,11 +72,14 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
     );
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
-    const gap = reported?.gap === undefined ? "" : `. The newest gap: ${reported.gap.cause}`;
+    const gap = reported?.gap === undefined
+      ? ""
+      : ". An earlier backup may still be restored to a time before the gap. " +
+        `The newest gap: ${reported.gap.cause}`;
     const create = disabled ? `${disabled}. Then create` : "Create";
     return no(
       "NoBackup",
-      "Point-in-time recovery is not possible: the archive's storage has no backup from which " +
+      "The latest writes cannot be restored: the archive's storage has no backup from which " +
         `the archived binary logs continue without a gap. ${create} a physical Backup with the ` +
         "storageProvider of spec.archive; " +
         `a BackupSchedule with that storage creates one automatically${gap}`,

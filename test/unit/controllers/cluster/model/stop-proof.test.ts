@@ -110,7 +110,8 @@ t.test("the status shows an agent's recovery plan, and the evidence that an abse
     },
   });
   const { clusterPlan, status } = statusWith([reporting, container(ENDED)]);
-  const cost = "Acknowledged transactions that only main-2 has are lost";
+  const cost = "Acknowledged transactions that only main-2 has are lost. " +
+    "If main-2 is starting, or can return with its data, wait for it instead";
   t.same(status.plans, [{ ...plan, cost }]);
   t.match(status.instances?.[2], { name: "main-2", stopped: /reported that mysqld exited/ });
   t.notOk(status.instances?.[0]?.stopped);

@@ -201,7 +201,10 @@ t.test("NoBackup names the cause of the archive's gap", async (t) => {
     ...{ cluster: known(), stopping: undefined, now: Date.parse(NO_BACKUP.latest) },
     primaries: [{ report } as never],
   });
-  t.match(message, /Create a physical Backup.* The newest gap: transaction u:7 imports/);
+  t.match(
+    message,
+    /Create a physical Backup.* a time before the gap\. The newest gap: transaction u:7 imports/,
+  );
 });
 
 t.test("ArchiveUnconfirmed names the ordinary cause", async (t) => {
