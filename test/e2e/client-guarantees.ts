@@ -58,6 +58,7 @@ export async function eachOnce(
   t.equal(verdict.unhealed, "", "whole again after each");
   t.equal(verdict.faults, kinds.length);
   t.ok(verdict.strictReads > 0, `${verdict.strictReads} reads with BEFORE`);
+  t.equal(verdict.strictStale, 0, safety("no read with BEFORE is stale"));
   nothingIsWrong(t, verdict);
   return outcomes;
 }
@@ -83,8 +84,7 @@ function nothingIsWrong(t: Test, verdict: Watched): void {
   );
   t.strictSame(twice, [], safety("none is there twice"));
   t.strictSame({ splits, twoBehind }, { splits: 0, twoBehind: 0 }, safety("never two primaries"));
-  const { longestStaleMs, stale, strictStale } = verdict;
-  t.equal(strictStale, 0, safety("no read with BEFORE is stale"));
+  const { longestStaleMs, stale } = verdict;
   t.ok(
     longestStaleMs <= MAX_STALE_MS,
     `${stale} of ${reads} reads were stale, for at most ${longestStaleMs} ms`,

@@ -25,6 +25,8 @@ export type ShellOptions = {
   readonly until?: string;
   /** Runs before that interruption, with the output so far. */
   readonly meanwhile?: (output: string) => Promise<void>;
+  /** The exit code that the interrupted script must have. Default: any. */
+  readonly interruptedCode?: number;
   /** A command that runs bash. */
   readonly within?: readonly string[];
   readonly limitMs?: number;
@@ -75,7 +77,8 @@ export function scriptOf(section: string): string {
 
 /** Runs a script in bash and returns its output. @throws with the output if any command fails */
 export function shell(script: string, options: ShellOptions = {}): Promise<string> {
-  const { cwd = ROOT, limitMs = LIMIT_MS, meanwhile, until, within = [] } = options;
+  const { cwd = ROOT, interruptedCode, limitMs = LIMIT_MS, meanwhile, until, within = [] } =
+    options;
   const [file = "", ...args] = [...within, "bash", "-e", "-o", "pipefail", "-c", script];
   const child = spawn(file, args, {
     cwd,
@@ -107,9 +110,14 @@ export function shell(script: string, options: ShellOptions = {}): Promise<strin
   return new Promise((done, fail) =>
     child.on("close", (code) => {
       clearTimeout(limit);
-      if (interruption !== undefined) interruption.then(() => done(output), fail);
-      else if (until === undefined && code === 0) done(output);
-      else fail(new Error(`${script}\nexited with ${code}: ${output.slice(-2000)}`));
+      const isExpected = interruption === undefined
+        ? until === undefined && code === 0
+        : interruptedCode === undefined || code === interruptedCode;
+      const end = (): void => {
+        if (isExpected) done(output);
+        else fail(new Error(`${script}\nexited with ${code}: ${output.slice(-2000)}`));
+      };
+      Promise.resolve(interruption).then(end, fail);
     })
   );
 }

@@ -20,6 +20,7 @@ await t.test(
     );
     await type(demo, {
       until: "running; Ctrl-C",
+      interruptedCode: 130,
       meanwhile: async (output) => {
         t.equal(output.match(/\| ONLINE /g)?.length, 3);
         await t.rejects(

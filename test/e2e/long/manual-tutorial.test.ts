@@ -16,6 +16,7 @@ t.test("the tutorial", LIMIT, async (t) => {
   const demo = scriptOf("deploy/docs/tutorial.md#1-start-the-demo");
   const output = await shell(`unset KUBECONFIG; ${demo}`, {
     until: "running; Ctrl-C",
+    interruptedCode: 130,
     meanwhile: (output) => followTutorial(t, output, shell),
   });
   t.match(output, "nothing is left running");

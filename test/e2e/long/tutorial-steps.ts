@@ -4,12 +4,13 @@ import type { Test } from "tap";
 import { manualBlocks, scriptOf } from "../manual.ts";
 import { waitFor } from "../wait.ts";
 
-/** Hides what differs between two runs: numbers, UUIDs, generated names and column widths. */
-function withoutFigures(text: string): string {
+/** Hides what differs between two runs: times, GTIDs, generated names and column widths. */
+function withoutVariables(text: string): string {
   return text
-    .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "UUID")
+    .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}:\d+/g, "GTID")
+    .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "TIME")
     .replace(/\bmain-[a-z\d]*\d[\w-]*/g, "main-0")
-    .replace(/\d[\d.-]*/g, "0")
+    .replace(/^wrote\t(?!1\t|100\t)\d+/gm, "wrote\tROW")
     .replace(/[ \t]+/g, " ");
 }
 
@@ -19,9 +20,9 @@ function missingLines(section: string, output: string): string[] {
     .filter((block) => block.section === section && block.language === "text")
     .flatMap(({ text }) => text.split("\n"));
   if (shown.length === 0) throw new Error(`${section} shows no output`);
-  const printed = withoutFigures(output);
+  const printed = withoutVariables(output);
   return shown.filter((line) =>
-    !withoutFigures(line).split("…").every((part) => printed.includes(part.trim()))
+    !withoutVariables(line).split("…").every((part) => printed.includes(part.trim()))
   );
 }
 
@@ -31,20 +32,13 @@ export async function followTutorial(
   demoOutput: string,
   type: (script: string) => Promise<string>,
 ): Promise<void> {
-  t.strictSame(
-    missingLines(
-      "deploy/docs/tutorial.md#1-start-the-demo",
-      demoOutput.replace(/source .*/, "source "),
-    ),
-    [],
-  );
+  t.strictSame(missingLines("deploy/docs/tutorial.md#1-start-the-demo", demoOutput), []);
   const source = /^ +(source .*)$/m.exec(demoOutput)?.[1] ?? "false";
   const inTerminal = (script: string) => type(`${source}\n${script}`);
   const follow = async (section: string, adapt = (script: string) => script) => {
     const output = await inTerminal(adapt(scriptOf(section)));
     const missing = missingLines(section, output);
     t.strictSame(missing, [], missing.length === 0 ? section : `${section} printed:\n${output}`);
-    return output;
   };
   const query = async (sql: string) =>
     (await inTerminal(`kubectl mysql connect main visits -e '${sql}' -- -N`)).trim();
