@@ -124,7 +124,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "crds",
     needs: "servers",
-    minutes: 4,
+    minutes: 5,
     steps: [
       { command: ["sh", "-c", "fixtures/crd-versions/check.sh deploy/crds/mysql*.yaml"] },
       // This covers the newest Kubernetes. The default suite may run it on an older one.
@@ -189,7 +189,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "operator",
     needs: "servers",
-    minutes: 4,
+    minutes: 7,
     steps: [{ ...SERVERS, jobs: 2, files: ["integration/*"], except: [AGENTS, DEFAULT_OPERATOR] }],
   },
   {
@@ -197,7 +197,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "features",
     needs: "cluster",
     images: ["exporter"],
-    minutes: 25,
+    minutes: 28,
     steps: [
       {
         ...PARALLEL_E2E,
@@ -224,7 +224,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "e2e",
     part: "faults",
     needs: "cluster",
-    minutes: 12,
+    minutes: 28,
     steps: [{
       ...SERIAL_E2E,
       files: e2e(
@@ -248,7 +248,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "installation",
     needs: "cluster",
     images: ALL_IMAGES,
-    minutes: 25,
+    minutes: 36,
     steps: [
       { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "core", "upgrade*") },
     ],
