@@ -71,7 +71,7 @@ export const LEFT_OUT: Readonly<Record<string, readonly Example[]>> = {
     instead: ["DELETE p FROM posts p JOIN comments c ON c.post = p.id WHERE p.id = 2"],
     shownBy: 1032,
   }],
-  "A rewritten `CREATE TABLE` with emoji in an `ENUM` or `SET`, with non-ASCII text on a connection that is not UTF-8, or under the SQL mode `ANSI` or `NO_BACKSLASH_ESCAPES`":
+  "A rewritten `CREATE TABLE` with any of these: emoji in an `ENUM` or `SET`; non-ASCII text on a connection that is not UTF-8; the SQL mode `ANSI` or `NO_BACKSLASH_ESCAPES`":
     [
       keyless("NAMES utf8mb4", "kind ENUM('👍', '👎')", 1291),
       { ...keyless("NAMES utf8mb4", THUMB, LABELS), repair: [`ALTER TABLE t MODIFY ${THUMB}`] },
