@@ -79,8 +79,9 @@ export PREFIX=${PREFIX:-bench}
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 source "$HERE/go.sh"
+source "$PROJECT/fixtures/toolchains.sh"
 BENCH=$PROJECT/scripts/bench
-CLIENT_NODE_VERSION=2.0.1
+CLIENT_NODE_VERSION=2.0.3
 
 # Builds the Go program named $1 from the folder $2 (default: bench/$1); prints its path.
 go_program() {
@@ -116,7 +117,7 @@ kube_rs() {
   local out
   out=$CACHE/bench-kube-rs-$(key_of "$BENCH"/kube-rs/{Cargo.toml,Cargo.lock,src/main.rs})-$CPU
   if [ ! -x "$out" ]; then
-    command -v cargo >/dev/null || die "the kube-rs program needs Rust 1.85 or newer: https://rustup.rs"
+    command -v cargo >/dev/null || die "the kube-rs program needs Rust 1.100 or newer: https://rustup.rs"
     say "building the kube-rs program: about 5 minutes on two cores"
     CARGO_TARGET_DIR=$out.target cargo build --quiet --release --locked --manifest-path "$BENCH/kube-rs/Cargo.toml" >&2 ||
       die "cargo build of $BENCH/kube-rs failed"
@@ -143,11 +144,11 @@ client_node() {
 hikari() {
   local source=$PROJECT/fixtures/pools/hikari out
   out=$CACHE/bench-hikari-$(key_of "$source"/{pom.xml,Application.java})
-  need_programs javac:default-jdk-headless mvn:maven
+  need_programs mvn:maven
   if [ ! -d "$out" ]; then
     rm -rf "$out.$$"
     mvn -q -B -f "$source/pom.xml" dependency:copy-dependencies -DoutputDirectory="$out.$$" >&2 &&
-      javac -cp "$out.$$/*" -d "$out.$$" "$source/Application.java" ||
+      javac --release 25 -cp "$out.$$/*" -d "$out.$$" "$source/Application.java" ||
       die "the build of $source failed"
     mv "$out.$$" "$out"
   fi
@@ -183,6 +184,7 @@ case $1 in
   pools)
     mkdir -p "$CACHE"
     go_pool=$(go_program pools "$PROJECT/fixtures/pools/go")
+    use_java
     java_pool=$(hikari)
     on_cluster "$@" --go "$go_pool" --hikari "$java_pool"
     exit ;;

@@ -9,7 +9,7 @@
 #   FOLDER        the programs in that folder, such as kubernetes/server/bin of an official release.
 #                 If it has no coredns, only that program is downloaded or built.
 #
-# A build needs Go 1.26 or newer. If none is on the PATH, Debian unstable's is unpacked into the cache,
+# A build needs Go 1.27 or newer. If none is on the PATH, Debian unstable's is unpacked into the cache,
 # which needs root. It uses 4 GB for Go's build cache and 500 MB for the programs.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"

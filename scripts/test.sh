@@ -39,4 +39,5 @@ if is_named "$with_servers" && [ -n "$obstacle" ]; then die "these tests run rea
 if is_named 'full|long' && ! command -v micromamba >/dev/null; then
   die "the suites full and long need micromamba on the PATH, to install Helm, rclone and older MySQL releases from conda-forge"
 fi
+if is_named long; then source fixtures/toolchains.sh && use_python && use_java; fi
 exec node scripts/test.ts "$@"

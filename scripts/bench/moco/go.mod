@@ -1,6 +1,6 @@
 module bench/moco
 
-go 1.25.0
+go 1.27.0
 
 require github.com/cybozu-go/moco v0.30.0
 

@@ -20,7 +20,7 @@ const MICROMAMBA = `echo download >>"$HOME/calls"
 while [ "$1" != -p ]; do shift; done
 install v1 "$2/bin" ${RELEASE} coredns`;
 const GO = `case $1 in
-  env) echo go1.26.0 ;;
+  env) echo go1.27.0 ;;
   list) echo v2 ;;
   build) out=$5; shift 7; echo "build $#" >>"$HOME/calls"; install v2 "$out" "\${@##*/}" ;;
 esac`;
