@@ -13,5 +13,5 @@ exec docker run --rm --privileged --cgroupns=host --init \
   --volume "$PWD:/checkout" --workdir /checkout \
   --volume /mnt/cache:/cache --env MYSQL_OPERATOR_CACHE=/cache \
   --volume "$micromamba:/usr/local/bin/micromamba:ro" --env CI \
-  node:22-bookworm \
+  node:26-bookworm \
   sh -c 'git config --system --add safe.directory "*" && exec scripts/test.sh "$@"' sh "$@"

@@ -10,7 +10,7 @@
 #   --platform linux/amd64        builds for another architecture; linux/arm64 works too
 #   --build-arg RUNTIME=deno      uses Deno instead of Node.js
 ARG NODE_IMAGE=docker.io/library/node:26-slim
-ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.6
+ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.10
 ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4.1
 ARG RUNTIME=node
 
@@ -73,8 +73,7 @@ FROM program AS program-node
 #   --max-semi-space-size=1                     17 MB less while parsing a large list
 #   --memory-saver-mode with MALLOC_ARENA_MAX   a third less memory with 1,000 Clusters
 #   --no-opt                                    5 MB less, at the same speed
-# The agent role also disables V8's other compilers (src/main.ts). Node.js 22 does not know
-# --memory-saver-mode, so NODE_IMAGE must be newer.
+# The agent role also disables V8's other compilers (src/main.ts).
 ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
 RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/commands/operator/run.ts", "--import=/app/src/commands/operator/applications.ts", "--import=/app/src/commands/operator/backup.ts", "--import=/app/src/commands/operator/jobs.ts", "--import=/app/src/commands/operator/standby.ts", "--import=/app/src/commands/operator/verify.ts", "--import=/app/src/commands/agent/run.ts", "--import=/app/src/commands/agent/init.ts", "--import=/app/src/commands/backup/run.ts", "--import=/app/src/commands/migration/copy.ts", "--import=/app/src/commands/backup/offline.ts", "--import=/app/src/commands/verify.ts", "/app/src/main.ts", "--version"]
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "/app/src/main.ts"]

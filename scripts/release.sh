@@ -64,7 +64,7 @@ spec:
   version: v$VERSION
   shortDescription: Inspect and operate MySQL InnoDB Clusters
   description: Shows a Cluster's status, opens a mysql prompt, requests a switchover and starts a backup.
-  caveats: Needs Node.js 22.19 or newer on the PATH.
+  caveats: Needs Node.js 26 or newer on the PATH.
   platforms:
     - selector:
         matchExpressions:

@@ -13,9 +13,11 @@ const DENO: Runtime = {
   name: "deno",
   argv: ["deno", "run", "-A", "--quiet", "--preload", "scripts/deno-tap-preload.ts"],
 };
-/** The oldest supported Node.js, and the release with long-term support. */
-const NODE22: Runtime = { name: "node22", argv: ["node_modules/node22-linux-x64/bin/node"] };
-const NODE24: Runtime = { name: "node24", argv: ["node_modules/node24-linux-x64/bin/node"] };
+/** The oldest Node.js that `engines` in package.json accepts. */
+const OLDEST_NODE: Runtime = {
+  name: "oldest-node",
+  argv: ["node_modules/node-oldest-linux-x64/bin/node"],
+};
 
 const UNIT = { files: ["unit/**/*"], jobs: "one process" } as const;
 /** With few cores, Go programs waste CPU on waking their other threads. */
@@ -118,7 +120,7 @@ const DEFAULT_SUITE: readonly Batch[] = [
 ];
 
 const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
-  { level: "oldest", minutes: 1, steps: [{ ...UNIT, runtime: NODE22 }] },
+  { level: "oldest", minutes: 1, steps: [{ ...UNIT, runtime: OLDEST_NODE }] },
   { level: "model", minutes: 1, steps: [seeded("model", 2000)] },
   { level: "simulation", minutes: 3, steps: [seeded("simulation", 1000)] },
   {
@@ -166,7 +168,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "runtimes",
     needs: "servers",
     minutes: 3,
-    steps: [NODE22, DENO].flatMap((runtime) => [
+    steps: [OLDEST_NODE, DENO].flatMap((runtime) => [
       { runtime, jobs: 2, files: [CLIENT], except: [LONGEST_CLIENT, SILENCE] },
       { runtime, files: [SILENCE] },
     ]),
@@ -260,8 +262,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
     part: "servers",
     needs: "servers",
     steps: [
-      { runtime: NODE24, files: [CLIENT] },
-      ...[NODE22, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
+      ...[OLDEST_NODE, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
       { ...SERVERS, files: ["{contract,integration}/long/*"], except: [DJANGO] },
       { files: [DJANGO], limitSeconds: 3600 },
       extended("integration/agent-migration", { MIGRATION_SEEDS: "20" }),

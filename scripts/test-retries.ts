@@ -17,11 +17,7 @@ export const RETRIES: readonly Retry[] = [
   {
     files: "test/contract/{kube,runtime}-*.test.ts",
     crashOf: "deno",
-    reason: "Deno 2.9.6 can crash when a connection closes (nghttp2: find_stream_on_goaway_func)",
-  },
-  {
-    files: "test/contract/kube-connections.test.ts",
-    reason: "on a busy machine a timeout can expire on Node.js 22",
+    reason: "Deno can crash when a connection closes (nghttp2: find_stream_on_goaway_func)",
   },
   {
     files: "test/contract/kube-connections-real.test.ts",

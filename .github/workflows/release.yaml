@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: azure/setup-kubectl@v4
       - uses: azure/setup-helm@v4
       - uses: docker/setup-qemu-action@v3

@@ -204,7 +204,7 @@ const SLACK: Record<Exclude<keyof Sample, "restarts" | "reloads">, number> = {
   // each is a socket and a timer or two.
   sessions: 2,
   handles: 6,
-  // V8 goes on learning types and compiling for some thousand restarts, Node.js 22's most of all: a few
+  // V8 goes on learning types and compiling for some thousand restarts, which takes a few
   // 100 KiB. Over 100,000 restarts this is 10 bytes each: less than the smallest thing that could be kept.
   heap: MIB,
   // The allocator's business; it would not hide megabytes that are lost outside the heap.

@@ -2,10 +2,9 @@
 // more CPU than the servers use.
 
 import { spawn } from "node:child_process";
-import { Duplex } from "node:stream";
 import mysql, { type Connection } from "mysql2/promise";
 import { currentPrefix } from "./local-cluster.ts";
-import { relayCommand } from "./relay.ts";
+import { relayCommand, stdioOf } from "./relay.ts";
 
 export type Server = {
   readonly verify?: { readonly ca: string; readonly host: string };
@@ -67,7 +66,7 @@ export async function connect(
   child.unref();
   for (const pipe of [child.stdin, child.stdout]) (pipe as unknown as { unref(): void }).unref();
   const connection = await mysql.createConnection({
-    stream: Duplex.from({ readable: child.stdout, writable: child.stdin }),
+    stream: stdioOf(child),
     user,
     password,
     flags,

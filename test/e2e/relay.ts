@@ -1,5 +1,6 @@
 // Connects a child process's standard input and output to a TCP port inside the cluster under test.
 
+import { Duplex, type Readable, type Writable } from "node:stream";
 import { inNamespace } from "../../fixtures/kubernetes/network.ts";
 import { CLUSTER_LABEL } from "../../src/api/labels.ts";
 import { apply, kubectl, kubectlArgv } from "./kubectl.ts";
@@ -47,4 +48,10 @@ function startRelay(): Promise<void> {
     });
     return "created";
   });
+}
+
+/** Joins a relay's standard output and input into one stream. */
+export function stdioOf(child: { stdout: Readable; stdin: Writable }): Duplex {
+  // @ts-expect-error: Node.js accepts a pair of its own streams, but its types list only web streams.
+  return Duplex.from({ readable: child.stdout, writable: child.stdin });
 }

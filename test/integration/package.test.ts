@@ -1,5 +1,5 @@
 // The project as a package: from a release, and from its git URL, installed into an empty folder. The command reconciles Clusters of a
-// real API server, on every Node.js that is supported. And the kubectl plugin, as krew installs it.
+// real API server, on the oldest and the pinned Node.js. And the kubectl plugin, as krew installs it.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -30,9 +30,7 @@ import { World } from "./operator-world.ts";
 
 t.setTimeout(600_000);
 const release = makeRelease(t);
-const RELEASES = ["node22", "node24"].map((name) =>
-  join(PROJECT, `node_modules/${name}-linux-x64/bin/node`)
-);
+const OLDEST_NODE = join(PROJECT, "node_modules/node-oldest-linux-x64/bin/node");
 
 t.test("the package", async (t) => {
   const world = await World.start(t);
@@ -50,7 +48,7 @@ t.test("the package", async (t) => {
       npm(folder, "install", "--no-audit", "--no-fund", source);
       t.match(npm(folder, "exec", "--", "mysql-operator", "version"), /^\d+\.\d+\.\d+\n$/);
       const command = join(folder, "node_modules/.bin/mysql-operator");
-      for (const runtime of [...RELEASES, process.execPath]) {
+      for (const runtime of [OLDEST_NODE, process.execPath]) {
         const { child, ended, ports } = spawnOperator(t, {
           ...{ kubeconfig: world.operatorKubeconfig, runtime: [runtime] },
           program: [command, "run"],

@@ -3,7 +3,6 @@
 
 import { spawn } from "node:child_process";
 import process from "node:process";
-import { Duplex } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import mysql, { type Connection } from "mysql2/promise";
 import { inNamespace } from "../../../fixtures/kubernetes/network.ts";
@@ -12,6 +11,7 @@ import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import { AGENT_PORT, MYSQL_PORT } from "../../../src/api/agent/pod-paths.ts";
 import { type Database, getCluster, getPods, primaryOf, sql, waitUntilRight } from "../database.ts";
 import { kubectl } from "../kubectl.ts";
+import { stdioOf } from "../relay.ts";
 import { waitFor } from "../wait.ts";
 import { Client, LOGIN } from "./client.ts";
 import { namesOf } from "./contents.ts";
@@ -220,7 +220,7 @@ export async function connectToPrimary(database: Database, login = LOGIN): Promi
   const [file = "", ...args] = [...controlPlaneNetwork(), "socat", "-", address];
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "ignore"] });
   child.on("error", () => child.stdout.destroy());
-  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
+  const stream = stdioOf(child);
   const options = { ...login, stream, ssl: { rejectUnauthorized: false } };
   return await mysql.createConnection({ ...options, multipleStatements: true })
     .catch((error: unknown) => {

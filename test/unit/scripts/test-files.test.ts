@@ -71,7 +71,7 @@ t.test("retryReason()", async (t) => {
   t.notOk(isRetried({ output: `not ok 1 - b\n        not ok 7 - ${safety("a")}` }), "nested");
   const crash = { file: "test/contract/kube-soak.test.ts", runtime: "deno", signal: "SIGABRT" };
   t.ok(isRetried(crash), "Deno crashed");
-  const file = "test/contract/kube-connections.test.ts";
+  const file = "test/contract/kube-connections-real.test.ts";
   t.match(retryReason({ ...crash, file, output: "" }), /^Deno/, "also in a file with an entry");
   t.notOk(isRetried({ ...crash, output: "    not ok 1 - a" }), "after a failed assertion");
   t.notOk(isRetried({ ...crash, signal: "SIGKILL" }), "it ran into its timeout");
