@@ -2,9 +2,8 @@
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import nodeTls, { type TLSSocket } from "node:tls";
+import nodeTls from "node:tls";
 import { Agent, buildConnector } from "undici";
-import type { Clock } from "../base/clock.ts";
 import type { Secret } from "../base/secret.ts";
 
 export type TlsSettings = {
@@ -40,25 +39,21 @@ export interface Connection {
   renew(used: Credentials): Promise<Credentials>;
 }
 
-/** The server is pinged every pingMs. The connection is closed after deadMs without any data. */
-type PingOptions = { clock: Clock; pingMs: number; deadMs: number };
-
-/** How many times a connection is checked for incoming data during one `deadMs` period. */
-const IDLE_CHECKS = 10;
-
 /** The connection could not be established, so the request was not sent. */
 export class NotConnectedError extends Error {
   override readonly name = "NotConnectedError";
 }
 
-/** Creates an undici Agent, a pool of connections to the API server with these TLS settings. */
+/**
+ * Creates an undici Agent, a pool of connections to the API server with these TLS settings. It
+ * closes an HTTP/2 connection after at most `deadMs` of silence.
+ */
 export function createConnectionPool(
   connection: Connection,
   tls: TlsSettings,
-  pingOptions: PingOptions,
+  deadMs: number,
 ): Agent {
-  const { clock, deadMs, pingMs } = pingOptions;
-  // Use HTTP/1.1 if any header has several values. On HTTP/2, undici 8.12.4 joins the values with
+  // Use HTTP/1.1 if any header has several values. On HTTP/2, undici 8.14.1 joins the values with
   // commas, which would merge two Impersonate-Group headers into one group.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
@@ -79,15 +74,17 @@ export function createConnectionPool(
     // round-trip time of 10 ms. `initialWindowSize` is set at the top level, because undici ignores
     // it inside `h2Options`.
     initialWindowSize: 8 << 20,
-    h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
+    h2Options: {
+      connectionWindowSize: 16 << 20,
+      // undici closes a connection whose last PING is unanswered when the next one is due. TCP alone
+      // would take 15 minutes to notice a dead server.
+      pingInterval: Math.ceil(deadMs / 2),
+    },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
         // Always wrap a connection error. undici treats some of its own error types specially, and
         // would leave the request pending forever if it got one of them here.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
-        if ((socket as TLSSocket).alpnProtocol === "h2") {
-          destroyWhenUnresponsive(socket, clock, deadMs);
-        }
         callback(null, socket);
       }),
   });
@@ -133,26 +130,4 @@ function loadSystemCas(): string[] | undefined {
     ...nodeTls.getCACertificates("default"),
     ...nodeTls.getCACertificates("system"),
   ];
-}
-
-/**
- * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Without this, a dead server
- * would go unnoticed for 15 minutes. undici ignores unanswered PINGs. TCP keepalive does not help
- * either, because it is inactive while TCP retransmits the PING.
- *
- * The function counts periodic checks instead of reading a clock. So a pause of this process is not
- * mistaken for a silent server.
- */
-function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
-  let bytes = -1;
-  let idleChecks = 0;
-  let cancel = (): void => {};
-  const check = (): void => {
-    idleChecks = socket.bytesRead === bytes ? idleChecks + 1 : 0;
-    bytes = socket.bytesRead;
-    if (idleChecks < IDLE_CHECKS) cancel = clock.setTimer(deadMs / IDLE_CHECKS, check);
-    else socket.destroy(new Error(`the API server did not answer a ping for ${deadMs} ms`));
-  };
-  socket.once("close", () => cancel());
-  check();
 }

@@ -38,8 +38,7 @@ export type TransportOptions = {
   clock: Clock;
   log: Logger;
   metrics?: MetricRegistry;
-  /** An HTTP/2 connection is pinged every pingMs and closed after deadMs without any data. */
-  pingMs?: number;
+  /** An HTTP/2 connection is closed after at most this long without an answer to a ping. */
   deadMs?: number;
 };
 
@@ -67,7 +66,7 @@ diagnostics.subscribe("http2.client.stream.created", (message) => {
 /** Sends HTTP requests to the Kubernetes API server, and owns the connection pools for them. */
 export class Transport {
   readonly #connection: Connection;
-  readonly #options: TransportOptions & { pingMs: number; deadMs: number };
+  readonly #options: TransportOptions & { deadMs: number };
   readonly #url: URL;
   readonly #warn: ReturnType<typeof createApiWarningLogger>;
   readonly #agents = new Map<ConnectionPoolName, Agent>();
@@ -77,7 +76,7 @@ export class Transport {
 
   constructor(connection: Connection, options: TransportOptions) {
     this.#connection = connection;
-    this.#options = { pingMs: 10_000, deadMs: 25_000, ...options };
+    this.#options = { deadMs: 25_000, ...options };
     this.#url = new URL(connection.server);
     this.#warn = createApiWarningLogger(options.log);
   }
@@ -190,7 +189,7 @@ export class Transport {
       this.#tls = tls;
     }
     const agent = this.#agents.get(pool) ??
-      createConnectionPool(this.#connection, tls, this.#options);
+      createConnectionPool(this.#connection, tls, this.#options.deadMs);
     this.#agents.set(pool, agent);
     return agent;
   }

@@ -13,7 +13,7 @@ import { follow, limit, map, newNamespace } from "./kube-support.ts";
 const server = await startApiServer(t, { controllers: false });
 const admin = server.client();
 type Test = { teardown(run: () => Promise<void>): void };
-const QUICK = { pingMs: 200, deadMs: 1500 };
+const QUICK = { deadMs: 1500 };
 
 const names = (store: Store<ConfigMap>) =>
   store.list().map(({ metadata }) => metadata.name).sort().join();
@@ -24,11 +24,11 @@ const read = (client: KubeClient, namespace: string, name: string) =>
 
 const FAULTS: { name: string; happen: (proxy: TcpProxy) => void; why: RegExp }[] = [
   { name: "cut", happen: (proxy) => proxy.cut(), why: /closed|failed|busy/ },
-  { name: "stalled", happen: (proxy) => proxy.stall(), why: /did not answer a ping/ },
+  { name: "stalled", happen: (proxy) => proxy.stall(), why: /connection unresponsive/ },
   {
     name: "blackholed",
     happen: (proxy) => proxy.blackHole(),
-    why: /did not answer a ping/,
+    why: /connection unresponsive/,
   },
 ];
 
@@ -63,7 +63,7 @@ t.test("a write on a silent connection times out and is not retried", async (t) 
   proxy.stall();
   await t.rejects(create(namespace, "once", client), {
     code: "KUBE_TRANSPORT",
-    message: /did not answer a ping/,
+    message: /connection unresponsive/,
   });
   t.equal(await read(client, namespace, "once"), undefined);
   t.equal(proxy.count.connections, 2);

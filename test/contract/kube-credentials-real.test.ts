@@ -141,10 +141,7 @@ t.test(
     // two that a request's limit of 30 s is made of are not too far apart.
     let looks = 0;
     const aging = { ...clock, monotonic: () => clock.monotonic() + 11_000 * looks++ };
-    const client = await server.tokenClient(file, {
-      clock: aging,
-      deadMs: Number.MAX_SAFE_INTEGER,
-    });
+    const client = await server.tokenClient(file, { clock: aging });
     await list(client, namespace);
     for (const damage of [() => rmSync(file), () => write(""), () => write(" ")]) {
       damage();

@@ -233,7 +233,7 @@ t.test("a request without an answer ends at its deadline", async (t) => {
     const clock = new FakeClock();
     const arrived = Promise.withResolvers<void>();
     const server = await playScript(t, [{ expect: POST, reply: () => arrived.resolve() }]);
-    const client = server.client({ clock, deadMs: 3_600_000, ...given });
+    const client = server.client({ clock, ...given });
     const failed = client.of(configMaps).create(mapOf("a", ""), limit()).catch((error) => error);
     await arrived.promise;
     await clock.advance(limitMs - 1);

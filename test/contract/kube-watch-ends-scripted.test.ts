@@ -132,10 +132,10 @@ t.test("a watch abandons a silent connection and resumes on a new one", async (t
     initial(t),
     { expect: WATCH, check: from(t, "9"), reply: answer(modified("a", "10")) },
   ]);
-  const client = server.client({ pingMs: 100, deadMs: 400 });
+  const client = server.client({ deadMs: 400 });
   const onState = (state: string) => state === "a5,b3" && server.freeze();
   const { restarts } = await followUntil(client, "a10,b3", eagerClock(), { onState });
-  t.match(restarts[0], /did not answer a ping/);
+  t.match(restarts[0], /connection unresponsive/);
   t.equal(server.connections, 2);
 });
 

@@ -100,12 +100,12 @@ t.test("a watch from a version older than the server's start gets 410", async (t
 
 t.test("a watch detects a frozen API server and reconnects", async (t) => {
   const namespace = await newNamespace(client, "frozen");
-  const quick = server.client({ pingMs: 200, deadMs: 1000 });
+  const quick = server.client({ deadMs: 1000 });
   const following = follow(t, quick, configMaps, namespace);
   await following.until((store) => store.synced);
   server.freeze();
   t.teardown(() => server.thaw());
-  t.match(await following.restarted, /did not answer a ping/);
+  t.match(await following.restarted, /connection unresponsive/);
   server.thaw();
   await client.of(configMaps).create(map("thawed", {}, namespace), limit());
   await following.until((store) => names(store) === "thawed");
