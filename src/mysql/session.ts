@@ -266,6 +266,7 @@ export async function openSession(options: SessionOptions): Promise<Session> {
 
 async function logIn(options: SessionOptions): Promise<Session> {
   const connection = mysql.createConnection(connectionOptions(options));
+  if (options.isBinary) pinEncoding(connection);
   const session = new Session(connection, options);
   await new Promise<void>((resolve, reject) => {
     const cancel = options.clock.setTimer(options.connectTimeoutMs, () => {
@@ -289,6 +290,15 @@ async function logIn(options: SessionOptions): Promise<Session> {
     throw error;
   }
   return session;
+}
+
+/**
+ * If a statement's text contains SET NAMES, mysql2 asks the server for the new character set, and
+ * encodes later statements in it. That would corrupt binary text, and the extra query would clear
+ * the statement's warnings. No option turns this off, so the driver's undocumented flag is pinned.
+ */
+export function pinEncoding(connection: Connection): void {
+  Object.defineProperty(connection, "_clientCharsetUnknown", { get: () => false, set: () => {} });
 }
 
 /**

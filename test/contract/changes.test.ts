@@ -50,6 +50,7 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
       user: "root",
       password: "rootpw",
       database: "shop",
+      allowPublicKeyRetrieval: true,
     });
     client.on("error", () => {}); // the server may stop first
     t.teardown(() => client.destroy());

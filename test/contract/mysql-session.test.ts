@@ -5,8 +5,9 @@ import t from "tap";
 import { parseVersion } from "../../src/api/cluster/version.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { readGtidsAndMetadata, readMemberFacts } from "../../src/mysql/queries.ts";
+import { openSession } from "../../src/mysql/session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
-import { openTestSession } from "./mysql-session.ts";
+import { login, openTestSession } from "./mysql-session.ts";
 
 t.setTimeout(800_000);
 const DAY_MS = 24 * 60 * 60_000;
@@ -50,4 +51,21 @@ await t.test("the update number is read from the servers that have one", async (
   t.equal(serverUpdate, full === undefined ? undefined : parseVersion(String(full))?.update ?? NaN);
   const { version } = await readMemberFacts(session);
   t.match(version, /^\d+\.\d+\.\d+(-|$)/, "@@version has three numbers");
+});
+
+await t.test("a binary session sends its bytes unchanged after SET NAMES", async (t) => {
+  const stage = await openStage(t, 13_120);
+  await stage.start(4101);
+  const { host, port } = stage.server(4101);
+  const limits = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000, clock: systemClock };
+  const session = await openSession({ server: { host, port }, login, ...limits, isBinary: true });
+  t.teardown(() => session.close());
+  const run = async (sql: string) =>
+    (await Array.fromAsync(session.stream(sql))).flatMap(({ rows }) => rows).flat().map(String);
+  for (const charset of ["utf8mb4", "latin1", "gbk", "binary"]) {
+    await run(`SET NAMES ${charset}`);
+    t.strictSame(await run("SELECT HEX(_binary'\xe9\x80\xff\xfe')"), ["E980FFFE"], charset);
+  }
+  await run("DO CAST('SET NAMES' AS SIGNED)");
+  t.match(await run("SHOW WARNINGS"), ["Warning", "1292"], "no query of the driver comes between");
 });

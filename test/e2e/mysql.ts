@@ -3,6 +3,7 @@
 
 import { spawn } from "node:child_process";
 import mysql, { type Connection } from "mysql2/promise";
+import { connectWithFixedEncoding } from "../fixed-encoding.ts";
 import { currentPrefix } from "./local-cluster.ts";
 import { relayCommand, stdioOf } from "./relay.ts";
 
@@ -13,8 +14,8 @@ export type Server = {
   readonly user?: string;
   /** A secret. */
   readonly password: string;
-  /** The driver's connection flags. */
-  readonly flags?: string[];
+  /** Keeps the client sending UTF-8 after SET NAMES. */
+  readonly hasFixedEncoding?: boolean;
 };
 
 const CONNECT_MS = 5000;
@@ -57,7 +58,7 @@ export async function askOnce(server: Server, statement: string): Promise<string
 }
 
 export async function connect(
-  { address, flags = [], password, user = "root", verify }: Server,
+  { address, hasFixedEncoding, password, user = "root", verify }: Server,
   ended: () => void,
 ): Promise<Connection> {
   const [file = "", ...args] = await relayCommand(address, 3306);
@@ -65,11 +66,11 @@ export async function connect(
   child.on("error", () => child.stdout.destroy());
   child.unref();
   for (const pipe of [child.stdin, child.stdout]) (pipe as unknown as { unref(): void }).unref();
-  const connection = await mysql.createConnection({
+  const open = hasFixedEncoding ? connectWithFixedEncoding : mysql.createConnection;
+  const connection = await open({
     stream: stdioOf(child),
     user,
     password,
-    flags,
     ...verify
       ? { host: verify.host, ssl: { ca: verify.ca, verifyIdentity: true } }
       : { ssl: { rejectUnauthorized: false } },

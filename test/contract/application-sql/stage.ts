@@ -1,6 +1,6 @@
 // A group whose members have the option file of a new Cluster, and an application's account on it.
 
-import { type Connection, createConnection } from "mysql2/promise";
+import type { Connection } from "mysql2/promise";
 import { type Mysqld, type MysqldOptions, startMysqld } from "../../../fixtures/mysqld/mod.ts";
 import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
 import {
@@ -11,6 +11,7 @@ import { ACCESS_LEVELS } from "../../../src/api/application/privileges.ts";
 import { renderMyCnf } from "../../../src/mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../../src/mysql/config/option-file.ts";
 import { waitFor } from "../../e2e/wait.ts";
+import { connectWithFixedEncoding } from "../../fixed-encoding.ts";
 import { installServerRoot } from "../other-series.ts";
 import { run } from "../verify-stage.ts";
 
@@ -124,9 +125,8 @@ export class Client {
 
   static async open({ host, port }: Mysqld, user: "app" | "root"): Promise<Client> {
     const password = user === "root" ? "rootpw" : "app";
-    // Without SESSION_TRACK, the driver keeps sending UTF-8 after SET NAMES, as many clients do.
-    const options = { host, port, user, password, flags: ["-SESSION_TRACK"] };
-    const connection = await createConnection({ ...options, connectTimeout: 60_000 });
+    const options = { host, port, user, password, allowPublicKeyRetrieval: true };
+    const connection = await connectWithFixedEncoding({ ...options, connectTimeout: 60_000 });
     // The next query reports a lost connection.
     connection.on("error", () => {});
     return new Client(connection);

@@ -9,11 +9,11 @@ import { type WriteRecord, XID_PREFIX } from "./record.ts";
 
 export type Role = "primary" | "secondary";
 
-/** Without SESSION_TRACK, the driver keeps sending UTF-8 after the generator's SET NAMES. */
+/** The clients must keep sending UTF-8 after the generator's SET NAMES. */
 export const LOGIN = {
   user: "careless",
   password: "only-for-careless-clients",
-  flags: ["-SESSION_TRACK"],
+  hasFixedEncoding: true,
 };
 
 /** For root. The account gets only privileges that a User can ask for. */

@@ -1,7 +1,6 @@
 // The agents heal a group while careless clients go on, and the members end with equal data.
 // CHAOS_SEED chooses the clients' seed.
 
-import { createConnection } from "mysql2/promise";
 import t from "tap";
 import { purgeBinaryLogs } from "../../../fixtures/mysqld/mod.ts";
 import { silentLogger } from "../../../src/base/log.ts";
@@ -9,6 +8,7 @@ import { Secret } from "../../../src/base/secret.ts";
 import { accessTo, verify } from "../../contract/verify-stage.ts";
 import { CarelessClients } from "../../e2e/careless/clients.ts";
 import { LOGIN, SETUP } from "../../e2e/careless/kinds.ts";
+import { connectWithFixedEncoding } from "../../fixed-encoding.ts";
 import { safety } from "../../safety.ts";
 import {
   actionsSince,
@@ -53,7 +53,13 @@ t.test("a group heals while careless clients go on", { timeout }, async (t) => {
       (await membersOf(world, namespace)).map(({ pod, role }, ordinal) => ({
         name: pod,
         role,
-        connect: () => createConnection({ ...endpointOf(ordinal), ...LOGIN }),
+        connect: () =>
+          connectWithFixedEncoding({
+            ...endpointOf(ordinal),
+            user: LOGIN.user,
+            password: LOGIN.password,
+            allowPublicKeyRetrieval: true,
+          }),
       })),
   );
   t.teardown(() => clients.stop());
