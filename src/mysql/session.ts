@@ -12,6 +12,7 @@ import type { Secret } from "../base/secret.ts";
 import type { Endpoint } from "./shell/request.ts";
 import { fromBinaryText, toBinaryText } from "./binary-text.ts";
 import { NO_QUERY_LIMITS } from "./query-limits.ts";
+import { pinEncoding } from "./pin-encoding.ts";
 import { buildRawCommand } from "./raw-command.ts";
 import { ResultStream, type RowBatch } from "./result-stream.ts";
 
@@ -266,7 +267,7 @@ export async function openSession(options: SessionOptions): Promise<Session> {
 
 async function logIn(options: SessionOptions): Promise<Session> {
   const connection = mysql.createConnection(connectionOptions(options));
-  if (options.isBinary) pinEncoding(connection);
+  pinEncoding(connection);
   const session = new Session(connection, options);
   await new Promise<void>((resolve, reject) => {
     const cancel = options.clock.setTimer(options.connectTimeoutMs, () => {
@@ -290,15 +291,6 @@ async function logIn(options: SessionOptions): Promise<Session> {
     throw error;
   }
   return session;
-}
-
-/**
- * If a statement's text contains SET NAMES, mysql2 asks the server for the new character set, and
- * encodes later statements in it. That would corrupt binary text, and the extra query would clear
- * the statement's warnings. No option turns this off, so the driver's undocumented flag is pinned.
- */
-export function pinEncoding(connection: Connection): void {
-  Object.defineProperty(connection, "_clientCharsetUnknown", { get: () => false, set: () => {} });
 }
 
 /**
