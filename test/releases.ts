@@ -1,7 +1,7 @@
 // The earlier releases, and their files from this checkout's history.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, symlinkSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 const ROOT = resolve(import.meta.dirname, "..");
@@ -24,8 +24,12 @@ export function unpackRelease(release: Release, folder: string, paths: readonly 
   execFileSync("tar", ["-x", "-C", folder], { input });
 }
 
-/** Makes the release's `src` importable from `folder`, with this checkout's packages. */
+/** Makes the release's `src` importable from `folder`, with the packages that it shipped with. */
 export function unpackReleasedSource(release: Release, folder: string): void {
   unpackRelease(release, folder, ["src", "package.json"]);
-  symlinkSync(`${ROOT}/node_modules`, `${folder}/node_modules`);
+  const file = `${folder}/package.json`;
+  const { devDependencies: _, ...manifest } = JSON.parse(readFileSync(file, "utf8"));
+  writeFileSync(file, JSON.stringify(manifest));
+  const flags = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+  execFileSync("npm", ["install", ...flags], { cwd: folder, stdio: "pipe", timeout: 300_000 });
 }
