@@ -176,7 +176,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "integration",
     needs: "servers",
-    minutes: 12,
+    minutes: 19,
     steps: [{
       ...SERVERS,
       runtime: FAST_TLS,

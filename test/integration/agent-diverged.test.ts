@@ -119,7 +119,16 @@ t.test("diverged members", async (t) => {
     );
     t.match(plan, { action: "RestartGroup", seed: left.pod });
     const seed = plan.members.find(({ fate }) => fate === "Seed");
-    t.match(seed?.beyond, /:\d+$/, "one transaction");
+    // The retry's join can receive further transactions, which the primary's agent has written.
+    const [{ unapplied } = {}] = await firstAnswer(() =>
+      left.sql(
+        `SELECT GTID_SUBTRACT(RECEIVED_TRANSACTION_SET, @@gtid_executed) unapplied
+           FROM performance_schema.replication_connection_status
+          WHERE CHANNEL_NAME = 'group_replication_applier'`,
+      )
+    );
+    t.match(unapplied, /:\d+(-\d+)?$/, "its relay log has unapplied transactions");
+    t.equal(seed?.beyond, unapplied, "the plan lists exactly those");
     const [before, since] = [await groupStart(left), left.lines.length];
     await approve(world, namespace, plan);
     const { files } = await savedBy(left, since);
