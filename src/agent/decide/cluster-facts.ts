@@ -46,6 +46,8 @@ export type ClusterFacts = TrustEvidence & {
   readonly stopped: readonly string[];
   /** Pods that report DiskFull or DiskStalled, according to the Cluster's status. */
   readonly podsWithDiskProblem: readonly string[];
+  /** Pods whose state in the Cluster's status is Unknown. */
+  readonly unknownPods: readonly string[];
   /** The Pod that the user has requested as primary with the set-primary annotation. */
   readonly wantedPrimary?: string | undefined;
   /**

@@ -223,6 +223,8 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     podsWithDiskProblem: (status?.instances ?? [])
       .filter(({ waiting }) => isDiskReason(waiting))
       .map(({ name }) => name),
+    unknownPods: (status?.instances ?? []).filter(({ state }) => state === "Unknown")
+      .map(({ name }) => name),
     paused: spec.paused,
     wasStopped: status?.stopped !== undefined,
     deleting: metadata.deletionTimestamp !== undefined,

@@ -135,6 +135,7 @@ export function cluster(changes: Partial<ClusterFacts> = {}): ClusterFacts {
     restarts: [],
     stopped: [],
     podsWithDiskProblem: [],
+    unknownPods: [],
     paused: false,
     wasStopped: false,
     deleting: false,

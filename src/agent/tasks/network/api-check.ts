@@ -36,9 +36,13 @@ export class ApiAccessChecker implements Task {
     this.#options = options;
   }
 
-  /** A change of the Pod's readiness usually changes the Cluster's status. */
+  /**
+   * The operator may be waiting for an answer if it shows this member as Unknown. Other changes of the
+   * Cluster cause no request, which would compete with the requests of a failover.
+   */
   rerunKey({ cluster }: TaskView): unknown {
-    return cluster?.resourceVersion;
+    const isUnknown = cluster?.unknownPods.includes(this.#options.identity.podName);
+    return isUnknown ? cluster?.resourceVersion : undefined;
   }
 
   /** The other agents and the operator report the failure. */

@@ -1,4 +1,5 @@
 import t from "tap";
+import { extractClusterFacts } from "../../../../../src/agent/observe/cluster.ts";
 import { ApiAccessChecker } from "../../../../../src/agent/tasks/network/api-check.ts";
 import { aPod, aReport } from "../../../controllers/cluster/builders.ts";
 import * as a from "../../builders.ts";
@@ -39,6 +40,23 @@ t.test("a change of readiness is answered, unless the report announced it", asyn
     await task.run();
     t.strictSame(done, expected, `ready: ${ready} since ${time}`);
   }
+});
+
+t.test("a change of the Cluster reruns the check only if this member is Unknown", (t) => {
+  const { task } = setUp(() => Promise.resolve(aPod(0)));
+  const keyOf = (resourceVersion: string, state: string) => {
+    const instances = [{ name: "main-0", state }, { name: "main-1", state: "Unknown" }];
+    const cluster = {
+      metadata: { name: "main", resourceVersion },
+      spec: {},
+      status: { instances },
+    };
+    return task.rerunKey({ cluster: extractClusterFacts(cluster as never, 0) } as never);
+  };
+  t.equal(keyOf("2", "Offline"), keyOf("1", "Online"));
+  t.not(keyOf("3", "Unknown"), keyOf("2", "Offline"));
+  t.not(keyOf("4", "Unknown"), keyOf("3", "Unknown"));
+  t.end();
 });
 
 t.test("the lock is held while the API server is unreachable", async (t) => {
