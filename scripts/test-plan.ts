@@ -260,6 +260,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
 const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
   {
     part: "servers",
+    minutes: 180,
     needs: "servers",
     steps: [
       ...[OLDEST_NODE, DENO].map((runtime) => ({ runtime, files: [LONGEST_CLIENT] })),
@@ -288,12 +289,14 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
   },
   {
     part: "seeds",
+    minutes: 40,
     steps: [seeded("model", 10_000), seeded("simulation", 10_000), {
       command: ["node", "scripts/soak.ts"],
     }],
   },
   {
     part: "faults",
+    minutes: 480,
     needs: "cluster",
     images: ALL_IMAGES,
     steps: [
@@ -307,7 +310,12 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       { command: ["scripts/chaos.sh", "1", "20m"] },
     ],
   },
-  { part: "manual", needs: "servers", steps: [{ ...LONG_E2E, files: [OWN_KUBERNETES] }] },
+  {
+    part: "manual",
+    minutes: 55,
+    needs: "servers",
+    steps: [{ ...LONG_E2E, files: [OWN_KUBERNETES] }],
+  },
 ];
 
 /** The default suite may download an older Kubernetes. The others need the newest one's features. */

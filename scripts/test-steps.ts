@@ -29,7 +29,7 @@ export type Batch = {
   readonly needs?: "servers" | "cluster";
   /** Images of fixtures/images/build.sh that the cluster needs, besides those of the demo. */
   readonly images?: readonly string[];
-  /** The approximate duration on two cores. It only balances the shards of `full`. */
+  /** The duration on two cores, which balances the shards. For `long`, it is a rough estimate. */
   readonly minutes?: number;
   readonly steps: readonly Step[];
 };
