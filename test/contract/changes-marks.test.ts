@@ -132,3 +132,25 @@ t.test("a secondary's log, whose connection IDs are its appliers'", { timeout },
   );
   t.strictSame(found.loads, []);
 });
+
+t.test("a load whose end was archived from the next primary's log", { timeout }, async (t) => {
+  const stage = await UndoStage.start(t, 17_960, { size: 2 });
+  const recovery = new Recovery(t.testdir({}), 17_969);
+  const store = new FolderStore(recovery.place.backupsDirectory);
+  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h", runs: true };
+  const search = (changes = {}) =>
+    findChanges({ ...options, match: "app.t", ...changes }, AbortSignal.timeout(timeout));
+  await stage.clear();
+  await stage.write("CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL)");
+  const head = await stage.write("DROP TABLE IF EXISTS app.t", "CREATE TABLE app.t (id SERIAL)");
+  await recovery.archive(stage.primary);
+  t.notMatch(formatChanges(await search()), "may lack the end");
+
+  const tail = await stage.write("INSERT app.t VALUES ()");
+  await stage.catchUp();
+  await recovery.archive(stage.group.members[1]!);
+  const found = await search();
+  t.match(found.loads, [{ gtids: head, mayContinue: true }]);
+  const [, since] = /may lack the end.* --since (\S+) --each/.exec(formatChanges(found)) ?? [];
+  t.equal((await search({ since, each: true })).changes.at(-1)?.gtids, tail, "the advice finds it");
+});

@@ -7,25 +7,39 @@ import type {
   TransactionOrigin,
 } from "../../mysql/archive/changes.ts";
 import type { GtidEvent } from "../../mysql/archive/events.ts";
-import { MAX_PAUSE_MS, Run, type RunOptions } from "./change-runs.ts";
+import { type ArchivedChange, MAX_PAUSE_MS, Run, type RunOptions } from "./change-runs.ts";
 
 const NO_CHANGE: LoggedChange = { kind: "DDL", tables: [], bytes: 0, rows: 0, counts: [] };
 const FIRST_STATEMENT = /^(\/\*!\d+ )?DROP (TABLE|DATABASE) IF EXISTS /i;
 
-type Load = { readonly run: Run; lastAt: number; createsTable: boolean };
+export type ArchivedLoad = ArchivedChange & {
+  /**
+   * Set if a transaction of an unknown session followed without a pause. After a failover, the load's
+   * last transactions come from the new primary's log, which does not have their session.
+   */
+  readonly mayContinue?: true;
+};
+
+type Options = Omit<RunOptions, "onChange"> & { readonly onChange: (load: ArchivedLoad) => void };
+type Load = { readonly run: Run; lastAt: number; createsTable: boolean; mayContinue: boolean };
 
 /** A load is one session's DROP ... IF EXISTS, with the DDL and inserts that follow without a pause. */
 export class LoadFinder {
-  readonly #options: RunOptions;
+  readonly #options: Options;
   readonly #bySession = new Map<string, Load>();
 
-  constructor(options: RunOptions) {
+  constructor(options: Options) {
     this.#options = options;
   }
 
   add(start: GtidEvent, found: ChangeTransaction | undefined, origin: TransactionOrigin): void {
     const { session, statement } = origin;
-    if (session === undefined) return;
+    if (session === undefined) {
+      for (const load of this.#bySession.values()) {
+        load.mayContinue ||= start.committedAt - load.lastAt <= MAX_PAUSE_MS;
+      }
+      return;
+    }
     const change = found?.change ?? NO_CHANGE;
     const pause = start.committedAt - (this.#bySession.get(session)?.lastAt ?? 0);
     if (pause > MAX_PAUSE_MS || change.kind === "DELETE" || change.kind === "UPDATE") {
@@ -34,7 +48,7 @@ export class LoadFinder {
     let load = this.#bySession.get(session);
     if (load === undefined) {
       if (found === undefined || change.isUndo || !FIRST_STATEMENT.test(statement)) return;
-      load = { run: new Run(this.#options), lastAt: 0, createsTable: false };
+      load = this.#begin();
       this.#bySession.set(session, load);
     }
     load.run.add({ ...start, session, shape: "", change });
@@ -44,6 +58,14 @@ export class LoadFinder {
 
   end(): void {
     for (const session of this.#bySession.keys()) this.#end(session);
+  }
+
+  #begin(): Load {
+    const onChange = (change: ArchivedChange): void =>
+      this.#options.onChange(load.mayContinue ? { ...change, mayContinue: true } : change);
+    const run = new Run({ ...this.#options, onChange });
+    const load = { run, lastAt: 0, createsTable: false, mayContinue: false };
+    return load;
   }
 
   #end(session: string): void {

@@ -4,6 +4,7 @@ import type { SearchSummary } from "../../api/backup/search-summary.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { ROW_CHANGES } from "../../mysql/archive/changes.ts";
 import { durationOf, LIST_TOO_LONG } from "./change-ranking.ts";
+import type { ArchivedLoad } from "./change-loads.ts";
 import type { ArchivedChange } from "./change-runs.ts";
 import type { ChangeSearch } from "./changes.ts";
 
@@ -53,12 +54,15 @@ function markOf({ isOtherTable, isUndo, needsCopy }: ArchivedChange): string {
   return needsCopy ? ` ${COPY_MARK}` : "";
 }
 
-function describeLoad({ gtids, isPartial, time, transactions }: ArchivedChange): string {
+function describeLoad(load: ArchivedLoad): string {
+  const { endTime, gtids = `${NO_SET}; add --all`, isPartial, time, transactions } = load;
   const extent = isPartial ? " within the searched period" : "";
-  return `From ${time}, one session dropped and created tables, as a dump file does.\n` +
-    `To revert that as a whole, use its ${transactions} transactions${extent}: ${
-      gtids ?? `${NO_SET}; add --all`
-    }`;
+  const text = `From ${time}, one session dropped and created tables, as a dump file does.\n` +
+    `To revert that as a whole, use its ${transactions} transactions${extent}: ${gtids}`;
+  if (!load.mayContinue) return text;
+  return `${text}\nWarning: this set may lack the end of the load, because the log does not have ` +
+    "the session of the next transactions, as before a failover. " +
+    `List them with --since ${endTime} --each, and add those of the load.`;
 }
 
 function listNotes(search: ChangeSearch): string[] {

@@ -13,7 +13,7 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { parseTypedPeriod } from "../../base/typed-time.ts";
 import { type LoggedChange, scanChanges } from "../../mysql/archive/changes.ts";
 import { describeGtidSet, GtidSet } from "../../mysql/replication/gtid.ts";
-import { LoadFinder } from "./change-loads.ts";
+import { type ArchivedLoad, LoadFinder } from "./change-loads.ts";
 import { ChangeRanking } from "./change-ranking.ts";
 import { type ArchivedChange, MAX_PAUSE_MS, RunFinder } from "./change-runs.ts";
 import { readChunks } from "./download-logs.ts";
@@ -30,7 +30,7 @@ export type ChangeSearch = {
   /** Oldest first. */
   readonly changes: readonly ArchivedChange[];
   /** The loaded dump files, each with all of its transactions. They overlap `changes`. */
-  readonly loads?: readonly ArchivedChange[];
+  readonly loads?: readonly ArchivedLoad[];
   /** How many smaller changes and older statements are left out. */
   readonly omitted: number;
   readonly omittedTables: readonly string[];
@@ -89,8 +89,8 @@ export async function findChanges(
     if (isMatch) ranking.add(change, true);
     else if (change.mayCascade) ranking.add({ ...change, isOtherTable: true }, false);
   };
-  const loads: ArchivedChange[] = [];
-  const onLoad = (load: ArchivedChange): void => {
+  const loads: ArchivedLoad[] = [];
+  const onLoad = (load: ArchivedLoad): void => {
     if (isWhole && matches(load, match)) loads.push(load);
   };
   const problems: string[] = [];
