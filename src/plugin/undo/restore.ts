@@ -147,6 +147,7 @@ function describeLaterWrites(
       ORDER BY CREATE_TIME DESC`,
   );
   const more = tables.length - MAX_LISTED_TABLES;
+  const { name, namespace } = cluster.metadata;
   return [
     ...gtidExecuted
       ? [
@@ -158,6 +159,8 @@ function describeLaterWrites(
     ...tables.length > 0 ? ["The tables that were created or changed since then include:"] : [],
     ...tables.slice(0, MAX_LISTED_TABLES).map((table) => `  ${table}`),
     ...more > 0 ? [`  and ${more} more`] : [],
+    "MySQL forgets at a restart which tables were changed. The archive has the full list:",
+    `  kubectl mysql -n ${namespace} changes ${name} --since ${time} --all`,
   ];
 }
 

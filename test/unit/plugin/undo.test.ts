@@ -374,6 +374,7 @@ t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
       world.output,
       RegExp(`/main gets.*as of ${IN_WINDOW}.*so far: 96\n.*newer.things`, "s"),
     );
+    t.match(world.output, `changes main --since ${IN_WINDOW} --all`, "the list may be incomplete");
     t.equal(world.kinds.includes("Restore"), answer);
   }
 });
