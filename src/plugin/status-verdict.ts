@@ -219,6 +219,8 @@ function listConditionProblems(cluster: Cluster, now: number): Problem[] {
     : undefined;
   const problems = conditions.flatMap((condition): Problem | [] => {
     const { lastTransitionTime, message, reason, type } = condition;
+    // This only refers to the condition Available, which has the cause.
+    if (type === "Archiving" && reason === "NoPrimary") return [];
     let declared = declarationInContext(reason, cluster);
     if (!isUnhealthy(condition) && declared !== UNKNOWN_REASON && reason !== "Paused") return [];
     if (type === "Stalled" && condition.status === "True") declared = act(declared.meaning);

@@ -34,6 +34,19 @@ t.test("twenty states of an on-call shift", async (t) => {
   }
 });
 
+t.test("an outage is not described by the archive's unknown state", async (t) => {
+  const message = "The archive's state is unknown";
+  const text = renderStaged({
+    ...failover,
+    edit: ({ status }) => {
+      const archiving = status!.conditions!.find(({ type }) => type === "Archiving")!;
+      Object.assign(archiving, { status: "Unknown", reason: "NoPrimary", message });
+    },
+  });
+  t.match(text, "NoPrimary");
+  t.notMatch(text, message);
+});
+
 check("a wait needs action once it has exceeded its time, or cannot end", {
   "a failover": [{ ...failover, minutes: 6 }, /^Writes fail\. Action needed: .*NoPrimary/],
   "a clone": [{ ...clone, minutes: 400 }, /Action needed/],
