@@ -185,6 +185,7 @@ const OPERATOR_REASONS = {
   SingleMember: information("a single member tolerates no failure"),
   MembersNotSpread: information("the failure of one zone or node would cost the group its quorum"),
   EphemeralStorage: information("without a volumeClaimTemplate the data is lost with the Pod"),
+  DurabilityRelaxed: information("the spec lets a power failure lose acknowledged writes"),
   SourceNotVerified: act("without replica.source.caBundle, an impostor could obtain the password"),
   ReplacingCa: act("the replacement of the CA is unfinished; the message names the next step"),
   MixedVersions: waitUpTo(60, "the members run different versions"),

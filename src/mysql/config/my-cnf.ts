@@ -83,6 +83,11 @@ export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   // that has a table without one.
   sql_generate_invisible_primary_key: "ON",
 };
+/** Server defaults that make commits survive a power failure. Only the spec may relax them. */
+export const DURABILITY_DEFAULTS: Readonly<Record<string, string>> = {
+  innodb_flush_log_at_trx_commit: "1",
+  sync_binlog: "1",
+};
 /** The AdminAPI requires WRITESET dependency tracking. From 8.4 on, the server always uses it. */
 const MYSQL_8_0_DEFAULTS = { binlog_transaction_dependency_tracking: "WRITESET" };
 /**

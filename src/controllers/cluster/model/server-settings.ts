@@ -1,27 +1,49 @@
-// Checks the user's mysqld settings without running mysqld. Finds the settings that are ignored,
-// and decides how a changed setting can take effect.
+// Checks the user's mysqld settings without running mysqld. Finds the settings that are ignored or
+// that risk data, and decides how a changed setting can take effect.
 
 import { ROOT_PASSWORD_SETTING_NAME } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
-import { parseUserSettings } from "../../../mysql/config/my-cnf.ts";
+import { canonicalVariableName } from "../../../mysql/config/enforced-settings.ts";
+import { DURABILITY_DEFAULTS, parseUserSettings } from "../../../mysql/config/my-cnf.ts";
+import { unquoteOptionValue } from "../../../mysql/config/option-file.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
+
+function parseSettingsOf(
+  { parsed, userText }: ClusterSnapshot,
+): ReturnType<typeof parseUserSettings> {
+  if (!parsed.ok) return { used: [], ignored: [] };
+  const { mysqld, version } = parsed.spec;
+  const known = parseVersion(version);
+  return parseUserSettings({ userText, mysqld }, known ? seriesOf(known) : "");
+}
 
 /**
  * Returns a message for each setting in my.cnf or `spec.mysqld` that the operator ignores. If
  * `fatal` is true, only settings that would keep mysqld from starting are included.
  */
-export function describeIgnoredMysqldSettings(
-  { cluster, parsed, userText }: ClusterSnapshot,
-  fatal = false,
-): string[] {
+export function describeIgnoredMysqldSettings(snapshot: ClusterSnapshot, fatal = false): string[] {
+  const { cluster, parsed } = snapshot;
   if (!parsed.ok) return [];
-  const { config, mysqld, version } = parsed.spec;
-  const known = parseVersion(version);
-  const { ignored } = parseUserSettings({ userText, mysqld }, known ? seriesOf(known) : "");
-  const file = `my.cnf of ConfigMap ${cluster.metadata.namespace}/${config?.name}`;
+  const { ignored } = parseSettingsOf(snapshot);
+  const file = `my.cnf of ConfigMap ${cluster.metadata.namespace}/${parsed.spec.config?.name}`;
   return ignored.filter((one) => one.fatal || !fatal).map(({ line, message }) =>
     `${line === undefined ? "spec.mysqld" : `${file}, line ${line}`}: ${message}`
   );
+}
+
+/** Returns a message if the user's settings let mysqld acknowledge a commit before it is on disk. */
+export function describeRelaxedDurability(snapshot: ClusterSnapshot): string[] {
+  const { used } = parseSettingsOf(snapshot);
+  const relaxed = Object.entries(DURABILITY_DEFAULTS).filter(([variable, durable]) => {
+    const line = used.findLast(({ name }) => canonicalVariableName(name) === variable);
+    return line !== undefined && unquoteOptionValue(line.value ?? durable) !== durable;
+  });
+  if (relaxed.length === 0) return [];
+  const remedy = relaxed.map(([variable, durable]) => `${variable}: ${durable}`).join(" and ");
+  return [
+    "The spec relaxes MySQL's durability, so a power failure can lose acknowledged writes. " +
+    `Unless that is intended, set ${remedy} in spec.mysqld`,
+  ];
 }
 
 /** Variables that are fixed when the data directory is initialised. */

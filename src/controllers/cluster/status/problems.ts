@@ -32,6 +32,7 @@ type ProblemInput = {
   /** What the Cluster asks of features that are off. */
   readonly unservedRequests?: readonly string[];
   readonly disabledFeatures: readonly string[];
+  readonly relaxedDurability: readonly string[];
   readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
@@ -82,6 +83,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
     ...unserved,
+    ...observed.relaxedDurability.map((message) => warning("DurabilityRelaxed", message)),
     ...redundancyWarnings(observed),
     ...describeMissingUpdates(instances).map((message) => warning("SettingIgnored", message)),
     ...describeAgentVersions(observed).map((message) => warning("AgentVersionDiffers", message)),

@@ -20,6 +20,7 @@ import { type ReconcileOutcome, shutdownInEffect } from "./member-health.ts";
 import { deriveMemberStateHistory } from "./history.ts";
 import { describeUnservedRequests } from "../model/disabled-features.ts";
 import { buildInstanceStatus, deriveInstances, type Instance } from "../model/instances.ts";
+import { describeRelaxedDurability } from "../model/server-settings.ts";
 import { countKnownMembers, ownedStatefulSet } from "../model/snapshot.ts";
 import { deriveReplicaSummary } from "./replica.ts";
 import { findClusterProblems } from "./problems.ts";
@@ -107,6 +108,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
       ...describeBackupsTurnedOff(cluster, backupsTurnedOffAt),
     ],
     disabledFeatures,
+    relaxedDurability: describeRelaxedDurability(snapshot),
     zones: snapshot.zones,
     archiving,
     replica: replica?.status,

@@ -294,3 +294,25 @@ t.test("an image that lacks the security update of its tag is a warning", async 
     t.equal(warnings.filter(({ message }) => /lacks the update/.test(message)).length, count, tag);
   }
 });
+
+t.test("settings that relax durability get a warning, which leaves the Cluster Ready", async (t) => {
+  const both = "innodb_flush_log_at_trx_commit: 1 and sync_binlog: 1";
+  const rows = [
+    [{}, "", undefined],
+    [{ sync_binlog: 1, innodb_flush_log_at_trx_commit: "1" }, "", undefined],
+    [{ sync_binlog: 0 }, "", "sync_binlog: 1"],
+    [{ sync_binlog: 100, innodb_flush_log_at_trx_commit: 2 }, "", both],
+    [{}, "[mysqld]\nloose-sync-binlog = 0", "sync_binlog: 1"],
+    [{}, '[mysqld]\nsync_binlog = 0\nsync_binlog = "1"', undefined],
+    [{ sync_binlog: 1 }, "[mysqld]\nsync_binlog = 0", undefined],
+  ] as const;
+  for (const [mysqld, userText, remedy] of rows) {
+    const cluster = aCluster({ ...DATA_VOLUME, mysqld }, bootstrapped());
+    const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods: online, userText });
+    const plan = planCluster(snapshot, OPTIONS);
+    const status = deriveClusterStatus({ snapshot, plan, now: NOW });
+    const warning = status.warnings?.find(({ reason }) => reason === "DurabilityRelaxed");
+    t.equal(/ set (.*) in spec\.mysqld$/.exec(warning?.message ?? "")?.[1], remedy);
+    t.equal(verdict(status, "Ready"), "True AllMembersOnline");
+  }
+});
