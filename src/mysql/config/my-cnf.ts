@@ -161,6 +161,14 @@ function enablesCascadeTriggers(lines: readonly OptionLine[]): boolean {
   return line !== undefined && /^(on|true|1)$/i.test(unquoteOptionValue(line.value ?? "ON"));
 }
 
+/** The entries of DURABILITY_DEFAULTS to which these lines give another value. */
+export function findRelaxedDurabilityDefaults(lines: readonly OptionLine[]): [string, string][] {
+  return Object.entries(DURABILITY_DEFAULTS).filter(([variable, durable]) => {
+    const line = lines.findLast(({ name }) => canonicalVariableName(name) === variable);
+    return unquoteOptionValue(line?.value ?? durable) !== durable;
+  });
+}
+
 const PLACEHOLDER_INSTANCE: InstanceConfig = {
   series: "",
   serverId: 1,

@@ -3,9 +3,7 @@
 
 import { ROOT_PASSWORD_SETTING_NAME } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
-import { canonicalVariableName } from "../../../mysql/config/enforced-settings.ts";
-import { DURABILITY_DEFAULTS, parseUserSettings } from "../../../mysql/config/my-cnf.ts";
-import { unquoteOptionValue } from "../../../mysql/config/option-file.ts";
+import { findRelaxedDurabilityDefaults, parseUserSettings } from "../../../mysql/config/my-cnf.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 function parseSettingsOf(
@@ -33,11 +31,7 @@ export function describeIgnoredMysqldSettings(snapshot: ClusterSnapshot, fatal =
 
 /** Returns a message if the user's settings let mysqld acknowledge a commit before it is on disk. */
 export function describeRelaxedDurability(snapshot: ClusterSnapshot): string[] {
-  const { used } = parseSettingsOf(snapshot);
-  const relaxed = Object.entries(DURABILITY_DEFAULTS).filter(([variable, durable]) => {
-    const line = used.findLast(({ name }) => canonicalVariableName(name) === variable);
-    return line !== undefined && unquoteOptionValue(line.value ?? durable) !== durable;
-  });
+  const relaxed = findRelaxedDurabilityDefaults(parseSettingsOf(snapshot).used);
   if (relaxed.length === 0) return [];
   const remedy = relaxed.map(([variable, durable]) => `${variable}: ${durable}`).join(" and ");
   return [
