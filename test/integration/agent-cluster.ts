@@ -17,6 +17,8 @@ export type Member = {
   /** The Pod's label, which the primary's agent may write before the member's own agent reports. */
   role: string | undefined;
   reportedRole: string | undefined;
+  /** Shows in a timeout's message what an Offline member's agent is doing. */
+  action: object | undefined;
 };
 
 export async function startInstances(
@@ -68,6 +70,7 @@ export async function membersOf(world: World, namespace: string): Promise<Member
       state: `${report?.state}${report?.readOnly ? " read-only" : ""}${waiting}`,
       role: pod.metadata.labels?.[ROLE_LABEL],
       reportedRole: report?.role,
+      action: report?.action,
     };
   }).toSorted((a, b) => a.pod < b.pod ? -1 : 1);
 }
