@@ -152,5 +152,11 @@ t.test("a load whose end was archived from the next primary's log", { timeout },
   const found = await search();
   t.match(found.loads, [{ gtids: head, mayContinue: true }]);
   const [, since] = /may lack the end.* --since (\S+) --each/.exec(formatChanges(found)) ?? [];
-  t.equal((await search({ since, each: true })).changes.at(-1)?.gtids, tail, "the advice finds it");
+  const rest = await search({ since, each: true });
+  t.equal(rest.changes.at(-1)?.gtids, tail, "the advice finds it");
+  t.notMatch(
+    formatChanges(rest),
+    "To revert that",
+    "a part of the load is not offered as the whole",
+  );
 });

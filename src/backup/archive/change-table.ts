@@ -56,13 +56,15 @@ function markOf({ isOtherTable, isUndo, needsCopy }: ArchivedChange): string {
 
 function describeLoad(load: ArchivedLoad): string {
   const { endTime, gtids = `${NO_SET}; add --all`, isPartial, time, transactions } = load;
-  const extent = isPartial ? " within the searched period" : "";
+  if (isPartial) {
+    return `At ${time}, a dump file was being loaded. Widen --since or --until for its GTID set.`;
+  }
   const text = `From ${time}, one session dropped and created tables, as a dump file does.\n` +
-    `To revert that as a whole, use its ${transactions} transactions${extent}: ${gtids}`;
+    `To revert that as a whole, use its ${transactions} transactions: ${gtids}`;
   if (!load.mayContinue) return text;
   return `${text}\nWarning: this set may lack the end of the load, because the log does not have ` +
     "the session of the next transactions, as before a failover. " +
-    `List them with --since ${endTime} --each, and add those of the load.`;
+    `List them with --since ${endTime} --each --match DATABASE, and add those of the load.`;
 }
 
 function listNotes(search: ChangeSearch): string[] {

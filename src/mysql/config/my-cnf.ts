@@ -83,11 +83,6 @@ export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   // that has a table without one.
   sql_generate_invisible_primary_key: "ON",
 };
-/** Server defaults that make commits survive a power failure. Only the spec may relax them. */
-export const DURABILITY_DEFAULTS: Readonly<Record<string, string>> = {
-  innodb_flush_log_at_trx_commit: "1",
-  sync_binlog: "1",
-};
 /** The AdminAPI requires WRITESET dependency tracking. From 8.4 on, the server always uses it. */
 const MYSQL_8_0_DEFAULTS = { binlog_transaction_dependency_tracking: "WRITESET" };
 /**
@@ -159,14 +154,6 @@ export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
 function enablesCascadeTriggers(lines: readonly OptionLine[]): boolean {
   const line = lines.findLast(({ name }) => /^(loose_)?enable_cascade_triggers$/.test(name));
   return line !== undefined && /^(on|true|1)$/i.test(unquoteOptionValue(line.value ?? "ON"));
-}
-
-/** The entries of DURABILITY_DEFAULTS to which these lines give another value. */
-export function findRelaxedDurabilityDefaults(lines: readonly OptionLine[]): [string, string][] {
-  return Object.entries(DURABILITY_DEFAULTS).filter(([variable, durable]) => {
-    const line = lines.findLast(({ name }) => canonicalVariableName(name) === variable);
-    return unquoteOptionValue(line?.value ?? durable) !== durable;
-  });
 }
 
 const PLACEHOLDER_INSTANCE: InstanceConfig = {

@@ -7,7 +7,7 @@
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../clients/fencing.ts";
 import { withoutHold } from "../clients/hold.ts";
-import { DURABILITY_DEFAULTS, parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
+import { parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 import {
   isEquivalentVariableValue,
@@ -72,6 +72,11 @@ const REQUIRED_DEFAULTS: Readonly<Record<string, string>> = {
   replica_exec_mode: "STRICT",
   replica_skip_errors: "OFF",
   replica_type_conversions: "",
+};
+/** Server defaults that make commits survive a power failure. Only the spec may relax them. */
+const DURABILITY_DEFAULTS: Readonly<Record<string, string>> = {
+  innodb_flush_log_at_trx_commit: "1",
+  sync_binlog: "1",
 };
 /** MySQL Shell persists this when it adds a member (shell/request.ts). */
 const FENCING_SETTING = { name: "group_replication_exit_state_action", value: "OFFLINE_MODE" };
