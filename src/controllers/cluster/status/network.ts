@@ -75,7 +75,8 @@ function describeSilentAgents(
 function describeSilentNode({ name, node }: Instance): Problem {
   const message = `${name} is ONLINE in the group, but its node ${node} no longer reports to the ` +
     "API server, so the member has left the Services. Check that node's kubelet and its " +
-    `connection to the API server; ${RUNBOOK}`;
+    "connection to the API server. If the node is down, the other agents' reports are outdated: " +
+    `check that they can reach the API server; ${RUNBOOK}`;
   return { reason: "NoReport", message, effect: "unready" };
 }
 

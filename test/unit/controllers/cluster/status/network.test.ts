@@ -120,7 +120,7 @@ t.test("a member that works on a silent node is named", async (t) => {
   const silent = aPod(2, { report: { role: "secondary" }, containers: { ready: true } });
   t.match(
     summarise([online[0]!, online[1]!, silent]),
-    /^False NoReport .*main-2 is ONLINE in the group, but its node .* kubelet/,
+    /^False NoReport .*main-2 is ONLINE in the group, but its node .* kubelet.* node is down, the other agents/,
   );
   t.notMatch(summarise([anOnlinePod(0, 2), anOnlinePod(1, 2), silent]), /NoReport/, "it is lost");
 });
