@@ -48,6 +48,7 @@ const MAX_LINES_PER_FILE = 350;
 
 /** The operator never connects to MySQL, so it may import only these files of src/mysql. */
 const PURE_MYSQL = [
+  "config/durability.ts",
   "config/foreign-keys.ts",
   "config/my-cnf.ts",
   "config/sizing.ts",

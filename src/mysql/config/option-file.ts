@@ -123,3 +123,32 @@ function withoutComment(text: string): string {
 function truncate(text: string): string {
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;
 }
+
+/**
+ * Maps each variable to the value that these options give it. If several options set the same
+ * variable, the last one wins.
+ */
+export function variableValuesFromOptions(
+  options: readonly { name: string; value: string | undefined }[],
+  known: ReadonlySet<string>,
+): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const option of options) {
+    const name = modernVariableName(
+      option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""),
+    );
+    const value = option.value === undefined ? "ON" : unquoteOptionValue(option.value);
+    const [, prefix, rest = ""] = /^(skip|disable|enable)_(.*)$/.exec(name) ?? [];
+    if (known.has(name)) values.set(name, value);
+    else if (known.has(rest)) {
+      const isOn = (prefix === "enable") !== /^(0|off|false)$/i.test(value);
+      values.set(rest, isOn ? "ON" : "OFF");
+    }
+  }
+  return values;
+}
+
+export function modernVariableName(name: string): string {
+  if (name === "default_time_zone") return "time_zone";
+  return name.replaceAll("slave", "replica").replaceAll("master", "source");
+}

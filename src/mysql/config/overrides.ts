@@ -8,7 +8,7 @@ import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../clients/fencing.ts";
 import { withoutHold } from "../clients/hold.ts";
 import { parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
-import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
+import { modernVariableName, parseOptionFile, variableValuesFromOptions } from "./option-file.ts";
 import {
   isEquivalentVariableValue,
   parseSizeWithSuffix,
@@ -193,35 +193,6 @@ function expectedValues(
   expected.set(name, { value, started: value, by: "fencing needs", isPersisted: true });
   for (const name of STATE_VARIABLES) expected.delete(name);
   return expected;
-}
-
-/**
- * Maps each variable to the value that these options give it. If several options set the same
- * variable, the last one wins.
- */
-function variableValuesFromOptions(
-  options: readonly { name: string; value: string | undefined }[],
-  known: ReadonlySet<string>,
-): Map<string, string> {
-  const values = new Map<string, string>();
-  for (const option of options) {
-    const name = modernVariableName(
-      option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""),
-    );
-    const value = option.value === undefined ? "ON" : unquoteOptionValue(option.value);
-    const [, prefix, rest = ""] = /^(skip|disable|enable)_(.*)$/.exec(name) ?? [];
-    if (known.has(name)) values.set(name, value);
-    else if (known.has(rest)) {
-      const isOn = (prefix === "enable") !== /^(0|off|false)$/i.test(value);
-      values.set(rest, isOn ? "ON" : "OFF");
-    }
-  }
-  return values;
-}
-
-function modernVariableName(name: string): string {
-  if (name === "default_time_zone") return "time_zone";
-  return name.replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
 /** The multiple to which the server rounds the variable up, if it does. */

@@ -3,7 +3,8 @@
 
 import { ROOT_PASSWORD_SETTING_NAME } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
-import { findRelaxedDurabilityDefaults, parseUserSettings } from "../../../mysql/config/my-cnf.ts";
+import { findRelaxedDurabilityVariables } from "../../../mysql/config/durability.ts";
+import { parseUserSettings } from "../../../mysql/config/my-cnf.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 function parseSettingsOf(
@@ -29,14 +30,13 @@ export function describeIgnoredMysqldSettings(snapshot: ClusterSnapshot, fatal =
   );
 }
 
-/** Returns a message if the user's settings let mysqld acknowledge a commit before it is on disk. */
+/** Returns a message if the user's settings let a power failure lose acknowledged writes. */
 export function describeRelaxedDurability(snapshot: ClusterSnapshot): string[] {
-  const relaxed = findRelaxedDurabilityDefaults(parseSettingsOf(snapshot).used);
-  if (relaxed.length === 0) return [];
-  const remedy = relaxed.map(([variable, durable]) => `${variable}: ${durable}`).join(" and ");
+  const names = findRelaxedDurabilityVariables(parseSettingsOf(snapshot).used).join(", ");
+  if (names === "") return [];
   return [
-    "The spec relaxes MySQL's durability, so a power failure can lose acknowledged writes. " +
-    `Unless that is intended, set ${remedy} in spec.mysqld`,
+    `A power failure can lose acknowledged writes, because spec.mysqld or my.cnf changes ${names}. ` +
+    "Unless that is intended, remove those lines",
   ];
 }
 

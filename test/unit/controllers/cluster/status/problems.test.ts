@@ -296,23 +296,28 @@ t.test("an image that lacks the security update of its tag is a warning", async 
 });
 
 t.test("settings that relax durability get a warning, which leaves the Cluster Ready", async (t) => {
-  const both = "innodb_flush_log_at_trx_commit: 1 and sync_binlog: 1";
+  const FLUSH = "innodb_flush_log_at_trx_commit";
   const rows = [
     [{}, "", undefined],
-    [{ sync_binlog: 1, innodb_flush_log_at_trx_commit: "1" }, "", undefined],
-    [{ sync_binlog: 0 }, "", "sync_binlog: 1"],
-    [{ sync_binlog: 100, innodb_flush_log_at_trx_commit: 2 }, "", both],
-    [{}, "[mysqld]\nloose-sync-binlog = 0", "sync_binlog: 1"],
+    [{ sync_binlog: "01", [FLUSH]: 1, innodb_flush_method: "O_DIRECT" }, "", undefined],
+    [{ sync_binlog: 0 }, "", "sync_binlog"],
+    [{ sync_binlog: 100, [FLUSH]: 2 }, "", `${FLUSH}, sync_binlog`],
+    [{ [FLUSH]: 1, [`loose_${FLUSH}`]: 2 }, "", FLUSH],
+    [{ innodb_flush_method: "nosync" }, "", "innodb_flush_method"],
+    [{}, "[mysqld]\nloose-sync-binlog = 0", "sync_binlog"],
+    [{}, "[mysqld]\nskip-innodb-flush-log-at-trx-commit", FLUSH],
+    [{}, "[mysqld]\nskip-innodb-doublewrite", "innodb_doublewrite"],
+    [{}, "[mysqld]\nmaximum-sync_binlog = 0", undefined],
     [{}, '[mysqld]\nsync_binlog = 0\nsync_binlog = "1"', undefined],
     [{ sync_binlog: 1 }, "[mysqld]\nsync_binlog = 0", undefined],
   ] as const;
-  for (const [mysqld, userText, remedy] of rows) {
+  for (const [mysqld, userText, names] of rows) {
     const cluster = aCluster({ ...DATA_VOLUME, mysqld }, bootstrapped());
     const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods: online, userText });
     const plan = planCluster(snapshot, OPTIONS);
     const status = deriveClusterStatus({ snapshot, plan, now: NOW });
     const warning = status.warnings?.find(({ reason }) => reason === "DurabilityRelaxed");
-    t.equal(/ set (.*) in spec\.mysqld$/.exec(warning?.message ?? "")?.[1], remedy);
+    t.equal(/ changes (.*)\. Unless/.exec(warning?.message ?? "")?.[1], names);
     t.equal(verdict(status, "Ready"), "True AllMembersOnline");
   }
 });
