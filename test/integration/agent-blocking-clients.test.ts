@@ -190,6 +190,7 @@ t.test("blocking clients", async (t) => {
     for (
       const [block, advice, unblock] of [
         ["SET GLOBAL read_only = ON", "read_only = OFF", "SET GLOBAL read_only = OFF"],
+        ["SET GLOBAL super_read_only = ON", "user root has set", "SET GLOBAL read_only = OFF"],
         ["FLUSH TABLES WITH READ LOCK", `KILL ${admin.threadId} `, "UNLOCK TABLES"],
       ] as const
     ) {

@@ -36,7 +36,7 @@ export const FINDING_REASONS = {
     "the standby site is broken or lags, so losing this site would lose writes",
   ),
   ConnectionsExhausted: act("a member has reached max_connections and refuses new clients"),
-  WritesBlocked: act("a client has set read_only on the primary, or holds its global read lock"),
+  WritesBlocked: act("a client has made the primary read-only, or holds its global read lock"),
   SettingOverridden: act(
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   ),
