@@ -20,10 +20,9 @@ export async function findLeakedSecrets(
 ): Promise<string[]> {
   const secrets = await kubectlJson<{ items: Item[] }>(["-n", namespace, "get", "secrets"]);
   const values = secrets.items.flatMap((secret) =>
-    Object.entries(secret.data ?? {}).filter(([key]) =>
-      // A connection Secret also holds host and account names.
-      secret.type !== "servicebinding.io/mysql" || ["password", "uri"].includes(key)
-    ).map(([key, value]) => ({
+    Object.entries(secret.data ?? {}).filter(([key]) => isConfidential(secret, key)).map((
+      [key, value],
+    ) => ({
       name: `${secret.metadata.name}/${key}`,
       plain: Buffer.from(value, "base64").toString("utf8"),
       encoded: value,
@@ -44,6 +43,12 @@ export async function findLeakedSecrets(
     }
   }
   return shown;
+}
+
+/** Secrets also hold host and account names, which are public: mysqld logs a source's account. */
+function isConfidential({ type }: Item, key: string): boolean {
+  if (type === "servicebinding.io/mysql") return key === "password" || key === "uri";
+  return key !== "username";
 }
 
 export type Place = { where: string; text: string };
