@@ -3,7 +3,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { NamedClient } from "../../mysql/clients/applier-blockers.ts";
-import { type ClosingCause, deriveClosedFinding } from "../decide/unblock.ts";
+import { type ClosedClient, type ClosingCause, deriveClosedFinding } from "../decide/unblock.ts";
 
 /** Connections that are closed within this time share a warning, because each causes an Event. */
 const BATCH_MS = 10_000;
@@ -11,7 +11,7 @@ const WARNING_DURATION_MS = 5 * 60_000;
 
 export class ClosedClients {
   readonly #clock: Clock;
-  #batch: { at: number; cause: ClosingCause; clients: NamedClient[] } | undefined;
+  #batch: { at: number; clients: ClosedClient[] } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,15 +20,15 @@ export class ClosedClients {
   get findings(): readonly Finding[] {
     const batch = this.#batch;
     return batch !== undefined && this.#clock.monotonic() - batch.at < WARNING_DURATION_MS
-      ? [deriveClosedFinding(batch.cause, batch.clients)]
+      ? [deriveClosedFinding(batch.clients)]
       : [];
   }
 
   add(client: NamedClient, cause: ClosingCause): void {
     const at = this.#clock.monotonic();
     if (this.#batch === undefined || at - this.#batch.at >= BATCH_MS) {
-      this.#batch = { at, cause, clients: [] };
+      this.#batch = { at, clients: [] };
     }
-    this.#batch.clients.push(client);
+    this.#batch.clients.push({ ...client, cause });
   }
 }

@@ -23,6 +23,7 @@ export type UnblockingInput = {
 export type Unblocking = { readonly cause: keyof typeof CAUSES; readonly afterMs: number };
 
 export type ClosingCause = Unblocking["cause"] | "switchover";
+export type ClosedClient = NamedClient & { readonly cause: ClosingCause };
 
 const CAUSES = {
   election: "kept this new primary from accepting writes",
@@ -59,13 +60,16 @@ export function decideUnblocking(input: UnblockingInput): Unblocking | undefined
   return limitSeconds === undefined ? undefined : { cause: "limit", afterMs: limitMs };
 }
 
-export function deriveClosedFinding(cause: ClosingCause, clients: readonly NamedClient[]): Finding {
-  const why = cause === "switchover"
-    ? "so that a switchover could finish"
-    : `whose locks ${CAUSES[cause]}`;
+export function deriveClosedFinding(closed: readonly ClosedClient[]): Finding {
+  const clauses = [...Map.groupBy(closed, ({ cause }) => cause)].map(([cause, clients]) => {
+    const why = cause === "switchover"
+      ? "so that a switchover could finish"
+      : `whose locks ${CAUSES[cause]}`;
+    return `${describeClients(clients)}, ${why}`;
+  });
   return {
     reason: "BlockingClientsClosed",
-    message: `the agent closed ${describeClients(clients)}, ${why}. ` +
+    message: `the agent closed ${clauses.join(", and then ")}. ` +
       "Make these clients end their transactions and release their locks sooner",
   };
 }
