@@ -2,7 +2,7 @@
 # agents and Jobs run REGISTRY/mysql-operator. The tag is the chart's appVersion.
 registry: ""
 # The image of the agents and Jobs. If it is set, `registry` is ignored. If neither is set, the image
-# is mysql-operator:0.6.0.
+# is mysql-operator:0.7.0.
 image: ""
 # The operator's image. By default, the operator runs the minimal image from `registry`, or else the
 # agents' image.

@@ -13,6 +13,7 @@ export const RELEASE_COMMITS = {
   "0.3.0": "cfb2c0a",
   "0.4.0": "2ecea80d",
   "0.5.0": "11bbb0e4",
+  "0.6.0": "3b3ad761",
 } as const;
 export type Release = keyof typeof RELEASE_COMMITS;
 

@@ -15,11 +15,11 @@ images:
   # The operator.
   - name: mysql-operator-minimal
     newName: mysql-operator-minimal
-    newTag: 0.6.0
+    newTag: 0.7.0
   # The agents.
   - name: mysql-operator
     newName: mysql-operator
-    newTag: 0.6.0
+    newTag: 0.7.0
 patches:
   - target: { kind: Deployment, name: mysql-operator }
     patch: |

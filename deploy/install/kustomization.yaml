@@ -13,8 +13,8 @@ images:
   # The operator.
   - name: mysql-operator-minimal
     newName: mysql-operator-minimal
-    newTag: 0.6.0
+    newTag: 0.7.0
   # The agents and Jobs.
   - name: mysql-operator
     newName: mysql-operator
-    newTag: 0.6.0
+    newTag: 0.7.0

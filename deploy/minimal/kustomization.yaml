@@ -16,11 +16,11 @@ patches:
         template:
           metadata:
             annotations:
-              mysql.oracle.com/agent-image: mysql-operator:0.6.0
+              mysql.oracle.com/agent-image: mysql-operator:0.7.0
           spec:
             containers:
               - name: operator
-                image: mysql-operator-minimal:0.6.0
+                image: mysql-operator-minimal:0.7.0
                 env:
                   - name: OPERATOR_IMAGE
                     value: null

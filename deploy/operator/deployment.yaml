@@ -38,7 +38,7 @@ spec:
               app.kubernetes.io/name: mysql-operator
       containers:
         - name: operator
-          image: mysql-operator:0.6.0
+          image: mysql-operator:0.7.0
           args: [operator, --leader-elect]
           env:
             # If this is empty, the agents run this container's image.

@@ -16,4 +16,4 @@ resources:
 images:
   - name: mysql-operator
     newName: mysql-operator
-    newTag: 0.6.0
+    newTag: 0.7.0

@@ -2,4 +2,4 @@
 apiVersion: v2
 name: backups
 description: The CustomResourceDefinition of Backups
-version: 0.6.0
+version: 0.7.0
