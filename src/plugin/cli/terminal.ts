@@ -23,6 +23,20 @@ export function terminalConfirm(): Confirm | undefined {
 }
 
 /**
+ * The rule for every command that discards data, which first shows what goes. Resolves to the
+ * reason why the command must end without a change, or to undefined if the user consents.
+ */
+export async function findLackOfConsent(
+  yes: boolean | undefined,
+  confirm: Confirm | undefined,
+  question: string,
+): Promise<string | undefined> {
+  if (yes) return undefined;
+  if (!confirm) return "Nothing was changed. To continue without a terminal, add --yes.";
+  return await confirm(question) ? undefined : "Cancelled. Nothing was changed.";
+}
+
+/**
  * For commands that scripts may run without --yes. If the command is piped, it cannot insist on an
  * answer, so it waits for an objection. Returns undefined without a controlling terminal.
  */
