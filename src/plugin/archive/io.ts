@@ -8,7 +8,7 @@ import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import { type Clock, systemClock } from "../../base/clock.ts";
 import { parseJson } from "../../base/json.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
-import { type LastWarning, terminalConfirm, terminalWarning } from "../cli/terminal.ts";
+import { terminalConfirm } from "../cli/terminal.ts";
 import { wrap } from "../cli/wrap.ts";
 import { isTransient, type Kubectl, KubectlError } from "../kubectl.ts";
 import { prepareMysqlClient } from "../mysql-client.ts";
@@ -59,8 +59,6 @@ export type UndoIo = {
   readonly progress: (line: string) => void;
   /** Undefined without a terminal. */
   readonly confirm: ((question: string) => Promise<boolean>) | undefined;
-  /** Undefined without a controlling terminal. */
-  readonly warn?: LastWarning | undefined;
   /** Sets what the process does before it exits on a signal. */
   readonly onInterrupt: (cleanUp: () => void) => void;
 };
@@ -89,7 +87,6 @@ export async function createIo(kubectl: Kubectl, flags: object): Promise<UndoIo>
     jobs,
     clock: systemClock,
     confirm: terminalConfirm(),
-    warn: terminalWarning(),
     print: (text) => process.stdout.write(text),
     progress(line) {
       if (line !== shown) process.stderr.write(`${wrap(line)}\n`);

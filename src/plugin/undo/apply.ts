@@ -12,6 +12,7 @@ import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../api/la
 import { parseProgress } from "../../base/progress.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { PluginCommandResult } from "../cli/command.ts";
+import { findLackOfConsent } from "../cli/terminal.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { KubectlError } from "../kubectl.ts";
 import {
@@ -96,8 +97,14 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
         return { text, code: EXIT_CODES.AppliedInPart, isResult: true };
       }
       const question = `Apply this to Cluster ${namespace}/${request.cluster.metadata.name}?`;
-      if (!mayHaveWritten && !request.flags.yes && !await io.confirm?.(question)) {
-        return leave("Cancelled.");
+      const lack = await findLackOfConsent(
+        mayHaveWritten || request.flags.yes,
+        io.confirm,
+        question,
+      );
+      if (lack !== undefined) {
+        const result = leave("Not confirmed here.");
+        return mayHaveWritten ? result : { ...result, text: `${lack}\n` };
       }
       checkCluster(io, request);
       io.kubectl.run([

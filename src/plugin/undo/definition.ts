@@ -73,9 +73,6 @@ export async function undo(
       `--apply needs GTIDs: kubectl mysql changes ${name} --since ${target.until.time} lists them`,
     );
   }
-  if (flags.apply && !(flags.yes || flags["dry-run"] || io.confirm)) {
-    throw new CommandLineError("without a terminal, --apply needs --yes or --dry-run");
-  }
   const cluster = getCluster(io.kubectl, name);
   const refusal = describeImpossibleTarget(cluster, target, io.clock.now());
   if (refusal !== undefined) throw new KubectlError(refusal);

@@ -11,6 +11,7 @@ import { formatExactTime } from "../../base/clock.ts";
 import { parseJson } from "../../base/json.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { PluginCommandResult } from "../cli/command.ts";
+import { findLackOfConsent } from "../cli/terminal.ts";
 import { getCluster } from "../cluster-commands.ts";
 import { KubectlError } from "../kubectl.ts";
 import {
@@ -76,8 +77,7 @@ export async function restoreCopy(io: UndoIo, request: Request): Promise<PluginC
 export async function restoreInPlace(io: UndoIo, request: Request): Promise<PluginCommandResult> {
   const { cluster, flags, target } = request;
   const { name, namespace } = cluster.metadata;
-  const warn = flags.yes ? undefined : io.warn;
-  const isPreviewed = warn !== undefined || flags["dry-run"];
+  const isPreviewed = !flags.yes || flags["dry-run"];
   const point = isPreviewed || !isInRecoveryWindow(cluster, target)
     ? await checkTarget(io, request)
     : undefined;
@@ -89,10 +89,11 @@ export async function restoreInPlace(io: UndoIo, request: Request): Promise<Plug
   const preview =
     `${summary}\nTo keep the later writes, undo the mistake's GTIDs with --apply instead.`;
   if (flags["dry-run"]) return { text: `${preview}\n${DRY_RUN.text}` };
-  if (warn === undefined) io.progress(summary);
-  else if (!await warn(preview, "Discard these writes?")) {
-    return { text: "Cancelled: nothing was changed.\n", code: 1 };
-  } else if (!hasSameHistory(cluster, getCluster(io.kubectl, name))) {
+  if (isPreviewed) io.print(`${preview}\n`);
+  else io.progress(summary);
+  const lack = await findLackOfConsent(flags.yes, io.confirm, "Discard these writes?");
+  if (lack !== undefined) return { text: `${lack}\n`, code: 1 };
+  if (isPreviewed && !hasSameHistory(cluster, getCluster(io.kubectl, name))) {
     throw new KubectlError(
       `Cluster ${name} was restored, recovered or recreated meanwhile, so the summary is ` +
         "outdated. Nothing was changed: repeat the command.",

@@ -149,7 +149,8 @@ await t.test("a Restore chooses its backup before any member stops", LIMIT, asyn
   });
   t.strictSame(await lives(main), containers);
   const name =
-    /main-undo-\w+/.exec(await type(`kubectl mysql undo main ${before} --in-place`))?.[0] ?? "";
+    /main-undo-\w+/.exec(await type(`kubectl mysql undo main ${before} --in-place --yes`))?.[0] ??
+      "";
   await waitUntilComplete(main, ["mysqlrestores", name], STEP_MS);
   t.equal(
     (await getRestore(main, name)).status?.location,

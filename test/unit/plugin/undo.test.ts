@@ -129,8 +129,7 @@ class World extends Kubectl {
     const onInterrupt = (cleanUp: () => void): unknown => this.interrupt = cleanUp;
     const confirm = answer && (async () => answer());
     const io = { kubectl: this, jobs, clock, print, progress: print, confirm, onInterrupt };
-    const warn = answer && (async (warning: string) => (print(warning), answer()));
-    return undo({ ...io, warn }, ["main", target], flags);
+    return undo(io, ["main", target], flags);
   }
 }
 
@@ -162,7 +161,6 @@ t.test("an impossible request creates nothing", async (t) => {
   await t.rejects(world.undo({ ...APPLY, "in-place": true }), /only one of/);
   await t.rejects(world.undo({ into: "a", "in-place": true }), { code: "KUBECTL" });
   await t.rejects(world.undo(APPLY, IN_WINDOW), /needs GTIDs/);
-  await t.rejects(world.undo({ apply: true }), /needs --yes/);
   await t.rejects(world.undo(APPLY, `${UUID}:99-101`), /has not executed \S+:101/);
   t.strictSame(world.kinds, []);
 });
@@ -379,6 +377,21 @@ t.test("--in-place shows the loss in a terminal, and asks", async (t) => {
   }
 });
 
+t.test("without a terminal and --yes, an undo shows what goes, and changes nothing", async (t) => {
+  const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:1-4` });
+  for (
+    const [flags, step, shown] of [
+      [{ apply: true }, { log: report("Planned") }, /shop.orders +200/],
+      [{ "in-place": true }, { log: JSON.stringify({ point }), exitCode: 0 }, /so far: 96/],
+    ] as const
+  ) {
+    const world = Object.assign(new World(), { steps: [step] });
+    t.match(await world.undo(flags), { code: 1, text: /^Nothing was changed.*add --yes/ });
+    t.match(world.output, shown);
+    t.strictSame([world.kinds, world.isAnswered, world.job], [["Job"], false, undefined]);
+  }
+});
+
 t.test("--in-place does not act on a summary that the wait has outdated", async (t) => {
   for (const change of [{ uid: "new" }, { annotations: { "mysql.oracle.com/restore": "r" } }]) {
     const world = Object.assign(new World(), { steps: [{ exitCode: 0 }] });
@@ -393,7 +406,9 @@ t.test("a restore that would keep a named transaction is refused", async (t) => 
     const point = JSON.stringify({ time: IN_WINDOW, gtidExecuted: `${UUID}:${gtids}` });
     return Object.assign(new World(), { steps: [{ log: JSON.stringify({ point }), exitCode: 0 }] });
   };
-  for (const [flags, kind] of [[{}, "Cluster"], [{ "in-place": true }, "Restore"]] as const) {
+  for (
+    const [flags, kind] of [[{}, "Cluster"], [{ "in-place": true, yes: true }, "Restore"]] as const
+  ) {
     const [named, other] = [reaching("1-4:6"), reaching("1-4:10")];
     await t.rejects(named.undo(flags), RegExp(`Repeat the command with ${UUID}:6\\.`));
     await other.undo(flags);
@@ -409,11 +424,11 @@ t.test("several GTIDs get a warning if their order is not checked", async (t) =>
   }
 });
 
-t.test("a script needs no answer, and no permission for Jobs", async (t) => {
+t.test("a script with --yes needs no permission for Jobs", async (t) => {
   const world = Object.assign(new World(), { before: failOn("get statefulset", "(Forbidden)") });
   await world.undo({ "in-place": true, "dry-run": true });
   await world.undo({ "dry-run": true });
-  await world.undo({ "in-place": true });
+  await world.undo({ "in-place": true, yes: true });
   await world.undo({}, "2026-01-05T00:00:00Z");
   t.strictSame(world.kinds, ["Restore", "Cluster"]);
   t.match(world.created[1], { spec: { members: 1 } });
