@@ -121,6 +121,7 @@ export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
     ...defaultMysqldSettings,
     ...(place.series === "8.0" && MYSQL_8_0_DEFAULTS),
     ...(nativeForeignKeys && !enablesCascadeTriggers(used) && FOREIGN_KEY_DEFAULTS),
+    ...(place.holdsEvents && { event_scheduler: "OFF" }),
   }).filter(([name]) =>
     !isSetByUser(name) && !(initialize && OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name))
   );

@@ -1,0 +1,20 @@
+// Decides whether event_scheduler is OFF by default, because the Cluster began as a copy. The
+// original's scheduled events could delete the rows that the copy was made for.
+
+import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { INIT_FROM_ANNOTATION } from "../../../api/labels.ts";
+import { isBeingDeleted } from "../model/claims.ts";
+import { awaitsInitialData, type ClusterSnapshot } from "../model/snapshot.ts";
+
+/** A standby is no such copy, because it takes over its source's events at the cut-over. */
+export function isIndependentCopy({ initFrom, replica }: ClusterSpec): boolean {
+  return initFrom !== undefined && initFrom.source === undefined && !replica?.enabled;
+}
+
+export function decideHeldEvents(snapshot: ClusterSnapshot, spec: ClusterSpec): boolean {
+  const { cluster, dataClaims = [] } = snapshot;
+  const claims = dataClaims.filter((claim) => !isBeingDeleted(claim, cluster));
+  const isMarked = (annotation: string): boolean =>
+    claims.some(({ metadata }) => metadata.annotations?.[annotation] !== undefined);
+  return awaitsInitialData(snapshot) && isIndependentCopy(spec) && !isMarked(INIT_FROM_ANNOTATION);
+}
