@@ -3,21 +3,19 @@
 import { listUnprovenMembers, type RecoveryPlan } from "../api/agent/recovery-plan.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
-import type { LastWarning } from "./cli/terminal.ts";
+import type { Confirm } from "./cli/terminal.ts";
 import { describeRecoveryPlan, renderRecoveryPlan } from "./status-text.ts";
 
 export type ApprovalIo = {
   readonly read: () => Cluster;
   readonly annotate: (annotation: string) => void;
   /** Without this function, the plan is approved at once. */
-  readonly warn?: LastWarning | undefined;
-  /** A script gets the plan with the result, even if the terminal has shown it. */
-  readonly isOutputPiped?: boolean;
+  readonly confirm?: Confirm | undefined;
 };
 
 /** Fails unless the plan is pending, because the agents would silently ignore a mistyped hash. */
 export async function approvePlan(
-  { annotate, isOutputPiped, read, warn }: ApprovalIo,
+  { annotate, confirm, read }: ApprovalIo,
   hash: string,
 ): Promise<{ text: string; code?: number }> {
   const cluster = read();
@@ -33,8 +31,10 @@ export async function approvePlan(
     return { text: `not approved. ${renderRecoveryPlan(name, plan)}\n`, code: 1 };
   }
   const summary = `Plan for ${cluster.metadata.namespace}/${name}: ${describeRecoveryPlan(plan)}`;
-  if (warn !== undefined) {
-    if (!await warn([summary, ...listCautions(plan, cluster)].join("\n"), "Approve this plan?")) {
+  if (confirm !== undefined) {
+    if (
+      !await confirm([summary, ...listCautions(plan, cluster), "Approve this plan?"].join("\n"))
+    ) {
       return { text: "not approved\n", code: 1 };
     }
     const current = read().status?.plans?.find((one) => one.hash === hash);
@@ -47,7 +47,7 @@ export async function approvePlan(
   }
   annotate(`${APPROVE_PLAN_ANNOTATION}=${hash}`);
   const result = `approved; follow the recovery with kubectl mysql status ${name}\n`;
-  return { text: warn === undefined || isOutputPiped ? `${result}${summary}\n` : result };
+  return { text: confirm === undefined ? `${result}${summary}\n` : result };
 }
 
 function listCautions({ action, members }: RecoveryPlan, { metadata, status }: Cluster): string[] {

@@ -8,7 +8,7 @@ import { UNDO_COMMAND } from "./undo/definition.ts";
 import { listBackups } from "./backup/list.ts";
 import { backUp } from "./backup/now.ts";
 import { type Commands, defineCommand, OUTPUT_FLAG, YES_FLAG } from "./cli/command.ts";
-import { terminalWarning } from "./cli/terminal.ts";
+import { terminalConfirm } from "./cli/terminal.ts";
 import { annotate, connect, getCluster, resolveClusterName } from "./cluster-commands.ts";
 import { COMPLETION_COMMAND } from "./completion.ts";
 import { EXPORT_COMMAND, IMPORT_COMMAND } from "./dump/definitions.ts";
@@ -92,8 +92,7 @@ export const PLUGIN_COMMANDS: Commands = {
       approvePlan({
         read: () => getCluster(kubectl, name),
         annotate: (annotation) => annotate(kubectl, name, annotation),
-        warn: yes ? undefined : terminalWarning(),
-        isOutputPiped: !process.stdout.isTTY,
+        confirm: yes ? undefined : terminalConfirm(),
       }, hash),
   }),
   "verify": defineCommand({

@@ -5,7 +5,7 @@ import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Pod } from "../api/kinds.ts";
 import { CLUSTER_LABEL } from "../api/labels.ts";
 import { type Command, defineCommand, type FlagValues, YES_FLAG } from "./cli/command.ts";
-import { type LastWarning, terminalWarning } from "./cli/terminal.ts";
+import { type Confirm, terminalConfirm } from "./cli/terminal.ts";
 import { wrap } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
@@ -19,7 +19,7 @@ import { prepareWait, WAIT_FLAGS, WAIT_IO, type WaitIo } from "./wait.ts";
 
 export type LifecycleIo = WaitIo & {
   readonly kubectl: Kubectl;
-  readonly warn: LastWarning | undefined;
+  readonly confirm: Confirm | undefined;
 };
 
 const FLAGS = {
@@ -59,7 +59,7 @@ export function defineLifecycleCommand(action: LifecycleAction): Command {
       "Send the request, and return at once": `${action} main --wait=false`,
     },
     async run(kubectl, [name = ""], flags) {
-      const io: LifecycleIo = { ...WAIT_IO, kubectl, warn: terminalWarning() };
+      const io: LifecycleIo = { ...WAIT_IO, kubectl, confirm: terminalConfirm() };
       return { text: `${await runLifecycleAction(io, { ...flags, action, name })}\n` };
     },
   });
@@ -70,7 +70,7 @@ export async function runLifecycleAction(
   io: LifecycleIo,
   request: FlagValues<typeof FLAGS> & { readonly action: LifecycleAction; readonly name: string },
 ): Promise<string> {
-  const { kubectl, warn } = io;
+  const { confirm, kubectl } = io;
   const { action, name, timeout, wait = true, yes } = request;
   const { done, effect, summary } = ACTIONS[action];
   const waitFor = prepareWait(io, timeout);
@@ -81,8 +81,9 @@ export async function runLifecycleAction(
     if (refusal) throw new KubectlError(wrap(`cannot ${action} ${subject}: ${refusal}`));
   };
   assertPossible(cluster);
-  if (warn !== undefined && !yes && action !== "start") {
-    if (!await warn(wrap(`${subject}: ${summary}. ${effect}`), "Continue?")) {
+  if (confirm !== undefined && !yes && action !== "start") {
+    const warning = wrap(`${subject}: ${summary}. ${effect}`);
+    if (!await confirm(`${warning}\nContinue?`)) {
       throw new KubectlError(`${subject} was not ${done}`);
     }
     assertPossible(getCluster(kubectl, name));

@@ -3,7 +3,7 @@
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { START_MAINTENANCE_ANNOTATION } from "../api/labels.ts";
 import { defineCommand, YES_FLAG } from "./cli/command.ts";
-import { type LastWarning, terminalWarning } from "./cli/terminal.ts";
+import { type Confirm, terminalConfirm } from "./cli/terminal.ts";
 import { wrap } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
@@ -19,7 +19,7 @@ export const MAINTAIN_COMMAND = defineCommand({
   examples: { "Start now": "maintain main" },
   async run(kubectl, [name = ""], { yes }) {
     return {
-      text: `${await startMaintenance(kubectl, name, yes ? undefined : terminalWarning())}\n`,
+      text: `${await startMaintenance(kubectl, name, yes ? undefined : terminalConfirm())}\n`,
     };
   },
 });
@@ -28,7 +28,7 @@ export const MAINTAIN_COMMAND = defineCommand({
 export async function startMaintenance(
   kubectl: Kubectl,
   name: string,
-  warn: LastWarning | undefined,
+  confirm: Confirm | undefined,
 ): Promise<string> {
   const { metadata, spec, status }: Cluster = getCluster(kubectl, name);
   const subject = `${metadata.namespace}/${name}`;
@@ -38,8 +38,9 @@ export async function startMaintenance(
     return `Nothing waits for a maintenance window in ${subject}`;
   }
   const work = waiting ?? "whatever the latest spec needs";
-  if (warn !== undefined) {
-    if (!await warn(wrap(`${subject}: this starts ${work}. ${IRREVERSIBLE}`), "Continue?")) {
+  if (confirm !== undefined) {
+    const warning = wrap(`${subject}: this starts ${work}. ${IRREVERSIBLE}`);
+    if (!await confirm(`${warning}\nContinue?`)) {
       throw new KubectlError(`the maintenance of ${subject} was not started`);
     }
     if (getCluster(kubectl, name).metadata.generation !== metadata.generation) {

@@ -1,4 +1,4 @@
-// The plugin's last warning in a real pseudo-terminal, which util-linux's `script` supplies. A
+// The plugin's questions in a real pseudo-terminal, which util-linux's `script` supplies. A
 // stand-in for kubectl serves one Cluster, and records every write.
 
 import { spawn } from "node:child_process";
@@ -12,7 +12,7 @@ import { waitFor } from "../e2e/wait.ts";
 
 t.setTimeout(600_000);
 const TIMEOUT_MS = 120_000;
-const WAITING = /Continuing in 20 s/;
+const QUESTION = /\[y\/N\]/;
 const CLUSTER = {
   metadata: { name: "main", namespace: "db" },
   spec: {
@@ -40,7 +40,7 @@ const COMMANDS = [
   { line: "plan approve main abc", warning: /replaces the data of main-1/, write: "annotate" },
   { line: "stop main --wait=false", warning: /database is unavailable/, write: "patch" },
 ] as const;
-const [UNDO, APPROVE] = COMMANDS;
+const [UNDO, APPROVE, STOP] = COMMANDS;
 
 /** Starts a bash script in a session of its own. */
 function start(t: Test, script: string, { hasTerminal = true } = {}) {
@@ -61,7 +61,6 @@ function start(t: Test, script: string, { hasTerminal = true } = {}) {
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => screen += text);
   const read = (file: string): string => readFileSync(join(cwd, file), "utf8").trim();
   return {
-    read,
     type: (text: string) => child.stdin.write(text),
     async see(pattern: RegExp): Promise<string[]> {
       await waitFor(String(pattern), TIMEOUT_MS, async () => pattern.test(screen) || screen);
@@ -79,64 +78,48 @@ const RUNTIMES = {
 for (const [runtime, program] of Object.entries(RUNTIMES)) {
   const plugin = `${program} ${resolve("src/commands/kubectl-mysql.ts")}`;
 
-  await t.test(`${runtime}: cancelling a piped command changes nothing`, async (t) => {
+  await t.test(`${runtime}: in a terminal, a no or Ctrl-C changes nothing`, async (t) => {
     for (const { line, warning } of COMMANDS) {
-      for (const [keys, code] of [["\nn\n", 1], ["\x03", 130]] as const) {
-        const run = start(t, `${plugin} ${line} 2>errors | tee log`);
-        await run.see(WAITING);
+      for (const [keys, code] of [["n\n", 1], ["\x03", 130]] as const) {
+        const run = start(t, `${plugin} ${line}`);
+        await run.see(QUESTION);
         run.type(keys);
         t.match(await run.result, { code, screen: warning, writes: /^$/ }, line);
       }
     }
-    const gtid = "3e11fa47-71ca-11e1-9e33-c80aa9429562:5";
-    const run = start(t, `echo ${gtid} | ${plugin} undo main - --in-place`);
-    run.type("n\n");
-    t.match(await run.result, { code: 1, screen: gtid, writes: /^$/ }, "GTIDs from a pipe");
   });
 
-  await t.test(`${runtime}: with --yes or without a terminal, nothing waits`, async (t) => {
-    for (const { line, write } of COMMANDS) {
-      const withYes = start(t, `${plugin} ${line} --yes | tee log`);
-      const detached = start(t, `${plugin} ${line} | tee log`, { hasTerminal: false });
-      for (const { code, screen, writes } of [await withYes.result, await detached.result]) {
-        t.strictSame([code, writes, WAITING.test(screen)], [0, write, false], line);
-      }
+  await t.test(`${runtime}: only a yes answers the question`, async (t) => {
+    for (const [answer, writes] of [["", ""], ["yes, but", ""], [" YES ", "annotate"]]) {
+      const run = start(t, `${plugin} ${APPROVE.line}`);
+      await run.see(QUESTION);
+      run.type(`${answer}\n`);
+      t.equal((await run.result).writes, writes, `"${answer}"`);
     }
   });
 
-  await t.test(`${runtime}: an unattended script continues, also in the background`, async (t) => {
-    const piped = start(t, `${plugin} ${UNDO.line} 2>errors | tee log`);
-    const wrapped = start(t, `timeout 100 ${plugin} ${APPROVE.line} | tee log`);
-    const job = start(t, `set -m; ${plugin} ${UNDO.line} >log & wait $!`);
-    await piped.see(WAITING);
-    t.equal(piped.read("writes"), "", "nothing is written during the wait");
-    piped.type("\x04");
-    t.match(await piped.result, { code: 0, writes: UNDO.write });
-    t.match(piped.read("errors"), UNDO.warning, "a log has the warning too");
-    t.match(piped.read("log"), /^kind\/name created/);
-    t.match(await wrapped.result, { code: 0, writes: APPROVE.write });
-    t.match(wrapped.read("log"), /^approved;[^]*Cost:/);
-    t.match(await job.result, { code: 0, writes: UNDO.write });
+  await t.test(`${runtime}: with --yes, nothing asks`, async (t) => {
+    for (const { line, write } of COMMANDS) {
+      const { code, screen, writes } = await start(t, `${plugin} ${line} --yes`).result;
+      t.strictSame([code, writes, QUESTION.test(screen)], [0, write, false], line);
+    }
   });
 
-  await t.test(`${runtime}: a background job says how to cancel it`, async (t) => {
-    const run = start(t, `timeout 100 ${plugin} ${UNDO.line} | tee log`);
-    const [, pid] = await run.see(/run kill (\d+),/);
-    process.kill(Number(pid));
-    t.match(await run.result, { code: 143, writes: /^$/ });
-  });
-
-  await t.test(`${runtime}: only a yes answers the question, or ends the wait`, async (t) => {
-    const rows = [["", "", ""], ["", "yes, but", ""], ["", " YES ", "annotate"], [
-      "| cat",
-      "y",
-      "annotate",
-    ]];
-    for (const [pipe, answer, writes] of rows) {
-      const run = start(t, `${plugin} ${APPROVE.line} ${pipe}`);
-      await run.see(pipe ? WAITING : /Approve this plan\? \[y\/N\]/);
-      run.type(`${answer}\n`);
-      t.equal((await run.result).writes, writes, `"${answer}"`);
+  await t.test(`${runtime}: without a terminal, discarding data needs --yes`, async (t) => {
+    const forms = [
+      [(command: string) => `echo n | ${command}`, false],
+      [(command: string) => `echo y | ${command}`, true],
+      [(command: string) => `${command} | tee log`, true],
+    ] as const;
+    for (const [form, hasTerminal] of forms) {
+      const resultOf = (line: string) =>
+        start(t, form(`${plugin} ${line}`), { hasTerminal }).result;
+      const refusal = await resultOf(UNDO.line);
+      t.match(refusal, { code: 1, screen: UNDO.warning, writes: /^$/ }, form(UNDO.line));
+      t.match(refusal.screen, /add --yes/);
+      for (const { line, write } of [APPROVE, STOP]) {
+        t.match(await resultOf(line), { code: 0, writes: write }, form(line));
+      }
     }
   });
 }

@@ -58,7 +58,7 @@ export class CommandLineError extends Error {
 }
 
 export const YES_FLAG = {
-  yes: { short: "y", help: "Do not ask or wait for confirmation" },
+  yes: { short: "y", help: "Do not ask for confirmation" },
 } as const;
 export const OUTPUT_FLAG = {
   output: { short: "o", value: "FORMAT", choices: ["json", "yaml"], help: "Print json or yaml" },

@@ -21,7 +21,9 @@ async function run(plan: RecoveryPlan, answer?: boolean, later = plan) {
         status: { plans: [question ? later : plan] },
       }) as Cluster,
     annotate: (one) => annotations.push(one),
-    warn: answer === undefined ? undefined : (text) => (question = text, Promise.resolve(answer)),
+    confirm: answer === undefined
+      ? undefined
+      : (text) => (question = text, Promise.resolve(answer)),
   }, "abc");
   return { ...result, annotations, question };
 }

@@ -76,7 +76,7 @@ t.test("stop writes only if confirmed, outlasts an API error, and times out", as
       return next;
     };
     const kubectl = { get, run: () => writes++ } as never;
-    const io = { kubectl, clock: skippingClock(), warn: async () => answer, progress() {} };
+    const io = { kubectl, clock: skippingClock(), confirm: async () => answer, progress() {} };
     return runLifecycleAction(io, { action: "stop", name: "main", timeout: "10s" });
   };
   await t.rejects(stop(false, aCluster()), /db\/main was not stopped/);
