@@ -9,12 +9,13 @@
 # MYSQL_VERSION=VERSION: run this MySQL release, for example 8.4.2. The local Kubernetes gets it with micromamba.
 # KUBERNETES_FROM=source|FOLDER: compile the newest Kubernetes, or take the programs from that folder.
 # REAL_MYSQLSH=PATH: on the local Kubernetes, use this MySQL Shell (its directory or program) instead of the stand-in.
-# KUBECONFIG=FILE: without an argument, deploy deploy/ and the example to that cluster, and build nothing.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 source "$PROJECT/scripts/demo-terminal.sh"
 cd "$PROJECT"
+# The demo drops a database and installs CRDs, so it must never reach the user's own cluster.
+unset KUBECONFIG
 export DEMO_LOG=$LOGS/demo.log
 
 on_kind() {
@@ -34,37 +35,13 @@ on_kind() {
   while :; do sleep 2 & wait $!; done
 }
 
-on_existing_cluster() {
-  local backups
-  command -v kubectl >/dev/null || die "kubectl is missing: see https://kubernetes.io/docs/tasks/tools/"
-  source "$HERE/runtime.sh"
-  say "using the cluster of KUBECONFIG=$KUBECONFIG"
-  backups=$(kubectl get crd mysqlbackups.mysql.oracle.com --ignore-not-found -o 'jsonpath={.spec.names.kind}')
-  if kubectl -n mysql-cluster-operator get deployment/mysql-operator >/dev/null 2>&1; then
-    say "the operator is installed already"
-  elif [ "$backups" = MySQLBackup ]; then
-    die "Oracle's operator is installed here: first install this one beside it, as deploy/docs/install.md describes"
-  else
-    say "kubectl apply -k deploy (to remove it afterwards: kubectl delete -k deploy)"
-    kubectl apply -k deploy >/dev/null
-    kubectl -n mysql-operator rollout status deployment/mysql-operator --timeout=180s >&2
-  fi
-  "$NODE_JS" scripts/demo.ts kubectl
-  echo "To use the Cluster, see deploy/docs/connect.md"
-  echo "Remove the Cluster and its data: kubectl delete namespace demo"
-}
-
 case ${1:-} in
   down) remove_terminal && exec scripts/cluster.sh down ;;
   "" | kind) ;;
-  *) sed -n '2,12s/^# //p' "$0" >&2 && exit 2 ;;
+  *) sed -n '2,11s/^# //p' "$0" >&2 && exit 2 ;;
 esac
 command -v npm >/dev/null || die "npm is missing: install Node.js 20 or newer with npm"
 if [ "${1:-}" = kind ]; then on_kind; fi
-if [ -n "${KUBECONFIG:-}" ]; then
-  on_existing_cluster
-  exit
-fi
 obstacle=$(local_cluster_obstacle)
 [ -z "$obstacle" ] || die "the local Kubernetes needs root on Debian, but $obstacle.
 With Docker, run the same demo on kind: ./scripts/demo.sh kind"
