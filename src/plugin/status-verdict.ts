@@ -2,6 +2,7 @@
 // declared level of each reason (api/reason.ts). Whatever it cannot judge counts as "act".
 
 import { listUnprovenMembers } from "../api/agent/recovery-plan.ts";
+import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import type { Cluster, ClusterStatus } from "../api/cluster/cluster.ts";
 import {
@@ -24,6 +25,7 @@ import {
 } from "../api/reason.ts";
 import { parseTime } from "../base/clock.ts";
 import type { KubeObject, Lease } from "../kube/object.ts";
+import { hasNoBackups, NO_BACKUPS } from "./status-backups.ts";
 import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
 
 /** The lists may cover other Clusters too. A list that could not be read is undefined. */
@@ -31,6 +33,7 @@ export type Evidence = {
   readonly pods: readonly Pod[] | undefined;
   readonly events: readonly Event[] | undefined;
   readonly schedules: readonly BackupSchedule[] | undefined;
+  readonly backups?: readonly Backup[] | undefined;
   readonly leases: readonly Lease[] | undefined;
   readonly now: number;
 };
@@ -111,6 +114,7 @@ export function assessCluster(cluster: Cluster, evidence: Evidence): Assessment 
     ...listWarnings(cluster, evidence),
     ...listConditionProblems(cluster, now),
     ...listScheduleProblems(cluster, evidence),
+    ...hasNoBackups(cluster, evidence.backups) ? [NO_BACKUPS] : [],
   ];
   const isUnverified = contradicted.length > 0 || operatorDown && pods === undefined;
   const writes = isUnverified ? "Unknown" : classifyWrites(cluster.status, problems);
