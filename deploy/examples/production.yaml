@@ -1,16 +1,15 @@
-# Five members spread over zones, with a sized buffer pool and a load balancer for external clients.
+# Three members spread over zones, with nightly backups and point-in-time recovery. Before you apply
+# it, create the bucket, put its name and region in both places below, and create its Secret:
+#   kubectl create secret generic backup-keys --from-file=accessKey --from-file=secretKey
 apiVersion: mysql.oracle.com/v1alpha1
 kind: Cluster
 metadata:
   name: orders
 spec:
   version: 9.7.4.1
-  members: 5
+  members: 3
   volumeClaimTemplate:
-    metadata:
-      name: data
     spec:
-      storageClassName: fast
       resources:
         requests:
           storage: 100Gi
@@ -18,16 +17,23 @@ spec:
     server:
       requests: { cpu: "2", memory: 8Gi }
       limits: { memory: 8Gi }
-  mysqld:
-    innodb_buffer_pool_size: 5G
-    max_connections: 500
-    innodb_flush_log_at_trx_commit: 1
-  verifySchedule: "0 3 * * 0" # compares the members' data on Sundays at 03:00 UTC
+  archive:
+    storageProvider:
+      s3: { bucket: backups, region: eu-central-1, credentialsSecret: { name: backup-keys } }
+  verifySchedule: "0 5 * * SUN" # compares the members' data on Sundays at 05:00 UTC
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: topology.kubernetes.io/zone
       whenUnsatisfiable: ScheduleAnyway
-  services:
-    primary:
-      type: LoadBalancer
-      loadBalancerSourceRanges: [10.0.0.0/8]
+---
+apiVersion: mysql.oracle.com/v1alpha1
+kind: BackupSchedule
+metadata:
+  name: orders-nightly
+spec:
+  schedule: "0 3 * * *"
+  retention: { keepLast: 7, keepDays: 30 }
+  backupTemplate:
+    cluster: { name: orders }
+    storageProvider:
+      s3: { bucket: backups, region: eu-central-1, credentialsSecret: { name: backup-keys } }

@@ -2,8 +2,9 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import t from "tap";
-import { parse } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { renderFiles } from "../../../scripts/generate-crds.ts";
+import { parseScheduleSpec } from "../../../src/api/backup/backup-schedule.ts";
 import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
 import { crdDefinitions } from "../../../src/api/definition.ts";
 import { API_GROUP, API_VERSION } from "../../../src/api/group.ts";
@@ -63,12 +64,13 @@ function parsedCrds(): {
   return [...renderFiles()].map(([type, text]) => ({ type, ...parse(text) }));
 }
 
-t.test("every example is one valid Cluster, and no two have the same name", async (t) => {
+t.test("every example starts with a valid Cluster, and no two have the same name", async (t) => {
   const names: string[] = [];
   for (
     const file of readdirSync(new URL("examples/", DEPLOY)).filter((name) => name.endsWith(".yaml"))
   ) {
-    const { apiVersion, kind, metadata, spec } = parse(read(`examples/${file}`));
+    const { apiVersion, kind, metadata, spec } = parseAllDocuments(read(`examples/${file}`))[0]
+      ?.toJS();
     t.strictSame([apiVersion, kind], [`${API_GROUP}/${API_VERSION}`, "Cluster"], file);
     t.strictSame(clusterNameIssues(metadata.name), [], file);
     t.match(parseClusterSpec(spec), { ok: true }, file);
@@ -80,4 +82,14 @@ t.test("every example is one valid Cluster, and no two have the same name", asyn
     12,
     "the README's first manifest",
   );
+});
+
+t.test("the production example backs up to the storage of its archive", async (t) => {
+  const [cluster, schedule] = parseAllDocuments(read("examples/production.yaml"))
+    .map((document) => document.toJS());
+  t.match(parseScheduleSpec(schedule.spec), { ok: true });
+  t.strictSame(schedule.spec.backupTemplate, {
+    cluster: { name: cluster.metadata.name },
+    storageProvider: cluster.spec.archive.storageProvider,
+  });
 });
