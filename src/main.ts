@@ -14,9 +14,19 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { preferSpeed } from "./commands/prefer-speed.ts";
-import { PERMANENT_FAILURE_EXIT_CODE, STALE_CONFIG_EXIT_CODE } from "./api/agent/pod-paths.ts";
+import {
+  FOREIGN_VOLUME_EXIT_CODE,
+  PERMANENT_FAILURE_EXIT_CODE,
+  STALE_CONFIG_EXIT_CODE,
+} from "./api/agent/pod-paths.ts";
 import { setUnrefTimer, systemClock } from "./base/clock.ts";
-import { createAbortError, describeError, StaleConfigError, TerminalError } from "./base/errors.ts";
+import {
+  createAbortError,
+  describeError,
+  ForeignVolumeError,
+  StaleConfigError,
+  TerminalError,
+} from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import {
   type OfflineBackupCommand,
@@ -75,6 +85,10 @@ async function main(): Promise<number> {
     await run(command, log, abortOnSignals(log));
     return 0;
   } catch (error) {
+    if (error instanceof ForeignVolumeError) {
+      write(error.message); // the Cluster's status quotes this line
+      return FOREIGN_VOLUME_EXIT_CODE;
+    }
     log.error(`${command.type} failed`, { err: describeError(error) });
     if (error instanceof StaleConfigError) return STALE_CONFIG_EXIT_CODE;
     return (command.type === "backup" || command.type === "copy") && error instanceof TerminalError

@@ -157,6 +157,9 @@ const OPERATOR_REASONS = {
     "the restored data may be wrong or incomplete; see status.restoredTo.warning",
   ),
   RestoreFailed: act("the restore or copy failed; the message says how to retry"),
+  RestoreSkipped: act(
+    "the Cluster runs on earlier volumes, and not on the latest data of initFrom",
+  ),
   ReclonePending: act("only a new copy repairs the standby; approve the plan in status.plans"),
   Archived: information(
     "point-in-time recovery is possible; status.recoveryWindow shows the time range",
@@ -184,7 +187,7 @@ const OPERATOR_REASONS = {
   EvenMembers: information("one member fewer would tolerate as many failures"),
   SingleMember: information("a single member tolerates no failure"),
   MembersNotSpread: information("the failure of one zone or node would cost the group its quorum"),
-  EphemeralStorage: information("without a volumeClaimTemplate the data is lost with the Pod"),
+  EphemeralStorage: act("a member has no volume, so its data is lost with its Pod"),
   DurabilityRelaxed: information("the spec lets a power failure lose acknowledged writes"),
   SourceNotVerified: act("without replica.source.caBundle, an impostor could obtain the password"),
   ReplacingCa: act("the replacement of the CA is unfinished; the message names the next step"),

@@ -92,6 +92,8 @@ export const GROUP_ANNOTATION = "mysql.oracle.com/group";
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
 /** On a Cluster, set by the user or the plugin to "true": every empty member is cloned. */
 export const ALWAYS_CLONE_ANNOTATION = "mysql.oracle.com/always-clone";
+/** On a Cluster: the `spec.members` to which `kubectl mysql move-volumes` returns at its end. */
+export const MEMBERS_BEFORE_MOVE_ANNOTATION = "mysql.oracle.com/members-before-move";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */
 export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
 /** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */
@@ -145,6 +147,12 @@ export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
  * restored to the volume.
  */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
+/** Written together with INIT_FROM_ANNOTATION: `status.restoredTo.time`. */
+export const RESTORED_TO_ANNOTATION = "mysql.oracle.com/restored-to";
+/** On a Cluster and its first claim, set by the operator: see controllers/restore/repeats.ts. */
+export const COMPLETED_RESTORES_ANNOTATION = "mysql.oracle.com/completed-restores";
+/** On a Cluster, set by the user to its UID: see agent/init/file-copy.ts. */
+export const ACCEPT_COPY_ANNOTATION = "mysql.oracle.com/accept-copy";
 /**
  * On the Service NAME-primary: the Group Replication view ID at the time when an agent last changed
  * the Service's selector. An agent with an older view must not change the selector.

@@ -16,6 +16,12 @@ export class StaleConfigError extends Error {
   readonly code = "STALE_CONFIG";
 }
 
+/** The member must not start on the data of its volume. */
+export class ForeignVolumeError extends Error {
+  override readonly name = "ForeignVolumeError";
+  readonly code = "FOREIGN_VOLUME";
+}
+
 /** Formats an error and its causes as one line, with credentials redacted. */
 export function describeError(error: unknown): string {
   const parts: string[] = [];

@@ -96,9 +96,12 @@ export class Controller {
     this.#log = options.log.with({ controller: options.name });
     this.#queue = new Workqueue(options);
     this.#recordStart = registerReconcileMetrics(options);
-    for (const source of options.sources) {
-      options.stores.follow(source.type, (change) => this.#onChange(source, change));
-    }
+    for (const source of options.sources) this.follow(source);
+  }
+
+  /** Queues the keys of each changed object. `run` waits only for the sources in the options. */
+  follow(source: WatchSource): void {
+    this.#options.stores.follow(source.type, (change) => this.#onChange(source, change));
   }
 
   /** Queues a key for reconciliation. The reason is used for logging. */

@@ -14,7 +14,9 @@ import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
 import { decide } from "../../agent/decide/decide.ts";
 import { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
 import { isPrimary } from "../../agent/decide/facts.ts";
+import { assertNoFileCopy, markVolumeIdle, markVolumeInUse } from "../../agent/init/file-copy.ts";
 import { agentDirectoryOf, clientOptionFilePath } from "../../agent/init/init.ts";
+import { isServerRunning } from "../../agent/init/running-marker.ts";
 import { AgentLoop } from "../../agent/loop.ts";
 import { AgentMetrics } from "../../agent/publish/metrics.ts";
 import { ClusterResourceClient } from "../../agent/observe/cluster.ts";
@@ -43,8 +45,10 @@ import type { AgentConfig } from "./flags.ts";
 import { createRoutes } from "./routes.ts";
 import { readAgentSettings } from "./inputs.ts";
 import { type AgentIo, createAgentIo } from "./io.ts";
+import { clusters } from "../../api/group.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { type Clock, startDeadline } from "../../base/clock.ts";
+import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { OPERATOR_VERSION } from "../config.ts";
 import { connect, type KubeClient } from "../../kube/client.ts";
@@ -98,6 +102,7 @@ export type StartAgentOptions = AgentDeps & {
 /** Runs the agent with the given settings and API client. Resolves when it has stopped. */
 export async function startAgent(parts: StartAgentOptions, signal: AbortSignal): Promise<void> {
   const { clock, config, log } = parts;
+  const { marking } = await takeVolume(parts, signal);
   // `lifetime` stops the agent's components when it is aborted. It is separate from `signal`, which
   // SIGTERM aborts, so that a running action can finish first.
   const lifetime = new AbortController();
@@ -134,6 +139,28 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
   agent.peers.close();
   agent.expulsion.close();
   await server.close();
+  if (await isServerRunning(config.runDirectory)) return;
+  await marking;
+  await markVolumeIdle(config.volumeDirectory);
+}
+
+/** A full or stalled disk must not stop the agent of a running mysqld, so `marking` never fails. */
+async function takeVolume(
+  { client, config, identity, log, settings }: StartAgentOptions,
+  signal: AbortSignal,
+): Promise<{ readonly marking: Promise<void> }> {
+  const { volumeDirectory } = config;
+  const volume = { ...identity, volumeDirectory, clusterUid: settings.clusterUid };
+  if (!await isServerRunning(config.runDirectory)) {
+    const ref = { namespace: identity.namespace, name: identity.clusterName };
+    const readAnnotations = async () =>
+      (await client.of(clusters).get(ref, signal))?.metadata.annotations;
+    await assertNoFileCopy(volume, readAnnotations);
+  }
+  const marking = markVolumeInUse(volume).catch((error: unknown) =>
+    log.warn("cannot mark the volume as in use", { err: describeError(error) })
+  );
+  return { marking };
 }
 
 /**

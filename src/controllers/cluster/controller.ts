@@ -93,6 +93,9 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       return await reconcileCluster(current, subject, signal);
     },
   });
+  for (const source of plan.featureSteps.flatMap(({ source }) => source ?? [])) {
+    controller.follow(source);
+  }
   availability.onChange(() => {
     for (const cluster of stores.clusters.list()) {
       controller.enqueue(keyOf(cluster), "backups were turned on or off");

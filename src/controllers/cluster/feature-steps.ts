@@ -6,6 +6,7 @@
 
 import type { ClusterSpec } from "../../api/cluster/cluster.ts";
 import type { ConditionReason } from "../../api/conditions.ts";
+import type { WatchSource } from "../../runtime/controller.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import type { ClusterSnapshot, FeatureFacts } from "./model/snapshot.ts";
 import type { ClusterSnapshotSources } from "./observe/observe.ts";
@@ -37,6 +38,8 @@ export type FeatureSteps = {
     effective: EffectiveSpec,
   ) => InitialDataStep | undefined;
   readonly amendPlan?: (snapshot: ClusterSnapshot, plan: FullPlan) => FullPlan;
+  /** Further objects whose changes cause a reconcile. The controller does not wait for their list. */
+  readonly source?: WatchSource;
 };
 
 export async function withFeatureFacts(

@@ -58,6 +58,8 @@ export type JobPlan<R extends string> = {
   readonly create?: Job;
   /** A patch to apply to the Cluster or the Job in this reconcile. */
   readonly patch?: KubeWrite;
+  /** Writes that must succeed before the status reports the result. */
+  readonly records?: readonly KubeWrite[];
   /** A finished status to write in place of the derived one. */
   readonly status?: Status;
   /** Requeue after this delay, because the object that blocks progress is not watched. */
@@ -205,9 +207,9 @@ async function reconcileWithJob<
   const before = object.status?.conditions;
   const snapshot = await observe(reconciler, object, signal);
   const planned = decide(snapshot, clock.now());
-  const { create, patch } = planned;
+  const { create, patch, records = [] } = planned;
   const how = { type: "create", resource: jobs, mayExist: true, reason: `a ${type.kind}` } as const;
-  const writes: KubeWrite[] = [];
+  const writes = [...records];
   if (create) writes.push({ ...how, object: withJobResources(create, snapshot.cluster) });
   if (patch) writes.push(patch);
   // Nothing begins without the record, because a copy of the object would begin it again.

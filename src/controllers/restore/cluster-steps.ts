@@ -1,17 +1,19 @@
-// What backups add to the reconcile of a Cluster: `spec.initFrom` with a backup, and the end of an
-// in-place restore.
+// What backups add to the reconcile of a Cluster: `spec.initFrom` with a backup, the end of an
+// in-place restore, and the exclusion of its volumes from file copies.
 
 import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { backups, clusters, restores } from "../../api/group.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { keyOf } from "../../kube/store.ts";
 import { clusterOfBackupPath } from "../backup/archive-match.ts";
 import { findBackup } from "../backup/availability.ts";
 import { describeUnmarkedBackups } from "../backup/distrust.ts";
 import type { FeatureSteps } from "../cluster/feature-steps.ts";
 import type { ClusterSnapshotSources } from "../cluster/observe/observe.ts";
 import { fetchInitialDataJob } from "../jobs/initial-data/observe.ts";
+import { observeSkippedRestore } from "../jobs/initial-data/skipped.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import {
   archiveKeySecretReferences,
@@ -19,6 +21,7 @@ import {
   describeMissingReferences,
 } from "../references.ts";
 import { awaitsInitialData, type InitFromBackupObjects } from "../cluster/model/snapshot.ts";
+import { keysOfProtectedCluster, planFileCopyExclusion } from "./file-copies.ts";
 import { findBackupLocation, planInitFromBackup, startsFromBackup } from "./init-from-backup.ts";
 
 export const RESTORE_STEPS: FeatureSteps = {
@@ -31,11 +34,23 @@ export const RESTORE_STEPS: FeatureSteps = {
         await sources.client.of(restores).get({ namespace, name }, signal),
         cluster,
       );
-    return awaitsInitialData(snapshot) && startsFromBackup(spec)
-      ? { hasRestoreEnded, restore: await fetchObjectsForBackup(sources, cluster, spec, signal) }
-      : { hasRestoreEnded };
+    const key = keyOf(cluster);
+    const needsExclusion = planFileCopyExclusion(snapshot.pods).length > 0 &&
+      sources.stores.of(backups).list().flatMap(keysOfProtectedCluster).includes(key);
+    const facts = { hasRestoreEnded, needsExclusion };
+    if (awaitsInitialData(snapshot) && startsFromBackup(spec)) {
+      return { ...facts, restore: await fetchObjectsForBackup(sources, cluster, spec, signal) };
+    }
+    if (!spec.initFrom?.until?.latest) return facts;
+    return { ...facts, ...await observeSkippedRestore(sources.client, snapshot, signal) };
   },
   planInitialData: planInitFromBackup,
+  amendPlan({ needsExclusion, pods }, plan) {
+    // The patch would make the Pods' other writes conflict, so it waits for a quiet reconcile.
+    if (!needsExclusion || plan.actions.length > 0) return plan;
+    return { ...plan, actions: planFileCopyExclusion(pods) };
+  },
+  source: { type: backups, keys: keysOfProtectedCluster },
 };
 
 /** False once the Restore has replaced the data, has finished or has been deleted. */

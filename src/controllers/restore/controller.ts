@@ -1,6 +1,7 @@
 // The Restore controller. This file defines what it watches, which objects a reconcile reads, and
 // which condition becomes True for each status reason.
 
+import { isConditionTrue } from "../../api/conditions.ts";
 import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters, restores } from "../../api/group.ts";
 import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
@@ -28,8 +29,12 @@ import {
   describeMissingReferences,
 } from "../references.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
+import { performWrites } from "../write/apply.ts";
 import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
+import { fetchFirstClaim, planCompletionRecord } from "./repeats.ts";
+
+const RECORD_CHECK_INTERVAL_MS = 3_600_000;
 
 /**
  * The Restore controller watches Restores. The watch is optional: the operator starts even if it
@@ -57,6 +62,21 @@ export function createRestoreController(options: ControllerOptions): Controller 
     },
     plan: planRestore,
     deriveStatus: deriveRestoreStatus,
+    // This records the Restores of earlier releases, and renews a record on a replaced claim.
+    async reconcileFinished(reconciler, restore, signal) {
+      if (!isConditionTrue(restore.status?.conditions, "Complete")) return {};
+      const name = restore.spec?.cluster.name ?? "";
+      const { cluster, statefulSet } = lookUpClusterAndStatefulSet(reconciler, restore, name);
+      const firstClaim = await fetchFirstClaim(reconciler.client, statefulSet, signal);
+      const writes = planCompletionRecord({
+        restore,
+        cluster: cluster && reconciler.recent.latest(cluster),
+        firstClaim,
+      });
+      const { failure } = await performWrites(writes, reconciler, signal);
+      if (failure !== undefined) throw failure.error;
+      return { requeueAfterMs: RECORD_CHECK_INTERVAL_MS };
+    },
     async observe(reconciler, restore, signal) {
       const { client } = reconciler;
       const { metadata } = restore;
@@ -111,6 +131,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
         cluster,
         statefulSet,
         members,
+        firstClaim: await fetchFirstClaim(client, statefulSet, signal),
         jobs: own,
         pods: await listPodsOfJobs(client, own, signal),
         choice: choosing && isControlledBy(choosing, restore)

@@ -1,6 +1,7 @@
 // Plans one reconcile of a Restore. Pure. The first case that applies decides:
 //
-//   refused    the Restore is a copy, invalid or too old, the Backup is unusable, or a feature is off
+//   refused    the Restore is a copy, a repeat, invalid or too old, its Backup is unusable, or a
+//              feature is off
 //   starting   the Cluster is starting on the data of a physical backup (in-place.ts)
 //   running    its Job is loading the dump or restoring the data
 //   loaded     its Job has succeeded
@@ -55,6 +56,7 @@ import {
   planStartupAfterRestore,
 } from "./in-place.ts";
 import { planEndOfRefusedJob } from "./placement.ts";
+import { hasCompletedBefore, planCompletionRecord } from "./repeats.ts";
 import {
   RECHECK_INTERVAL_MS,
   type RestorePlan,
@@ -66,6 +68,15 @@ const LOAD_CONTAINER = "load";
 const START_DEADLINE_MS = 3_600_000;
 
 export function planRestore(snapshot: RestoreReconcileInput, now: number): RestorePlan {
+  const plan = planNextStep(snapshot, now);
+  return isDone(plan) ? { ...plan, records: planCompletionRecord(snapshot) } : plan;
+}
+
+function isDone({ reason }: Pick<RestorePlan, "reason">): boolean {
+  return reason === "Loaded" || reason === "Restored";
+}
+
+function planNextStep(snapshot: RestoreReconcileInput, now: number): RestorePlan {
   const { jobs: [job], parsed, restore: { metadata, status } } = snapshot;
   const refuse = (message: string): RestorePlan => ({ reason: "Refused", message });
   if (isRecreated(snapshot.restore)) {
@@ -99,6 +110,13 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
       "data, and " +
       `${RETRY_RESTORE_ADVICE}${risk}`;
     return { reason: "JobFailed", message };
+  }
+  if (hasCompletedBefore(snapshot)) {
+    return refuse(
+      "A Restore with this name and spec has already been completed, and a repeat would discard " +
+        "later writes. Delete this one, and remove it from your manifests. To restore again, give " +
+        "the Restore another name",
+    );
   }
   if (spec.scheduledMember !== undefined) {
     return refuse(
@@ -259,10 +277,9 @@ export function deriveRestoreStatus(
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;
   const { location = status.location, restoredTo } = plan;
   const timeCompleted = completionTimeOf(job);
-  const isDone = plan.reason === "Loaded" || plan.reason === "Restored";
   return {
     ...(timeStarted !== undefined && { timeStarted }),
-    ...(isDone && timeCompleted !== undefined && { timeCompleted }),
+    ...(isDone(plan) && timeCompleted !== undefined && { timeCompleted }),
     ...(location !== undefined && { location }),
     ...(restoredTo !== undefined && { restoredTo }),
   };

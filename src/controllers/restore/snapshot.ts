@@ -3,7 +3,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { RestoreConditionReason } from "../../api/conditions.ts";
-import type { Job, Pod } from "../../api/kinds.ts";
+import type { Job, PersistentVolumeClaim, Pod } from "../../api/kinds.ts";
 import type { Feature } from "../../api/features.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
@@ -20,6 +20,7 @@ export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup was taken from. */
   readonly sourceCluster?: Cluster | undefined;
+  readonly firstClaim?: PersistentVolumeClaim | undefined;
   /** One message for each missing Secret, key or claim that the Backup's storage needs. */
   readonly missing: readonly string[];
   /** The Pods of the Cluster's members, read from the API server. */

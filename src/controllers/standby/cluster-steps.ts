@@ -10,6 +10,7 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { FeatureSteps } from "../cluster/feature-steps.ts";
 import { fetchRestartObstacle } from "../cluster/observe/replacement.ts";
 import { fetchInitialDataJob } from "../jobs/initial-data/observe.ts";
+import { observeSkippedRestore } from "../jobs/initial-data/skipped.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { listMemberPods } from "../jobs/member-pods.ts";
 import { describeMissingReferences } from "../references.ts";
@@ -33,6 +34,9 @@ export const STANDBY_STEPS: FeatureSteps = {
     if (awaitsInitialData(snapshot) && startsFromServer(spec)) {
       const restore = await fetchObjectsForCopy(client, snapshot.cluster, spec, signal);
       return { reclone, restore };
+    }
+    if (spec.initFrom?.clone && !spec.replica) {
+      return observeSkippedRestore(client, snapshot, signal);
     }
     const approval = snapshot.cluster.metadata.annotations?.[APPROVE_PLAN_ANNOTATION];
     if (reclone || !approval || !spec.replica?.enabled) return { reclone };

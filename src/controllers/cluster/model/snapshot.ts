@@ -58,6 +58,10 @@ export type FeatureFacts = {
   /** True if the Restore in the Cluster's annotation no longer needs the members to be stopped. */
   readonly hasRestoreEnded?: boolean;
   readonly reclone?: RecloneObjects | undefined;
+  /** Why `spec.initFrom` has not provided the current data that it asks for. */
+  readonly skippedRestore?: string;
+  /** True if the Cluster has a complete Backup, and a Pod is not yet excluded from file copies. */
+  readonly needsExclusion?: boolean;
 };
 
 /**

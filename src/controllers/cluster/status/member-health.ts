@@ -177,8 +177,11 @@ export function findNetworkCause({ problems }: ClusterConditionInput): Problem |
 
 /** Such a member has no agent that could report it, because its Pod does not get that far. */
 function hasRefusedItsVolume({ pod }: Instance): boolean {
-  const { lastState, state } = (pod && containerStatusOf(pod, "initialize")) ?? {};
-  return (state?.terminated ?? lastState?.terminated)?.exitCode === FOREIGN_VOLUME_EXIT_CODE;
+  return ["initialize", "agent"].some((name) => {
+    const { lastState, started, state } = (pod && containerStatusOf(pod, name)) ?? {};
+    if (name === "agent" && started) return false;
+    return (state?.terminated ?? lastState?.terminated)?.exitCode === FOREIGN_VOLUME_EXIT_CODE;
+  });
 }
 
 export function mostSevereAgentWaitReason(

@@ -6,7 +6,11 @@
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
-import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../api/labels.ts";
+import {
+  INIT_FROM_ANNOTATION,
+  RESTORED_TO_ANNOTATION,
+  selectorLabels,
+} from "../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import type { RestoreDestination } from "../restore-job.ts";
 import type { KubeWrite } from "../../write/apply.ts";
@@ -83,14 +87,17 @@ export function firstMemberDestination(effective: EffectiveSpec): RestoreDestina
 export function planMarkingClaimAsRestored(
   claim: PersistentVolumeClaim,
   effective: EffectiveSpec,
+  time: string | undefined,
 ): KubeWrite {
+  const annotations = {
+    [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective.context.spec),
+    [RESTORED_TO_ANNOTATION]: time,
+  };
   return {
     type: "patch",
     resource: persistentVolumeClaims,
     object: claim,
-    body: {
-      metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective.context.spec) } },
-    },
+    body: { metadata: { annotations } },
     reason: "the backup in spec.initFrom was restored to this claim",
     skipAfterFailure: true,
   };

@@ -104,7 +104,7 @@ export function planInitialData(
     // `spec.initFrom`. The spec thus cannot change after the volume claim is marked as restored.
     const actions = [
       ...reached ? [planRecoveryPointStatusPatch(cluster, reached)] : [],
-      planMarkingClaimAsRestored(claim, effective),
+      planMarkingClaimAsRestored(claim, effective, point?.time),
     ];
     return restoreStep("Restoring", describeResult(point, source.advice), actions);
   }
