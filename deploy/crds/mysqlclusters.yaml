@@ -2037,6 +2037,9 @@ spec:
                 nativeForeignKeys:
                   type: boolean
                   description: Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in spec.mysqld or spec.config takes precedence.
+                holdsEvents:
+                  type: boolean
+                  description: True if event_scheduler is OFF by default, because the Cluster began as a copy.
                 volumeSize:
                   type: string
                   description: Size of the data volumes, if they have outgrown the spec.

@@ -106,6 +106,8 @@ export const TIE_ANNOTATION = "mysql.oracle.com/tie";
 export const DIFFERING_ANNOTATION = "mysql.oracle.com/differing";
 /** On a data volume claim, set by the operator: a copy of `status.nativeForeignKeys`. */
 export const NATIVE_FOREIGN_KEYS_ANNOTATION = "mysql.oracle.com/native-foreign-keys";
+/** On a data volume claim, set by the operator: "true" if `status.holdsEvents` is. */
+export const HOLDS_EVENTS_ANNOTATION = "mysql.oracle.com/holds-events";
 /** On a data volume claim, set by the operator: the image tag of the last server that ran on it. */
 export const SERVER_VERSION_ANNOTATION = "mysql.oracle.com/server-version";
 /** On a data volume claim: the size that the spec had for it (cluster/volume-move.ts). */

@@ -162,6 +162,9 @@ export const clusterStatusSchema = z.object({
     "Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in " +
       "spec.mysqld or spec.config takes precedence.",
   ).optional(),
+  holdsEvents: z.boolean().describe(
+    "True if event_scheduler is OFF by default, because the Cluster began as a copy.",
+  ).optional(),
   volumeSize: z.string().describe("Size of the data volumes, if they have outgrown the spec.")
     .optional(),
   volumeClass: z.string().describe("StorageClass of the data volumes, until their move begins.")
