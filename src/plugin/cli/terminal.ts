@@ -8,10 +8,10 @@ import type { PluginCommandResult } from "./command.ts";
 /** Shows the question, and resolves to true if the user agrees. */
 export type Confirm = (question: string) => Promise<boolean>;
 
-/** Returns undefined if the input or the output is not a terminal. */
-export function terminalConfirm(): Confirm | undefined {
+/** Returns undefined if the input or the output is not a terminal. An abort counts as a no. */
+export function terminalConfirm(signal?: AbortSignal): Confirm | undefined {
   if (!process.stdin.isTTY || !process.stdout.isTTY) return undefined;
-  return async (question) => isYes(await askInTerminal(`${question} [y/N] `));
+  return async (question) => isYes(await askInTerminal(`${question} [y/N] `, signal));
 }
 
 /**
@@ -31,9 +31,9 @@ export async function findLackOfConsent(
 const isYes = (answer: string): boolean => /^y(es)?$/i.test(answer.trim());
 
 /** Reads one line from the terminal. The end of the input counts as an empty answer. */
-async function askInTerminal(question: string): Promise<string> {
+async function askInTerminal(question: string, signal: AbortSignal | undefined): Promise<string> {
   process.stdout.write(question);
-  const lines = createInterface({ input: process.stdin });
+  const lines = createInterface({ input: process.stdin, signal });
   const { value = "" } = await lines[Symbol.asyncIterator]().next();
   lines.close();
   return value;

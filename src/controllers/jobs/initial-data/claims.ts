@@ -7,6 +7,7 @@
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
 import {
+  HOLDS_EVENTS_ANNOTATION,
   INIT_FROM_ANNOTATION,
   RESTORED_TO_ANNOTATION,
   selectorLabels,
@@ -16,6 +17,7 @@ import type { RestoreDestination } from "../restore-job.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { hashOfInitFrom, isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
 import type { EffectiveSpec } from "../../cluster/operations/effective-spec.ts";
+import { isIndependentCopy } from "../../cluster/operations/held-events.ts";
 
 export type InitFromVolumeClaimsState =
   /** The backup in `spec.initFrom` is already restored. The volumes may also hold later writes. */
@@ -92,6 +94,7 @@ export function planMarkingClaimAsRestored(
   const annotations = {
     [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective.context.spec),
     [RESTORED_TO_ANNOTATION]: time,
+    ...(isIndependentCopy(effective.context.spec) && { [HOLDS_EVENTS_ANNOTATION]: "true" }),
   };
   return {
     type: "patch",
