@@ -306,7 +306,6 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
         files: e2e("api-down", "changes", "long/*", "memory", "verify"),
         except: [OWN_KUBERNETES],
       },
-      extended("e2e/upgrade-previous", { UPGRADE_FROM: "0.4.0" }),
       { command: ["scripts/chaos.sh", "1", "20m"] },
     ],
   },

@@ -1,8 +1,6 @@
-// A Cluster of release 0.5.0, with a User and an archive, is upgraded by the manual and downgraded
+// A Cluster of the last release, with a User and an archive, is upgraded by the manual and downgraded
 // under load. The agents are replaced, no mysqld restarts, and the release's backup restores.
-// UPGRADE_FROM=0.4.0 selects that release instead.
 
-import process from "node:process";
 import t, { type Test } from "tap";
 import {
   credentialsOf,
@@ -21,6 +19,7 @@ import {
   waitUntilComplete,
 } from "./backups.ts";
 import { type Database, manifest, waitUntilRight } from "./database.ts";
+import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { FULL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
@@ -29,7 +28,7 @@ import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
 
-const RELEASE = process.env["UPGRADE_FROM"] ?? "0.5.0";
+const RELEASE = "0.6.0";
 
 async function podSpecHashOf({ name, namespace }: Database): Promise<string | undefined> {
   const set = JSON.parse(
@@ -83,6 +82,7 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   const runsOn = async (version: Version): Promise<void> => {
     await haveAgentsOf(version, database);
     await waitUntilRight(database, 3);
+    // Guarantee: operator-upgrade
     t.strictSame(await lives(database, "mysql"), before, `${version.image} restarted no mysqld`);
     t.equal(await podSpecHashOf(database), hash, "and no rolling restart is due");
     await untilReason(database, "mysqlusers/shop");
@@ -98,7 +98,13 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   ) await follow(section);
   await runsOn({ overlay: "deploy", image: FULL_IMAGE });
   await restoresEveryRow(t, database, await writer.report());
+  // Guarantee: drain-endpoint
+  await drainIsRefused(t, database);
   await install(released);
   await runsOn(released);
+  await install(TODAY);
+  await runsOn(TODAY);
+  await deletionSwitchesOver(t, database, writer);
+  await waitUntilRight(database, 3);
   await everyRowIsEverywhere(t, database, await writer.stop());
 });

@@ -1,5 +1,5 @@
-// An installation of release 0.3.0 is upgraded with the commands of deploy/docs/upgrade.md, and then
-// moved to the minimal image. Its image has the tag 0.1.0, as its own manual prescribed.
+// The last release is upgraded to a single image with the commands of deploy/docs/upgrade.md, and
+// then moved to the minimal image.
 
 import t from "tap";
 import { condition, type Database, getCluster, manifest, waitUntilRight } from "./database.ts";
@@ -12,12 +12,10 @@ import { waitFor } from "./wait.ts";
 
 const OPERATOR = ["-n", "mysql-operator"];
 
-t.test("an upgrade from 0.3.0 by the manual", async (t) => {
-  const released = await releasedVersion("0.3.0");
-  t.equal(released.image, "localhost/mysql-operator:0.1.0");
+t.test("an upgrade from 0.6.0 by the manual", async (t) => {
+  const released = await releasedVersion("0.6.0");
   t.teardown(() => install(TODAY));
   await install(released);
-  await kubectl(["delete", "clusterrolebinding,clusterrole", "mysql-operator-everywhere"]);
   const database = {
     namespace: await restrictedNamespace(t, "upgrade-single-image"),
     name: "main",
@@ -34,7 +32,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   await versionWarning(database, /^$/);
   const selector = "--field-selector=reason=AgentVersionDiffers";
   const events = ["get", "events", selector, "-o", "jsonpath={.items[*].message}"];
-  t.match(await kubectl(["-n", database.namespace, ...events]), /version 0\.3\.0 or older/);
+  t.match(await kubectl(["-n", database.namespace, ...events]), /agents of version 0\.6\.0/);
   await waitUntilRight(database, 3);
   t.strictSame(await lives(database, "mysql"), before, "no mysqld restarted");
 
@@ -69,7 +67,7 @@ t.test("an upgrade from 0.3.0 by the manual", async (t) => {
   t.strictSame(await lives(database, "mysql"), before, "the corrected image restarts no mysqld");
 
   await setAgentImage(released.image);
-  await versionWarning(database, /image localhost\/mysql-operator:0\.1\.0 has version 0\.3\.0/);
+  await versionWarning(database, /image localhost\/mysql-operator:0\.6\.0 has version 0\.6\.0/);
   t.strictSame(await lives(database, "mysql"), before, "a wrong agents' image restarts no mysqld");
 });
 

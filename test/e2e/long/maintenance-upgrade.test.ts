@@ -1,4 +1,4 @@
-// Outside its maintenance window, a Cluster of 0.5.0 gets a new operator and a new spec.version.
+// Outside its maintenance window, a Cluster of 0.6.0 gets a new operator and a new spec.version.
 // With MYSQL_VERSION=8.4.2, that is an upgrade to 9.7. Otherwise it is another tag of the same image.
 
 import t from "tap";
@@ -29,7 +29,7 @@ t.setTimeout(LIMIT.timeout);
 
 t.test("upgrades wait for the maintenance window", LIMIT, async (t) => {
   t.teardown(() => install(TODAY));
-  await install(await releasedVersion("0.5.0"));
+  await install(await releasedVersion("0.6.0"));
   const database = { namespace: await restrictedNamespace(t, "window-upgrade"), name: "main" };
   const untilApplied = (expected: RegExp) =>
     waitFor(`Applied is ${expected}`, STEP_MS, async () => {
@@ -53,7 +53,6 @@ t.test("upgrades wait for the maintenance window", LIMIT, async (t) => {
     await writer.report(),
   ];
 
-  await kubectl(["apply", "-k", "deploy/crds"]);
   await patchSpec(database, { maintenanceWindow: windowIn(6) });
   await install(TODAY);
   await hasTakenOver(TODAY, database);

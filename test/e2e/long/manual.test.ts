@@ -15,18 +15,16 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import packageJson from "../../../package.json" with { type: "json" };
+import { RELEASE_COMMITS } from "../../releases.ts";
 import { manifest } from "../database.ts";
 import { apply, kubectl, ROOT } from "../kubectl.ts";
 import { manualBlocks, scriptOf, shell, type ShellOptions } from "../manual.ts";
 import { haveAgentsOf, lives } from "../versions.ts";
-import { waitFor } from "../wait.ts";
 
 const IMAGE = `${REGISTRY}/mysql-operator:${packageJson.version}`;
 const MINIMAL_IMAGE = `${REGISTRY}/mysql-operator-minimal:${packageJson.version}`;
-const RELEASE_0_3_0 = "cfb2c0a";
-/** The tag under which the manual of release 0.3.0 pushes its image. */
-const OLD_TAG = "0.1.0";
-const SERVER_IMAGE = "jsonpath={.spec.template.spec.containers[?(@.name=='mysql')].image}";
+const OLD_TAG = "0.6.0";
+const RELEASE = RELEASE_COMMITS[OLD_TAG];
 const MAIN = { namespace: "default", name: "main" };
 
 const oldClone = join(home, "old-clone");
@@ -85,12 +83,12 @@ t.test("installation by the README", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/);
 });
 
-t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", async (t) => {
-  const released = await folderOf(`fixtures/images/released.sh ${RELEASE_0_3_0}`);
+t.test("release 0.6.0 is upgraded and downgraded without restarting mysqld", async (t) => {
+  const released = await folderOf(`fixtures/images/released.sh ${RELEASE}`);
   const oldImage = `${REGISTRY}/mysql-operator:${OLD_TAG}`;
   await push(join(released, "operator.tar"), `team/mysql-operator:${OLD_TAG}`);
   await type(`
-    git clone -q . ${oldClone} && cd ${oldClone} && git checkout -q ${RELEASE_0_3_0}
+    git clone -q . ${oldClone} && cd ${oldClone} && git checkout -q ${RELEASE}
     sed -i.bak 's|newName: .*|newName: ${REGISTRY}/mysql-operator|' deploy/operator/kustomization.yaml
     kubectl apply -k deploy
     kubectl -n mysql-operator rollout status deployment/mysql-operator`);
@@ -111,16 +109,6 @@ t.test("release 0.3.0 is upgraded and downgraded without restarting mysqld", asy
   t.match(await follow("deploy/docs/upgrade.md#apply-the-older-release"), /condition met/);
   await haveAgentsOf({ image: oldImage }, MAIN);
   t.strictSame(await lives(MAIN, "mysql"), servers, "after the downgrade");
-
-  // Only a downgrade to release 0.2.0 or earlier needs this step, which restarts the members.
-  await follow("deploy/docs/upgrade.md#upgrade-an-installation-made-from-deploy");
-  const image = () => type(`kubectl get statefulset main -o "${SERVER_IMAGE}"`);
-  const imageBefore = await image();
-  t.match(await follow("deploy/docs/upgrade.md#prepare-the-clusters-for-a-downgrade"), /patched/);
-  await waitFor("the rolling restart to begin", 300_000, async () => {
-    return (await lives(MAIN, "mysql")).join() !== servers.join() || "the same Pods";
-  });
-  t.equal(await image(), imageBefore, "the members keep their image");
   await uninstallFromDeploy();
 });
 
