@@ -6,7 +6,6 @@ import type { Cluster } from "../api/cluster/cluster.ts";
 import { CLUSTER_LABEL } from "../api/labels.ts";
 import { OPERATOR_NAME } from "../api/names.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
-import { BACKUP_RESOURCE } from "./backup/now.ts";
 import {
   CommandLineError,
   defineCommand,
@@ -142,7 +141,7 @@ function readEvidence(
     pods: list("Pod readiness", "pods", `-l${CLUSTER_LABEL}`, ...scope),
     events: list("Events", "events", "--field-selector=involvedObject.kind=Cluster", ...scope),
     schedules: hasBackups ? list("Backups", "mysqlbackupschedules.mysql.oracle.com", ...scope) : [],
-    backups: hasBackups ? list("Stored backups", BACKUP_RESOURCE, ...scope) : [],
+    backups: hasBackups ? list("Stored backups", "mysqlbackups.mysql.oracle.com", ...scope) : [],
     leases: list("Operator", "leases", leaseName, "--all-namespaces"),
     now: systemClock.now(),
     notShown,

@@ -3,6 +3,7 @@
 
 import { cp, rm } from "node:fs/promises";
 import t from "tap";
+import { markVolumeInUse } from "../../src/agent/init/file-copy.ts";
 import { clusters } from "../../src/api/group.ts";
 import {
   configMaps,
@@ -109,6 +110,8 @@ async function takeSnapshot(instance: Instance, name: string): Promise<void> {
 async function useSnapshot({ volumeDirectory }: Instance, name: string): Promise<void> {
   await rm(volumeDirectory, { recursive: true });
   await cp(`${volumeDirectory}-${name}`, volumeDirectory, { recursive: true });
+  // A real snapshot keeps the identity of the data directory, and so is not taken for a file copy.
+  await markVolumeInUse({ volumeDirectory, clusterUid: "earlier" });
 }
 
 async function untilWaiting(world: World, pod: string, reason: RegExp): Promise<void> {
