@@ -73,7 +73,7 @@ warn_without_default_class() {
   local marks
   marks=$(kubectl get storageclasses --request-timeout=30s -o 'jsonpath={.items[*].metadata.annotations.storageclass\.kubernetes\.io/is-default-class}') || return 0
   [[ $marks = *true* ]] || echo "warning: this cluster has no default StorageClass. Before you create a Cluster, set
-spec.volumeClaimTemplate.spec.storageClassName in a copy of its manifest: that field cannot change later." >&2
+spec.volumeClaimTemplate.spec.storageClassName in a copy of its manifest." >&2
 }
 
 use_registry "$registry"

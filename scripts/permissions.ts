@@ -190,16 +190,10 @@ export const PERMISSIONS: readonly Permission[] = [
   {
     group: "",
     resources: ["persistentvolumeclaims"],
-    verbs: ["get", "patch"],
+    verbs: ["get", "create", "patch"],
     features: [],
-    purpose: "volume expansion; `deletionPolicy: Delete`; for agents",
-  },
-  {
-    group: "",
-    resources: ["persistentvolumeclaims"],
-    verbs: ["create"],
-    features: ["backups", "standby"],
-    purpose: "create the `initFrom` volume",
+    purpose:
+      "volume expansion; `deletionPolicy: Delete`; `initFrom`; move onto volumes; for agents",
   },
   {
     group: "",

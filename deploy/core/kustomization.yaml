@@ -75,7 +75,7 @@ patches:
           verbs: [patch]
         - apiGroups: [""]
           resources: [persistentvolumeclaims]
-          verbs: [get, patch]
+          verbs: [get, create, patch]
         - apiGroups: [""]
           resources: [events]
           verbs: [list, create]

@@ -104,12 +104,6 @@ spec:
                 - rule: "!has(self.backupVolumeClaimTemplate) || self.backupVolumeClaimTemplate.metadata.name != (has(self.volumeClaimTemplate) ? self.volumeClaimTemplate.metadata.name : 'data')"
                   message: the data volume and the backup volume have the same name; give backupVolumeClaimTemplate another metadata.name, such as "backup"
                   fieldPath: .backupVolumeClaimTemplate
-                - rule: "!has(self.initFrom) || has(self.volumeClaimTemplate)"
-                  message: restoring a backup needs a persistent volume, and this Cluster has none; set volumeClaimTemplate
-                  fieldPath: .initFrom
-                - rule: "!has(self.volumeAutoExpansion) || has(self.volumeClaimTemplate)"
-                  message: only a persistent volume can be expanded, and this Cluster has none; remove volumeAutoExpansion
-                  fieldPath: .volumeAutoExpansion
                 - rule: "!has(self.volumes) || self.volumes.all(v, v.name != self.?volumeClaimTemplate.metadata.name.orValue('data') && v.name != self.?backupVolumeClaimTemplate.metadata.name.orValue(''))"
                   message: a volume has the name of the data volume or the backup volume; choose another name
                   fieldPath: .volumes
@@ -122,8 +116,11 @@ spec:
                 - rule: (self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) == (oldSelf.?multiPrimary.orValue(false) || oldSelf.?multiMaster.orValue(false))
                   message: a Cluster cannot switch between single-primary and multi-primary mode; revert the change, or create a new Cluster and copy the data
                   fieldPath: .multiPrimary
-                - rule: has(self.volumeClaimTemplate) == has(oldSelf.volumeClaimTemplate)
-                  message: volumeClaimTemplate cannot be added or removed after creation; revert the change, or create a new Cluster and copy the data
+                - rule: has(self.volumeClaimTemplate) || !has(oldSelf.volumeClaimTemplate)
+                  message: volumeClaimTemplate cannot be removed; revert the change, or create a new Cluster and copy the data
+                  fieldPath: .volumeClaimTemplate
+                - rule: "!has(self.volumeClaimTemplate) || has(oldSelf.volumeClaimTemplate) || self.volumeClaimTemplate.metadata.name == 'data' && self.volumeClaimTemplate.spec.accessModes == ['ReadWriteOnce'] && !has(self.volumeClaimTemplate.spec.volumeName)"
+                  message: a volumeClaimTemplate that is added later must keep the default's immutable fields; leave out metadata.name, spec.accessModes and spec.volumeName
                   fieldPath: .volumeClaimTemplate
                 - rule: has(self.backupVolumeClaimTemplate) == has(oldSelf.backupVolumeClaimTemplate)
                   message: backupVolumeClaimTemplate cannot be added or removed after creation; revert the change, or create a new Cluster and copy the data
@@ -216,7 +213,7 @@ spec:
                   nullable: true
                 volumeClaimTemplate:
                   type: object
-                  description: "The data volume of each member. Default: none, so the data is lost with the Pod."
+                  description: "The data volume of each member. It can be added, but not removed. Default: 10Gi of the default StorageClass."
                   required:
                     - spec
                   properties:
@@ -778,7 +775,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
-                      description: Its size. Required if the members have no volumes.
+                      description: Its size.
                       minimum: 0
                       maximum: 9007199254740991
                       anyOf:

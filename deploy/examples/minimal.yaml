@@ -1,4 +1,4 @@
-# All defaults: three members. Without a volumeClaimTemplate the data is lost with the Pods.
+# All defaults: three members, each on a 10Gi volume of the default StorageClass.
 apiVersion: mysql.oracle.com/v1alpha1
 kind: Cluster
 metadata:

@@ -24,5 +24,4 @@ permissions:
   mysqlusers/status: [applications]
   jobs: [backups, standby, verify]
   pods/log: [backups, standby, verify]
-  persistentvolumeclaims create: [backups, standby]
 {{- end }}

@@ -15,8 +15,8 @@ const loadUndoJobs = (): Promise<UndoJobs> => import("../controllers/undo/jobs.t
 const loadVolumeMoveChecks = (): Promise<VolumeMoveChecks> =>
   import("../controllers/cluster/volume-move-checks.ts");
 
-/** The code of other layers that commands receive with their flags. */
-const WIRING = { loadUndoJobs, loadVolumeMoveChecks };
+/** The code of other layers and features that commands receive with their flags. */
+const WIRING = { loadUndoJobs, loadVolumeMoveChecks, verifyCommand: PLUGIN_COMMANDS["verify"] };
 
 async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === COMPLETE_ARGUMENT) {

@@ -1,9 +1,17 @@
 // Copies containers and volumes from the members' Pod template for Pods that are not members, such
-// as the preflight Pod. Pure.
+// as the preflight Pod, and renders what the StatefulSet controller makes of its templates. Pure.
 
 import { HOSTS_VOLUME_NAME } from "../api/agent/pod-paths.ts";
-import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../api/kinds.ts";
-import { podName } from "../api/names.ts";
+import type {
+  Container,
+  PersistentVolumeClaim,
+  Pod,
+  PodTemplateSpec,
+  StatefulSet,
+  Volume,
+} from "../api/kinds.ts";
+import { dataClaimName, podName } from "../api/names.ts";
+import { controllerRef } from "../api/owner.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
 
@@ -56,4 +64,47 @@ export function containerInTemplate({ spec }: PodTemplateSpec, name: string): Co
 export function emptyDirsForClaimTemplates({ spec }: StatefulSet): Volume[] {
   const claims = spec.volumeClaimTemplates ?? [];
   return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
+}
+
+/** The Pod as the StatefulSet controller would create it, so that policies see no difference. */
+export function renderMemberPod(statefulSet: StatefulSet, name: string): Pod {
+  const { namespace = "" } = statefulSet.metadata;
+  const { serviceName, template, volumeClaimTemplates = [] } = statefulSet.spec;
+  const claims = volumeClaimTemplates.map(({ metadata: { name: volume = "" } = {} }) => ({
+    name: volume,
+    persistentVolumeClaim: { claimName: dataClaimName(volume, name) },
+  }));
+  const labels = {
+    ...template.metadata?.labels,
+    "statefulset.kubernetes.io/pod-name": name,
+    "apps.kubernetes.io/pod-index": name.slice(name.lastIndexOf("-") + 1),
+    "controller-revision-hash": statefulSet.status?.updateRevision ?? "",
+  };
+  // Blocking the owner's deletion would need a further permission.
+  const ownerReferences = [{ ...controllerRef(statefulSet), blockOwnerDeletion: false }];
+  const identity = { hostname: name, subdomain: serviceName };
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ...template.metadata, name, namespace, labels, ownerReferences },
+    spec: { ...template.spec, ...identity, volumes: [...claims, ...template.spec.volumes ?? []] },
+  };
+}
+
+/** The claims of the Pod `name`, as the StatefulSet controller would create them. */
+export function renderMemberClaims(
+  { metadata: { namespace }, spec }: StatefulSet,
+  name: string,
+): PersistentVolumeClaim[] {
+  return (spec.volumeClaimTemplates ?? []).map(({ metadata, spec: claim }) => ({
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: {
+      ...metadata,
+      name: dataClaimName(metadata?.name, name),
+      namespace,
+      labels: { ...metadata?.labels, ...spec.selector.matchLabels },
+    },
+    spec: claim,
+  } as PersistentVolumeClaim));
 }

@@ -19,9 +19,8 @@ export function findRefusal(action: LifecycleAction, cluster: Cluster): string |
   if (action === "start") return undefined;
   if (action === "restart" && spec.stopped) return `it is stopped. Run kubectl mysql start ${name}`;
   const keepsCopies = action === "restart" && (status?.members ?? 0) >= 3;
-  if (spec.volumeClaimTemplate === undefined && !keepsCopies) {
-    return "without spec.volumeClaimTemplate, a member loses its data with its Pod";
-  }
+  const ephemeral = status?.warnings?.find(({ reason }) => reason === "EphemeralStorage");
+  if (ephemeral && !keepsCopies) return ephemeral.message;
   return action === "restart" ? findStall(cluster) : undefined;
 }
 

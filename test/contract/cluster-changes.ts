@@ -29,11 +29,8 @@ function claimChanges(template: string): Change[] {
   const spec = `spec.${template}.spec`;
   // Only the data volumes can move to another class.
   const classPath = template === "volumeClaimTemplate" ? undefined : `${spec}.storageClassName`;
-  // initFrom and volumeAutoExpansion need a volume.
-  const { initFrom: _from, volumeAutoExpansion: _expansion, ...rest } = fullSpec;
-  const { [template]: _, ...without } = rest as Record<string, unknown>;
+  const { [template]: _, ...without } = fullSpec as Record<string, unknown>;
   return [
-    { name: `${template} added`, before: without, after: fullSpec, path: `spec.${template}` },
     { name: `${template} removed`, before: fullSpec, after: without, path: `spec.${template}` },
     of([template, "metadata", "name"], "other", `spec.${template}.metadata.name`),
     of([template, "spec", "storageClassName"], "slow", classPath),
@@ -45,6 +42,13 @@ function claimChanges(template: string): Change[] {
     of([template, "spec", "resources", "requests", "storage"], "10240Mi"),
     of([template, "spec", "resources", "requests", "storage"], "11Gi"),
   ];
+}
+
+/** Adds spec.volumeClaimTemplate, which is refused if it differs in an immutable field. */
+function addedClaim(spec: object, name = "data"): Change {
+  const resources = { requests: { storage: "1Gi" } };
+  const after = { volumeClaimTemplate: { metadata: { name }, spec: { resources, ...spec } } };
+  return { name: `added: ${JSON.stringify(after)}`, before: {}, after };
 }
 
 export const changes: readonly Change[] = [
@@ -65,7 +69,19 @@ export const changes: readonly Change[] = [
     path: "spec.multiPrimary",
   },
   ...claimChanges("volumeClaimTemplate"),
+  addedClaim({ storageClassName: "fast" }),
+  ...[
+    addedClaim({}, "other"),
+    addedClaim({ accessModes: ["ReadWriteOncePod"] }),
+    addedClaim({ volumeName: "mine" }),
+  ].map((change) => ({ ...change, path: "spec.volumeClaimTemplate" })),
   ...claimChanges("backupVolumeClaimTemplate"),
+  {
+    name: "backupVolumeClaimTemplate added",
+    before: specWith(["backupVolumeClaimTemplate"], undefined),
+    after: fullSpec,
+    path: "spec.backupVolumeClaimTemplate",
+  },
   of(["initFrom", "location", "path"], "other"),
   of(["initFrom", "until", "time"], "2028-02-29T23:59:59+09:00"),
   of(["initFrom"], undefined),

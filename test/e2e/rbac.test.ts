@@ -122,12 +122,11 @@ function requestsOfPeople(): KubeRequest[] {
 }
 
 /** True for a request on a resource that only features use, or for an object of an optional kind. */
-function isForFeature({ objectRef, requestObject, verb }: Audited): boolean {
+function isForFeature({ objectRef, requestObject }: Audited): boolean {
   const { resource = "", subresource } = objectRef ?? {};
   // The body of a patch may have no metadata.
   const owners = requestObject?.metadata?.ownerReferences ?? [];
   return /^(jobs$|mysql(?!clusters))/.test(resource) || subresource === "log" ||
-    (resource === "persistentvolumeclaims" && verb === "create") ||
     owners.some(({ kind }) => kind !== "Cluster");
 }
 

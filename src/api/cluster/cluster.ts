@@ -7,6 +7,7 @@ import type { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
 import { type ClusterSpecInput, clusterSpecSchema } from "./spec.ts";
 import type { ClusterStatus } from "./status.ts";
+import { DEFAULT_DATA_CLAIM, type VolumeClaimTemplate } from "./volume-claim.ts";
 import { replaceNullMapsWithEmpty } from "../emptied-maps.ts";
 import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_LENGTH } from "../names.ts";
 import { parseSpec, type SpecIssue, type SpecParseResult } from "../parse-spec.ts";
@@ -32,6 +33,8 @@ type Parsed = z.output<typeof clusterSpecSchema>;
 export type ClusterSpec = Omit<Parsed, "multiMaster" | "imagePullSecret"> & {
   multiPrimary: boolean;
   imagePullSecrets: { name: string }[];
+  /** The wanted volume. `isOnEmptyDir` tells whether a Pod lacks it. */
+  volumeClaimTemplate: VolumeClaimTemplate;
 };
 
 export type ClusterSpecParseResult = SpecParseResult<ClusterSpec>;
@@ -39,7 +42,7 @@ export type ClusterSpecParseResult = SpecParseResult<ClusterSpec>;
 /** Validates a stored spec and applies defaults. An absent spec counts as empty. Never throws. */
 export function parseClusterSpec(spec: unknown): ClusterSpecParseResult {
   const parsed = parseSpec(clusterSpecSchema, replaceNullMapsWithEmpty(spec), "mysqlcluster");
-  return parsed.ok ? { ok: true, spec: mapLegacyFields(parsed.spec) } : parsed;
+  return parsed.ok ? { ok: true, spec: completeSpec(parsed.spec) } : parsed;
 }
 
 /** Validates a Cluster's name. names.ts explains the length limit. */
@@ -74,11 +77,12 @@ export const INIT_FROM_IMMUTABILITY_RULE = {
   remedy: "revert the change or remove the field; use a Restore to replace the data",
 };
 
-function mapLegacyFields(spec: Parsed): ClusterSpec {
+function completeSpec(spec: Parsed): ClusterSpec {
   const { multiMaster, imagePullSecret, ...rest } = spec;
   return {
     ...rest,
     multiPrimary: rest.multiPrimary ?? multiMaster ?? false,
     imagePullSecrets: rest.imagePullSecrets ?? imagePullSecret ?? [],
+    volumeClaimTemplate: rest.volumeClaimTemplate ?? DEFAULT_DATA_CLAIM,
   };
 }

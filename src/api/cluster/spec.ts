@@ -120,7 +120,8 @@ const fields = {
   affinity: pod.affinitySchema.optional(),
   volumeClaimTemplate: volumeClaimSchema(
     DEFAULT_DATA_VOLUME,
-    "The data volume of each member. Default: none, so the data is lost with the Pod.",
+    "The data volume of each member. It can be added, but not removed. Default: 10Gi of the " +
+      "default StorageClass.",
   ).optional(),
   backupVolumeClaimTemplate: volumeClaimSchema(
     DEFAULT_BACKUP_VOLUME,
@@ -241,20 +242,6 @@ const rules: ValidationRule<Fields>[] = [{
   message: "the data volume and the backup volume have the same name",
   remedy: 'give backupVolumeClaimTemplate another metadata.name, such as "backup"',
 }, {
-  cel: "!has(self.initFrom) || has(self.volumeClaimTemplate)",
-  check: ({ initFrom, volumeClaimTemplate }) =>
-    initFrom === undefined || volumeClaimTemplate !== undefined,
-  at: "initFrom",
-  message: "restoring a backup needs a persistent volume, and this Cluster has none",
-  remedy: "set volumeClaimTemplate",
-}, {
-  cel: "!has(self.volumeAutoExpansion) || has(self.volumeClaimTemplate)",
-  check: ({ volumeAutoExpansion, volumeClaimTemplate }) =>
-    volumeAutoExpansion === undefined || volumeClaimTemplate !== undefined,
-  at: "volumeAutoExpansion",
-  message: "only a persistent volume can be expanded, and this Cluster has none",
-  remedy: "remove volumeAutoExpansion",
-}, {
   cel: "!has(self.volumes) || self.volumes.all(v, " +
     `v.name != self.?volumeClaimTemplate.metadata.name.orValue('${DEFAULT_DATA_VOLUME}') && ` +
     "v.name != self.?backupVolumeClaimTemplate.metadata.name.orValue(''))",
@@ -293,10 +280,19 @@ const transitions: TransitionRule[] = [{
   message: "a Cluster cannot switch between single-primary and multi-primary mode",
   remedy: NEW_CLUSTER_REMEDY,
 }, {
-  cel: "has(self.volumeClaimTemplate) == has(oldSelf.volumeClaimTemplate)",
+  cel: "has(self.volumeClaimTemplate) || !has(oldSelf.volumeClaimTemplate)",
   at: "volumeClaimTemplate",
-  message: "volumeClaimTemplate cannot be added or removed after creation",
+  message: "volumeClaimTemplate cannot be removed",
   remedy: NEW_CLUSTER_REMEDY,
+}, {
+  // These fields are immutable, and the members may already have the default's claims.
+  cel: "!has(self.volumeClaimTemplate) || has(oldSelf.volumeClaimTemplate) || " +
+    `self.volumeClaimTemplate.metadata.name == '${DEFAULT_DATA_VOLUME}' && ` +
+    "self.volumeClaimTemplate.spec.accessModes == ['ReadWriteOnce'] && " +
+    "!has(self.volumeClaimTemplate.spec.volumeName)",
+  at: "volumeClaimTemplate",
+  message: "a volumeClaimTemplate that is added later must keep the default's immutable fields",
+  remedy: "leave out metadata.name, spec.accessModes and spec.volumeName",
 }, {
   cel: "has(self.backupVolumeClaimTemplate) == has(oldSelf.backupVolumeClaimTemplate)",
   at: "backupVolumeClaimTemplate",

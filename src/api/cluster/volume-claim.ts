@@ -5,7 +5,7 @@
 // A smaller size or another StorageClass needs new volumes (volume-move.ts).
 
 import { z } from "zod";
-import { RESERVED_VOLUME_NAMES } from "../names.ts";
+import { DEFAULT_DATA_VOLUME, RESERVED_VOLUME_NAMES } from "../names.ts";
 import { quantitySchema, quantityValue } from "../quantity.ts";
 import {
   boundedMapSchema,
@@ -134,6 +134,15 @@ export const volumeClaimSchema = (
 
 export type VolumeClaimTemplate = z.output<ReturnType<typeof volumeClaimSchema>>;
 
+/**
+ * The data volume of a Cluster whose spec names none. It is no default of the CRD, which would also
+ * appear in the spec of a stored Cluster that runs without volumes.
+ */
+export const DEFAULT_DATA_CLAIM: VolumeClaimTemplate = {
+  metadata: { name: DEFAULT_DATA_VOLUME },
+  spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } },
+};
+
 const classNameSchema = z.string().max(253).regex(/^[a-z0-9.-]*$/, {
   error: "must be the name of a class, which has only a-z, 0-9, - and .",
 });
@@ -148,7 +157,7 @@ const holdsServer: ValidationRule<{ size?: string | number | undefined }> = {
 
 export const jobVolumeSchema = withValidationRules(
   z.object({
-    size: quantitySchema.describe("Its size. Required if the members have no volumes.").optional(),
+    size: quantitySchema.describe("Its size.").optional(),
     storageClassName: classNameSchema.describe("Its StorageClass.").optional(),
     volumeAttributesClassName: classNameSchema.describe(
       "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs.",

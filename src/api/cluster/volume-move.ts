@@ -5,10 +5,11 @@
 // if the user has lowered the size in the spec, so the earlier size must be known. That is the one
 // in the claim's SPEC_SIZE_ANNOTATION, or else in the StatefulSet's claim template.
 
-import type { PersistentVolumeClaim, StatefulSet } from "../kinds.ts";
+import { POD_PATHS } from "../agent/pod-paths.ts";
+import type { PersistentVolumeClaim, PodSpec, StatefulSet } from "../kinds.ts";
 import { SPEC_SIZE_ANNOTATION } from "../labels.ts";
 import { quantityValue } from "../quantity.ts";
-import type { VolumeClaimTemplate } from "./volume-claim.ts";
+import { DEFAULT_DATA_CLAIM, type VolumeClaimTemplate } from "./volume-claim.ts";
 
 /** A claim, or a template for claims. */
 type Claim = {
@@ -19,6 +20,12 @@ type Claim = {
   };
 };
 
+/** With this many members, two keep the data while one loses its copy and is cloned. */
+export const MIN_MEMBERS_FOR_CLONE = 3;
+
+/** A Pod, or a template for Pods. */
+type PodLike = { readonly spec: PodSpec };
+
 export type VolumeMove = {
   /** True if the StatefulSet must be recreated first, because its claim templates are immutable. */
   readonly isTemplateOutdated: boolean;
@@ -26,10 +33,24 @@ export type VolumeMove = {
   readonly claims: readonly PersistentVolumeClaim[];
 };
 
+/** Stored data up to 0.6.0: a Cluster without spec.volumeClaimTemplate got no volumes. */
+export function isOnEmptyDir(pod: PodLike | undefined): boolean {
+  const data = pod?.spec.containers.find(({ name }) => name === "mysql")?.volumeMounts
+    ?.find(({ mountPath }) => mountPath === POD_PATHS.volume);
+  return pod?.spec.volumes?.find(({ name }) => name === data?.name)?.emptyDir !== undefined;
+}
+
+/** True if new Pods get no volume. A claim template takes precedence over an emptyDir of its name. */
+export function createsEmptyDirs(statefulSet: StatefulSet | undefined): boolean {
+  return isOnEmptyDir(statefulSet?.spec.template) &&
+    dataTemplateOf(statefulSet, DEFAULT_DATA_CLAIM) === undefined;
+}
+
 export function findVolumeMove(
   wanted: VolumeClaimTemplate,
   statefulSet: StatefulSet | undefined,
   dataClaims: readonly PersistentVolumeClaim[],
+  pods: readonly PodLike[],
 ): VolumeMove | undefined {
   const template = dataTemplateOf(statefulSet, wanted) ?? wanted;
   const size = requestedBytes(wanted);
@@ -43,8 +64,9 @@ export function findVolumeMove(
   // These two changes alone need no move, but a new volume should have them from the start.
   const lacksChange = size > requestedBytes(template) || differsIn("volumeAttributesClassName");
   const isTemplateOutdated = differsIn("storageClassName") || size < requestedBytes(template) ||
-    claims.length > 0 && lacksChange;
-  return isTemplateOutdated || claims.length > 0 ? { isTemplateOutdated, claims } : undefined;
+    claims.length > 0 && lacksChange || createsEmptyDirs(statefulSet);
+  const isNeeded = isTemplateOutdated || claims.length > 0 || pods.some(isOnEmptyDir);
+  return isNeeded ? { isTemplateOutdated, claims } : undefined;
 }
 
 export function dataTemplateOf(

@@ -12,6 +12,7 @@ import {
   planApplyIfDifferent,
   planSupportingObjectWrites,
 } from "./operations/apply-objects.ts";
+import { planMemberCreation } from "./operations/create-members.ts";
 import { computeEffectiveSpec, type EffectiveSpec } from "./operations/effective-spec.ts";
 import { planVolumeClaimExpansion } from "./operations/in-place/expand-volumes.ts";
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
@@ -94,6 +95,7 @@ function planRepairs(
   const restoring = lacksPods ? planApplyIfDifferent(snapshot, statefulSet) : [];
   return [
     ...restoring.map((action) => ({ ...action, skipAfterFailure: true })),
+    ...planMemberCreation(snapshot),
     ...planStuckPodEviction(findStuckOutdatedPods(snapshot)),
     ...planDisablingPublishNotReadyAddresses(snapshot, context.spec.multiPrimary),
     ...planVolumeClaimExpansion(snapshot, context.spec),

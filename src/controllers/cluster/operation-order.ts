@@ -12,6 +12,7 @@ import { listMembersToProve } from "./model/stop-proof.ts";
 import { findPrimaryOutsideService } from "./model/stranded.ts";
 import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
+import { planMemberCreation } from "./operations/create-members.ts";
 import { type EffectiveSpec, isSettled } from "./operations/effective-spec.ts";
 import {
   pendingVolumeExpansions,
@@ -23,7 +24,7 @@ import {
   pendingVolumeModifications,
   planVolumeModification,
 } from "./operations/in-place/modify-volumes.ts";
-import { pendingVolumeMove } from "./operations/move-volumes.ts";
+import { pendingStorageClass, pendingVolumeMove } from "./operations/move-volumes.ts";
 import { describeRefusedReplacement, pendingAgentUpgrade } from "./operations/platform-refusals.ts";
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
 import { planMaintenance } from "./operations/maintenance.ts";
@@ -112,6 +113,10 @@ const OPERATIONS: readonly Operation[] = [
       );
       return effective.stopping === undefined ? step : { ...step, isInProgress: true };
     },
+  },
+  {
+    name: "create members during a move onto volumes",
+    plan: ({ snapshot }) => ({ actions: planMemberCreation(snapshot) }),
   },
   {
     name: "add the spec hash annotation to Pods that lack it",
@@ -321,6 +326,7 @@ function findPendingOperations(
     ...pendingScaleUp(snapshot),
     ...pendingAgentUpgrade(snapshot),
     ...pendingVolumeMove(snapshot),
+    ...pendingStorageClass(snapshot),
     ...pendingVolumeExpansions(snapshot),
     ...pendingVolumeModifications(snapshot),
     ...unreadySidecarWarnings(instances),

@@ -4,6 +4,7 @@
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
+import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
 import {
@@ -28,7 +29,7 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
   const parsed = parseSpecInEffect(cluster);
   if (!parsed.ok) return [];
   const { jobVolume: wanted = {}, volumeClaimTemplate } = parsed.spec;
-  const members = volumeClaimTemplate?.spec;
+  const members = isOnEmptyDir(template) ? undefined : volumeClaimTemplate.spec;
   const storage = wanted.size ?? cluster.status?.volumeSize ??
     members?.resources.requests["storage"];
   if (storage === undefined) return [];

@@ -16,8 +16,7 @@ import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
 
 const WITHOUT_VOLUMES =
   "Only a new copy of the source repairs this standby, and a copy needs persistent volumes. Save " +
-  "any rows that you need, delete the Cluster, and create it again with " +
-  "spec.volumeClaimTemplate and spec.initFrom.source";
+  "any rows that you need, delete the Cluster, and create it again with spec.initFrom.source";
 
 export function deriveRecloneOffer(
   snapshot: ClusterSnapshot,
@@ -27,7 +26,7 @@ export function deriveRecloneOffer(
   const report = findStandbyReport(snapshot, effective);
   const cause = report && classifyDamage(report, status);
   if (report === undefined || cause === undefined) return undefined;
-  if (!effective.statefulSet.spec.volumeClaimTemplates?.length) return { message: WITHOUT_VOLUMES };
+  if (effective.context.hasEphemeralData) return { message: WITHOUT_VOLUMES };
   // Running Pods up to 0.3.0: those agents name the errant transactions only in their message.
   const errant = cause === "ReplicaDiverged" ? report.errant ?? report.message : "";
   const { bootstrap, reclone: last } = status;

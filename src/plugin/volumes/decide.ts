@@ -5,10 +5,19 @@ import { findRefusal, trustEvidenceOf } from "../../api/agent/fitness.ts";
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { VolumeClaimTemplate } from "../../api/cluster/volume-claim.ts";
-import { findVolumeMove, type VolumeMove } from "../../api/cluster/volume-move.ts";
+import {
+  findVolumeMove,
+  isOnEmptyDir,
+  MIN_MEMBERS_FOR_CLONE,
+  type VolumeMove,
+} from "../../api/cluster/volume-move.ts";
 import { type ConditionReason, findCondition } from "../../api/conditions.ts";
 import type { PersistentVolumeClaim, Pod, StatefulSet } from "../../api/kinds.ts";
-import { SET_PRIMARY_ANNOTATION, UPGRADE_SWITCHOVER_ANNOTATION } from "../../api/labels.ts";
+import {
+  MEMBERS_BEFORE_MOVE_ANNOTATION,
+  SET_PRIMARY_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
+} from "../../api/labels.ts";
 import { parseTime } from "../../base/clock.ts";
 import { listContradictedMembers } from "../status-freshness.ts";
 import type { Progress } from "../wait.ts";
@@ -16,6 +25,7 @@ import type { Progress } from "../wait.ts";
 export type Member = {
   readonly name: string;
   readonly pod: Pod | undefined;
+  /** Undefined also if the Pod runs without it. */
   readonly claim: PersistentVolumeClaim | undefined;
   readonly report: InstanceReport | undefined;
   /** Why its Pod awaits a restart, if it does. */
@@ -32,7 +42,7 @@ export type MoveFacts = {
 
 export type MoveStep = {
   readonly state: "ready";
-  readonly action: "recreateStatefulSet" | "switchOver" | "replace";
+  readonly action: "recreateStatefulSet" | "scaleUp" | "switchOver" | "replace" | "scaleDown";
   readonly statefulSet: StatefulSet;
   readonly wanted: VolumeClaimTemplate;
   /** The members whose volumes must be replaced, in that order. */
@@ -40,9 +50,10 @@ export type MoveStep = {
   /** True if the next member's claim never got a volume. It then holds nothing that could be lost. */
   readonly isUnbound: boolean;
   readonly hasSeveralPrimaries: boolean;
+  /** The number of members before and after the move, if the move needs more. */
+  readonly scalesFrom: number | undefined;
 };
 
-const MIN_MEMBERS = 3;
 /** With these warnings, a clone or the join after it could fail or never end. */
 const BLOCKING_WARNINGS: readonly string[] = [
   "RestartObstacle",
@@ -64,7 +75,15 @@ export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
   if (!parsed.ok) return refuse("the spec is invalid; see the condition Ready");
   const { multiPrimary: hasSeveralPrimaries, paused, stopped, volumeClaimTemplate: wanted } =
     parsed.spec;
-  if (wanted === undefined) return refuse("the Cluster has no spec.volumeClaimTemplate");
+  const pods = members.flatMap(({ pod }) => pod ?? []);
+  const isEphemeral = pods.some(isOnEmptyDir);
+  if (isEphemeral && !cluster.spec?.volumeClaimTemplate) {
+    const patch = { spec: { volumeClaimTemplate: { spec: { resources: wanted.spec.resources } } } };
+    return refuse(
+      `add spec.volumeClaimTemplate first: kubectl patch mysqlcluster ${metadata.name} -n ` +
+        `${metadata.namespace} --type merge -p '${JSON.stringify(patch)}'`,
+    );
+  }
   if (paused || stopped) return refuse(`spec.${paused ? "paused" : "stopped"} is set. Remove it`);
   if (isOperatorDown) return wait("Waiting for the operator, which has not renewed its Lease");
   if (status === undefined || status.observedGeneration !== metadata.generation) {
@@ -73,16 +92,29 @@ export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
   if (statefulSet === undefined || statefulSet.metadata.deletionTimestamp !== undefined) {
     return wait("Waiting for the operator to create the StatefulSet");
   }
-  const move = findVolumeMove(wanted, statefulSet, members.flatMap(({ claim }) => claim ?? []));
-  if (move === undefined) return deriveEnd(facts);
+  const move = findVolumeMove(
+    wanted,
+    statefulSet,
+    members.flatMap(({ claim }) => claim ?? []),
+    pods,
+  );
+  const isTooSmall = parsed.spec.members < MIN_MEMBERS_FOR_CLONE;
+  const recorded = Number(metadata.annotations?.[MEMBERS_BEFORE_MOVE_ANNOTATION]) || undefined;
+  const scalesFrom = isEphemeral && isTooSmall ? parsed.spec.members : recorded;
+  const step = { state: "ready", statefulSet, wanted, hasSeveralPrimaries, scalesFrom } as const;
+  if (move === undefined) {
+    const end = deriveEnd(facts);
+    if (end.state !== "done" || scalesFrom === undefined) return end;
+    return { ...step, action: "scaleDown", remaining: [], isUnbound: false };
+  }
   const remaining = orderMembers(members, move);
   const [next] = remaining;
   const isUnbound = next !== undefined && hasNoVolume(next);
-  if (next !== undefined && !isUnbound && parsed.spec.members < MIN_MEMBERS) {
+  if (next !== undefined && !isUnbound && isTooSmall && !isEphemeral) {
     return refuse(
-      `a move needs ${MIN_MEMBERS} members, so that two keep the data while one is cloned. Scale ` +
+      `a move needs ${MIN_MEMBERS_FOR_CLONE} members, so that two keep the data while one is cloned. Scale ` +
         `up for the move: kubectl scale mysqlcluster ${metadata.name} -n ${metadata.namespace} ` +
-        `--replicas=${MIN_MEMBERS}`,
+        `--replicas=${MIN_MEMBERS_FOR_CLONE}`,
     );
   }
   const full = members.find((member) =>
@@ -97,10 +129,11 @@ export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
   if (obstacle !== undefined) return wait(obstacle);
   const isPrimary = !isUnbound && !hasSeveralPrimaries && next?.report?.role === "primary";
   let action: MoveStep["action"] = isPrimary ? "switchOver" : "replace";
+  if (isTooSmall && !isUnbound) action = "scaleUp";
   if (move.isTemplateOutdated) action = "recreateStatefulSet";
   const archiveDelay = action === "replace" && !isUnbound ? findArchiveDelay(facts) : undefined;
   if (archiveDelay !== undefined) return wait(archiveDelay);
-  return { state: "ready", action, statefulSet, wanted, remaining, isUnbound, hasSeveralPrimaries };
+  return { ...step, action, remaining, isUnbound };
 }
 
 const hasNoVolume = ({ claim }: Member): boolean =>
@@ -113,12 +146,12 @@ function orderMembers(members: readonly Member[], move: VolumeMove): Member[] {
     const offset = Number(member.report?.role === "primary");
     return (member.claim?.metadata.deletionTimestamp ? 1 : 3) + offset;
   };
-  return members.filter(({ claim }) => claim !== undefined && move.claims.includes(claim))
+  return members.filter(({ claim, pod }) => claim ? move.claims.includes(claim) : isOnEmptyDir(pod))
     .toReversed().toSorted((a, b) => rank(a) - rank(b));
 }
 
 function deriveEnd(facts: MoveFacts): Progress {
-  const obstacle = findHealthObstacle(facts);
+  const obstacle = findScaling(facts.cluster) ?? findHealthObstacle(facts);
   if (obstacle !== undefined) return wait(obstacle);
   if (facts.cluster.status?.warnings?.some(({ reason }) => reason === "VolumeMovePending")) {
     return wait("Waiting for the operator to see the new volumes");
@@ -130,12 +163,16 @@ function deriveEnd(facts: MoveFacts): Progress {
  * Applied gives its most urgent reason. If that is the move, the operator knows of it, can create
  * the StatefulSet again, and has no refused change or manual setting that a new member would lack.
  */
-function findSpecObstacle({ cluster: { spec, status } }: MoveFacts): string | undefined {
-  const { message, reason } = findCondition(status?.conditions, "Applied") ?? {};
+function findSpecObstacle({ cluster }: MoveFacts): string | undefined {
+  const { message, reason } = findCondition(cluster.status?.conditions, "Applied") ?? {};
   if (reason === "AsExpected") {
-    return "Waiting for the operator, 0.6.0 or newer, to report the move";
+    return "Waiting for the operator to report the move";
   }
   if (reason !== "VolumeMovePending") return `Waiting for the end of ${reason}: ${message}`;
+  return findScaling(cluster);
+}
+
+function findScaling({ spec, status }: Cluster): string | undefined {
   return status?.members === spec?.members ? undefined : "Waiting for the scaling to finish";
 }
 
@@ -149,7 +186,8 @@ function findHealthObstacle({ cluster, members, now }: MoveFacts): string | unde
     now,
   );
   const absent = members.find(({ claim, name, pod }) =>
-    claim === undefined || pod?.metadata.deletionTimestamp || contradicted.includes(name) ||
+    !claim && !isOnEmptyDir(pod) || pod?.metadata.deletionTimestamp ||
+    contradicted.includes(name) ||
     !instances.some((one) => one.name === name && one.state === "Online")
   );
   return absent && `Waiting for ${absent.name} to be ONLINE`;

@@ -3,30 +3,29 @@
 
 import process from "node:process";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { describeVolume } from "../../api/cluster/volume-move.ts";
+import {
+  describeVolume,
+  isOnEmptyDir,
+  MIN_MEMBERS_FOR_CLONE,
+} from "../../api/cluster/volume-move.ts";
 import type { Job } from "../../api/kinds.ts";
 import { ALWAYS_CLONE_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import { systemClock } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import {
+  type Command,
   defineCommand,
   type FlagValues,
   type PluginCommandResult,
   YES_FLAG,
 } from "../cli/command.ts";
-import { type Confirm, terminalConfirm } from "../cli/terminal.ts";
-import { LINE_WIDTH, wrap } from "../cli/wrap.ts";
+import { type Confirm, findLackOfConsent, terminalConfirm } from "../cli/terminal.ts";
 import { annotate, getCluster } from "../cluster-commands.ts";
 import { createOptionalReader, KubectlError } from "../kubectl.ts";
 import { prepareWait, type Progress, WAIT_IO, type WaitIo } from "../wait.ts";
-import {
-  type Contents,
-  describeDataSize,
-  findLackOfRoom,
-  findMissingCopy,
-  inspectVolumes,
-} from "./contents.ts";
+import { type Contents, findLackOfRoom, findMissingCopy, inspectVolumes } from "./contents.ts";
 import { decideMoveStep, type MoveFacts, type MoveStep } from "./decide.ts";
+import { renderPlan } from "./plan-text.ts";
 import {
   deleteStatefulSet,
   deleteVolume,
@@ -34,6 +33,7 @@ import {
   observeMove,
   observeVolumeTest,
   rehearseRestart,
+  scale,
   type StepIo,
   type VolumeMoveChecks,
 } from "./steps.ts";
@@ -41,6 +41,8 @@ import {
 export type MoveIo = StepIo & WaitIo & {
   readonly print: (text: string) => void;
   readonly confirm: Confirm | undefined;
+  /** Runs `kubectl mysql verify`, whose code is 0 if the members' data is equal. */
+  readonly compare: () => Promise<PluginCommandResult>;
 };
 
 const FLAGS = {
@@ -57,7 +59,7 @@ const NO_CONTENTS: Contents = { dataBytes: 0, keptFolders: [] };
 
 export const MOVE_VOLUMES_COMMAND = defineCommand({
   args: ["CLUSTER"],
-  summary: "Move to another StorageClass, or to smaller volumes",
+  summary: "Move onto volumes, to another StorageClass, or to smaller volumes",
   description:
     "Edit spec.volumeClaimTemplate first. The command shows its plan and asks. It then " +
     "deletes one member's volume at a time, and waits for that member's clone. If it is " +
@@ -65,13 +67,17 @@ export const MOVE_VOLUMES_COMMAND = defineCommand({
   flags: FLAGS,
   examples: { "Move, and allow six hours for each clone": "move-volumes main --timeout 6h" },
   async run(kubectl, [name = ""], flags) {
-    const wiring = flags as { loadVolumeMoveChecks: () => Promise<VolumeMoveChecks> };
+    const wiring = flags as {
+      loadVolumeMoveChecks: () => Promise<VolumeMoveChecks>;
+      verifyCommand: Command;
+    };
     const io: MoveIo = {
       ...WAIT_IO,
       clock: systemClock,
       kubectl: kubectl.withTimeout(KUBECTL_TIMEOUT_MS),
       checks: await wiring.loadVolumeMoveChecks(),
       confirm: terminalConfirm(),
+      compare: async () => await wiring.verifyCommand.run(kubectl, [name], {}),
       print: (text) => process.stdout.write(text),
     };
     return await moveVolumes(io, name, flags);
@@ -94,7 +100,9 @@ export async function moveVolumes(
   const subject = `${run.approved.metadata.namespace}/${name}`;
   const end = { text: `${subject}: all volumes match the spec, and all members are ONLINE\n` };
   let planned = NO_CONTENTS;
+  let compares = false;
   let step = await takeStep(run, (step, facts) => {
+    compares = !step.isUnbound && needsComparison(facts);
     if (lacksStorageClass(io, step.wanted)) {
       const message =
         `the StorageClass ${step.wanted.spec.storageClassName} does not exist. Create it, or correct the spec`;
@@ -105,23 +113,28 @@ export async function moveVolumes(
     return refusal === undefined ? undefined : { state: "failed", message: refusal };
   });
   if (step === undefined) return end;
-  io.print(renderPlan(subject, step, planned));
-  if (!yes && !await io.confirm?.("Continue?")) {
-    const remedy = io.confirm ? "" : " To carry out this plan without a terminal, add --yes.";
-    return { text: `Nothing was changed.${remedy}\n`, code: 1 };
+  io.print(renderPlan(subject, step, planned, compares));
+  const objection = await findLackOfConsent(yes, io.confirm, "Continue?");
+  if (objection !== undefined) return { text: `${objection}\n`, code: 1 };
+  const comparison = compares ? await io.compare() : undefined;
+  if (comparison?.code) {
+    const text = `${comparison.text}The move needs members with equal data. Nothing was deleted.\n`;
+    return { text, code: 1 };
   }
-  const deleted = new Set<string>();
+  const changed = new Set<string>();
   while (step !== undefined) {
     await testVolume(run, step);
     do {
       step = await takeStep(run, (next, facts) => {
-        const target = deletionTargetOf(next);
-        if (target === undefined || !deleted.has(target)) return act(io, next, facts, planned);
-        const message = `${target} is new, and still differs from spec.volumeClaimTemplate. If ` +
-          "an admission policy changes it, put the policy's values into the spec";
+        const target = targetOf(next);
+        if (target === undefined || !changed.has(target)) return act(io, next, facts, planned);
+        const message = next.action === "scaleUp"
+          ? `another client, such as a GitOps tool, has reverted ${target}. Set it to ${MIN_MEMBERS_FOR_CLONE} there`
+          : `${target} is new, and still differs from spec.volumeClaimTemplate. If ` +
+            "an admission policy changes it, put the policy's values into the spec";
         return { state: "failed", message };
       });
-      deleted.add((step && deletionTargetOf(step)) ?? "");
+      changed.add((step && targetOf(step)) ?? "");
     } while (step !== undefined && step.action !== "replace");
     step &&= await takeStep(run, () => undefined);
   }
@@ -156,9 +169,18 @@ async function takeStep(
   return taken;
 }
 
-function deletionTargetOf({ action, remaining: [member] }: MoveStep): string | undefined {
-  if (action === "switchOver") return undefined;
-  return action === "replace" ? `the claim of ${member?.name}` : "the StatefulSet";
+function targetOf({ action, remaining: [member] }: MoveStep): string | undefined {
+  if (action === "recreateStatefulSet") return "the StatefulSet";
+  if (action === "scaleUp") return "spec.members";
+  return action === "replace"
+    ? `the ${member?.claim ? "claim" : "Pod"} of ${member?.name}`
+    : undefined;
+}
+
+/** A member without a volume was rebuilt from the binary logs at each restart, and lacks unlogged rows. */
+function needsComparison({ cluster, members }: MoveFacts): boolean {
+  return members.length > 1 && members.some(({ pod }) => isOnEmptyDir(pod)) &&
+    !cluster.status?.disabledFeatures?.includes("verify");
 }
 
 const hasSameVolumes = (a: Cluster, b: Cluster): boolean =>
@@ -188,6 +210,19 @@ function act(
 ): Progress | undefined {
   const { cluster, members } = facts;
   const [member] = step.remaining;
+  if (cluster.metadata.annotations?.[ALWAYS_CLONE_ANNOTATION] !== "true") {
+    annotate(io.kubectl, cluster.metadata.name, `${ALWAYS_CLONE_ANNOTATION}=true`);
+  }
+  if (step.action === "scaleUp") {
+    scale(io, cluster, MIN_MEMBERS_FOR_CLONE, members.length);
+    return undefined;
+  }
+  if (step.action === "scaleDown") {
+    // Any other number is one that the user has set meanwhile.
+    const isOwn = members.length === MIN_MEMBERS_FOR_CLONE;
+    scale(io, cluster, isOwn && step.scalesFrom || members.length);
+    return undefined;
+  }
   if (step.action === "recreateStatefulSet" || member === undefined) {
     deleteStatefulSet(io, facts, step);
     io.progress("Deleted the StatefulSet. Its Pods keep running");
@@ -198,13 +233,10 @@ function act(
     annotate(io.kubectl, cluster.metadata.name, `${SET_PRIMARY_ANNOTATION}=${successor}`);
     return undefined;
   }
-  if (cluster.metadata.annotations?.[ALWAYS_CLONE_ANNOTATION] !== "true") {
-    annotate(io.kubectl, cluster.metadata.name, `${ALWAYS_CLONE_ANNOTATION}=true`);
-  }
   const obstacle = step.isUnbound ? undefined : findLastObstacle(io, step, facts, planned);
   if (obstacle !== undefined) return obstacle;
   deleteVolume(io, member);
-  io.progress(`Deleted the volume of ${member.name}`);
+  io.progress(`Deleted the ${member.claim ? "volume" : "Pod"} of ${member.name}`);
   return undefined;
 }
 
@@ -251,36 +283,4 @@ async function testVolume({ io, timeout = "5m" }: Run, step: MoveStep): Promise<
       () => io.kubectl.run(["delete", "job", job.metadata.name, "--wait=false"]),
     );
   }
-}
-
-function renderPlan(subject: string, step: MoveStep, contents: Contents): string {
-  const { action, isUnbound, remaining, wanted } = step;
-  const replacements = remaining.map(({ claim = {}, name, report }) => {
-    const lead = report?.role === "primary" && !step.hasSeveralPrimaries
-      ? "After a switchover, delete"
-      : "Delete";
-    return `${lead} the volume of ${name} (${describeVolume(claim)}), and clone the member.`;
-  });
-  const steps = [
-    "Test that Kubernetes provides such a volume.",
-    ...action === "recreateStatefulSet" ? ["Recreate the StatefulSet, without its Pods."] : [],
-    ...replacements,
-  ];
-  const lines = [
-    `Plan for ${subject}: move to volumes of ${describeVolume(wanted)}.`,
-    ...steps.map((text, index) => `  ${index + 1}. ${text}`),
-  ];
-  if (remaining.length > 0 && !isUnbound) {
-    lines.push(
-      `Each clone copies ${describeDataSize(contents)}, but no binary logs. Meanwhile, the group ` +
-        "has one member fewer.",
-    );
-  }
-  if (contents.keptFolders.length > 0) {
-    lines.push(
-      "THIS PREVIOUS DATA AND THESE SAVED TRANSACTIONS ARE LOST. Copy what you need first:",
-      ...contents.keptFolders.map((folder) => `  ${folder}`),
-    );
-  }
-  return `${wrap(lines.join("\n"), LINE_WIDTH, 5)}\n`;
 }

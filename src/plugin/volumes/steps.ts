@@ -2,15 +2,16 @@
 // reach an object's successor.
 
 import { type InstanceReport, readInstanceReport } from "../../api/agent/instance-report.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { VolumeClaimTemplate } from "../../api/cluster/volume-claim.ts";
-import { dataTemplateOf, lastSpecBytes } from "../../api/cluster/volume-move.ts";
+import { dataTemplateOf, isOnEmptyDir, lastSpecBytes } from "../../api/cluster/volume-move.ts";
 import type { Event, Job, PersistentVolumeClaim, Pod, StatefulSet } from "../../api/kinds.ts";
-import { SPEC_SIZE_ANNOTATION } from "../../api/labels.ts";
+import { MEMBERS_BEFORE_MOVE_ANNOTATION, SPEC_SIZE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, OPERATOR_NAME, podName } from "../../api/names.ts";
 import { formatBinaryQuantity } from "../../api/quantity.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject, Lease } from "../../kube/object.ts";
-import { getCluster } from "../cluster-commands.ts";
+import { CLUSTER_RESOURCE, getCluster } from "../cluster-commands.ts";
 import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts";
 import { isOperatorDown } from "../status-freshness.ts";
 import type { Progress } from "../wait.ts";
@@ -54,7 +55,10 @@ export function observeMove({ checks, clock, kubectl }: StepIo, name: string): M
   const members = names.map((name): Member => {
     const pod = find<Pod>("Pod", name);
     const report = readInstanceReport(pod);
-    const claim = find<PersistentVolumeClaim>("PersistentVolumeClaim", claimOf(name));
+    // Kubernetes creates the claim before the Pod uses it. It then says nothing about the member.
+    const claim = isOnEmptyDir(pod)
+      ? undefined
+      : find<PersistentVolumeClaim>("PersistentVolumeClaim", claimOf(name));
     const restartReason = statefulSet && checks.reasonToRestart(pod, report, statefulSet);
     return { name, pod, claim, report, restartReason };
   });
@@ -98,6 +102,18 @@ export function deleteStatefulSet(
   send(kubectl, "delete", path, { propagationPolicy: "Orphan", preconditions: { uid } });
 }
 
+/** One write also records or clears the earlier number, so that a repeated command finds it. */
+export function scale(
+  { kubectl }: StepIo,
+  { metadata }: Cluster,
+  members: number,
+  before?: number,
+): void {
+  const annotations = { [MEMBERS_BEFORE_MOVE_ANNOTATION]: before?.toString() ?? null };
+  const patch = JSON.stringify({ metadata: { annotations }, spec: { members } });
+  kubectl.run(["patch", CLUSTER_RESOURCE, metadata.name, "--type=merge", `--patch=${patch}`]);
+}
+
 /** A claim's deletion cannot be withdrawn, so the requests after it are first sent as dry runs. */
 export function rehearseRestart(
   { checks, kubectl }: StepIo,
@@ -117,10 +133,11 @@ export function rehearseRestart(
 
 /** Kubernetes keeps the claim until the Pod is gone, so the member first leaves the group cleanly. */
 export function deleteVolume({ kubectl }: StepIo, { claim, pod }: Member): void {
-  if (claim === undefined) return;
-  const { name, namespace, resourceVersion, uid } = claim.metadata;
-  const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
-  send(kubectl, "delete", path, { preconditions: { uid, resourceVersion } });
+  if (claim !== undefined) {
+    const { name, namespace, resourceVersion, uid } = claim.metadata;
+    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
+    send(kubectl, "delete", path, { preconditions: { uid, resourceVersion } });
+  }
   if (pod !== undefined) evict(kubectl, pod);
 }
 

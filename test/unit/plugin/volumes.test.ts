@@ -3,7 +3,11 @@
 import t from "tap";
 import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../src/api/kinds.ts";
-import { AGENT_REPORT_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
+import {
+  AGENT_REPORT_ANNOTATION,
+  MEMBERS_BEFORE_MOVE_ANNOTATION,
+  SET_PRIMARY_ANNOTATION,
+} from "../../../src/api/labels.ts";
 import * as checks from "../../../src/controllers/cluster/volume-move-checks.ts";
 import { type Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
 import { moveVolumes } from "../../../src/plugin/volumes/move.ts";
@@ -13,6 +17,7 @@ import {
   bootstrapped,
   liveObjects,
   NOW,
+  onEmptyDir,
 } from "../controllers/cluster/builders.ts";
 
 const volume = (storageClassName: string) => ({
@@ -62,7 +67,9 @@ function aWorld() {
     view: "0\n3\n",
     storageClass: "new\n",
     testExitCode: 0,
+    comparison: { text: "Equal\n", code: 0 },
     dryRunError: "Error from server (AlreadyExists): exists",
+    hasTerminal: true,
     afterQuestion: (): unknown => undefined,
     afterQuery: (): unknown => undefined,
   };
@@ -111,7 +118,8 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
     clock: { now: () => NOW, monotonic: () => now, sleep: async (ms: number) => void (now += ms) },
     progress: () => {},
     print: () => {},
-    confirm: async () => world.afterQuestion() !== "no",
+    compare: async () => world.comparison,
+    confirm: world.hasTerminal ? async () => world.afterQuestion() !== "no" : undefined,
   };
   const result = await moveVolumes(io, "main", { timeout: "5s" }).catch(({ message }) => ({
     text: message,
@@ -130,6 +138,14 @@ const withCondition =
 const archivedUntil = (latest: string) => (world: World) => {
   withSpec({ archive: { storageProvider: { persistentVolumeClaim: { claimName: "a" } } } })(world);
   withStatus({ recoveryWindow: { latest } })(world);
+};
+/** Kubernetes has created claims, which these members do not use yet. */
+const withoutVolumes = (members: number, more?: (world: World) => unknown) => (world: World) => {
+  world.pods = world.pods.slice(0, members).map(onEmptyDir);
+  for (const claim of world.claims) Object.assign(claim, { status: { phase: "Pending" } });
+  withSpec({ members })(world);
+  withStatus({ members })(world);
+  more?.(world);
 };
 const DELETES_LAST = /^delete --raw \S+\/data-main-2 /;
 
@@ -150,6 +166,28 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
   }, /^delete --raw \S+\/data-main-1 /],
   "nothing is left to move": [(world) => moved(world, 0, 1, 2), /all volumes match the spec/],
   "the user says no": [(world) => world.afterQuestion = () => "no", /Nothing was changed/],
+  "no terminal": [(world) => world.hasTerminal = false, /^Nothing was changed.*add --yes/],
+  "no volumes: only the Pod goes": [withoutVolumes(3), /^create --raw \S+\/main-2\/eviction /],
+  "no volumes, and no field": [
+    withoutVolumes(3, withSpec({ volumeClaimTemplate: undefined })),
+    /add spec.volumeClaimTemplate first/,
+  ],
+  "no volumes: an unused claim waives no check": [
+    withoutVolumes(3, withCondition("Ready", "False", "MemberDown")),
+    /Cluster is Ready/,
+  ],
+  "no volumes, and rows that only one member has": [
+    withoutVolumes(3, (world) => world.comparison = { text: "Different\n", code: 1 }),
+    /^Different The move needs members with equal data/,
+  ],
+  "no volumes: a single member first gets two more": [
+    withoutVolumes(1),
+    /^patch .*before-move":"1"}},"spec":{"members":3}}$/,
+  ],
+  "the added members go at the end": [(world) => {
+    moved(world, 0, 1, 2);
+    world.cluster.metadata.annotations = { [MEMBERS_BEFORE_MOVE_ANNOTATION]: "1" };
+  }, /^patch .*before-move":null}},"spec":{"members":1}}$/],
   "two members": [withSpec({ members: 2 }), /needs 3 members.*--replicas=3/],
   "a pause": [withSpec({ paused: true }), /spec.paused is set/],
   "an outdated status": [withStatus({ observedGeneration: 1 }), /operator to see the spec/],

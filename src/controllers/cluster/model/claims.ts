@@ -1,11 +1,17 @@
 // Recognises the members' volume claims, and those that an earlier Cluster of the same name has left.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { createsEmptyDirs, isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import { clusters } from "../../../api/group.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../api/kinds.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
+
+/** True if a member's data would be lost with its Pod, whatever the spec asks for. */
+export function hasEphemeralData(snapshot: ClusterSnapshot): boolean {
+  return createsEmptyDirs(ownedStatefulSet(snapshot)) || snapshot.pods.some(isOnEmptyDir);
+}
 
 /** Also covers the members of a stopped Cluster, and those that a scale-down has yet to remove. */
 export function namesOfDataClaims(
@@ -14,8 +20,8 @@ export function namesOfDataClaims(
   statefulSet: StatefulSet | undefined,
 ): string[] {
   return Array.from(
-    { length: template === undefined ? 0 : Math.max(members, statefulSet?.spec.replicas ?? 0) },
-    (_, ordinal) => dataClaimName(template?.metadata.name, podName(name, ordinal)),
+    { length: Math.max(members, statefulSet?.spec.replicas ?? 0) },
+    (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
   );
 }
 

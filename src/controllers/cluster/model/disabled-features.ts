@@ -85,7 +85,7 @@ function deriveInitialDataRequest(
   const { initFrom, replica, volumeClaimTemplate } = spec;
   if (initFrom === undefined) return undefined;
   const claims = dataClaims.some((claim) => isBeingDeleted(claim, cluster)) ? [] : dataClaims;
-  const name = dataClaimName(volumeClaimTemplate?.metadata.name, podName(cluster.metadata.name, 0));
+  const name = dataClaimName(volumeClaimTemplate.metadata.name, podName(cluster.metadata.name, 0));
   const first = claims.find(({ metadata }) => metadata.name === name);
   if (first?.metadata.annotations?.[INIT_FROM_ANNOTATION] === hashOfInitFrom(spec)) {
     return undefined;

@@ -1,6 +1,7 @@
 // Reads the members' volume claims. They are not watched, so they are read only when needed.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { createsEmptyDirs } from "../../../api/cluster/volume-move.ts";
 import { isConditionTrue } from "../../../api/conditions.ts";
 import {
   type PersistentVolumeClaim,
@@ -24,9 +25,12 @@ export async function fetchClaimsToDelete(
   client: KubeClient,
   { metadata: { name, namespace, finalizers } }: Cluster,
   { spec, signal }: ReferenceCheckContext,
+  statefulSet: StatefulSet | undefined,
 ): Promise<PersistentVolumeClaim[]> {
   if (!finalizers?.includes(DELETE_VOLUMES_FINALIZER)) return [];
-  const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
+  // If the members have no volumes, such claims are those of an earlier Cluster.
+  const data = createsEmptyDirs(statefulSet) ? undefined : spec.volumeClaimTemplate;
+  const templates = [data, spec.backupVolumeClaimTemplate];
   const names = templates.flatMap((template) =>
     template === undefined ? [] : Array.from(
       { length: MAX_MEMBERS },
@@ -88,7 +92,7 @@ export async function fetchPodsBlockingClaimDeletion(
   const first = podName(name, 0);
   const isScheduled = members.some((pod) => pod.metadata.name === first && pod.spec.nodeName);
   const hadData = status?.bootstrap !== undefined || spec.initFrom !== undefined;
-  if (isScheduled || !hadData || spec.volumeClaimTemplate === undefined) return [];
+  if (isScheduled || !hadData) return [];
   const claimName = dataClaimName(spec.volumeClaimTemplate.metadata.name, first);
   const claim = await client.of(persistentVolumeClaims).get({ namespace, name: claimName }, signal);
   if (claim?.metadata.deletionTimestamp === undefined) return [];

@@ -124,7 +124,7 @@ export async function readClusterSnapshot(
       ...seen,
       live: new Map(stored && [[kindAndNameOf(stored), stored]]),
       claims: parsed.ok
-        ? await fetchClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
+        ? await fetchClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal }, stored)
         : [],
       missingReferences: [],
       nodes: isDeleting ? new Map() : await observeNodes(observer.client, seen, signal),

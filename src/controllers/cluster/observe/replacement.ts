@@ -3,8 +3,6 @@
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION } from "../../../api/labels.ts";
-import { dataClaimName } from "../../../api/names.ts";
-import { controllerRef } from "../../../api/owner.ts";
 import {
   ApiError,
   isAlreadyExists,
@@ -24,6 +22,7 @@ import {
   type PlatformRefusal,
   type PlatformRefusals,
 } from "../model/snapshot.ts";
+import { renderMemberPod } from "../../member-template.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { createPodAsDryRun, renderDryRunPod } from "./admission.ts";
 
@@ -169,27 +168,6 @@ async function listQuotas(
   }
 }
 
-/** The Pod as the StatefulSet controller would create it, so that policies see no difference. */
 export function renderReplacement({ old, statefulSet }: Subject): Pod {
-  const { name, namespace = "" } = old.metadata;
-  const { serviceName, template, volumeClaimTemplates = [] } = statefulSet.spec;
-  const claims = volumeClaimTemplates.map(({ metadata: { name: volume = "" } = {} }) => ({
-    name: volume,
-    persistentVolumeClaim: { claimName: dataClaimName(volume, name) },
-  }));
-  const labels = {
-    ...template.metadata?.labels,
-    "statefulset.kubernetes.io/pod-name": name,
-    "apps.kubernetes.io/pod-index": name.slice(name.lastIndexOf("-") + 1),
-    "controller-revision-hash": statefulSet.status?.updateRevision ?? "",
-  };
-  // Blocking the owner's deletion would need a further permission.
-  const ownerReferences = [{ ...controllerRef(statefulSet), blockOwnerDeletion: false }];
-  const identity = { hostname: name, subdomain: serviceName };
-  return {
-    apiVersion: "v1",
-    kind: "Pod",
-    metadata: { ...template.metadata, name, namespace, labels, ownerReferences },
-    spec: { ...template.spec, ...identity, volumes: [...claims, ...template.spec.volumes ?? []] },
-  };
+  return renderMemberPod(statefulSet, old.metadata.name);
 }

@@ -7,18 +7,21 @@
 import { BACKUPS_DISABLED_MESSAGE } from "../../../api/backup/disabled.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
+import { createsEmptyDirs, MIN_MEMBERS_FOR_CLONE } from "../../../api/cluster/volume-move.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { PodSpec, StatefulSet } from "../../../api/kinds.ts";
 import { shortHash } from "../../../base/hash.ts";
 import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { keepClaimTemplates } from "./claim-templates.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
+import { decideHeldEvents } from "./held-events.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { findMemberBlockingScaleUp } from "./scale-up.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
+import { hasEphemeralData } from "../model/claims.ts";
 import { decideMaintenanceGate, type MaintenanceGate } from "../model/maintenance.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
 import { chooseServerImageRepository } from "../model/repository.ts";
@@ -77,7 +80,8 @@ export function computeEffectiveSpec(
   const running = ownedStatefulSet(snapshot);
   const refusals: string[] = [];
   const replicas = running?.spec.replicas ?? 0;
-  const shutdown = planShutdown(snapshot, spec, replicas);
+  const isEphemeral = hasEphemeralData(snapshot);
+  const shutdown = planShutdown(snapshot, spec, replicas, isEphemeral);
   const stop = shutdown !== undefined && "replicas" in shutdown ? shutdown : undefined;
   if (shutdown !== undefined && "refusal" in shutdown) refusals.push(shutdown.refusal);
   // A lower `spec.members` has no effect while the Cluster is stopped, because members can be
@@ -106,8 +110,12 @@ export function computeEffectiveSpec(
     serverImage: kept?.image ?? serverImage(repository, spec.version),
     acceptedSettings: deriveAcceptedSettings(snapshot),
     nativeForeignKeys: decideNativeForeignKeys(snapshot, spec),
+    holdsEvents: decideHeldEvents(snapshot, spec),
     hasReadLabel: selectsByReadLabel(snapshot),
     hasAuthority: hasCertificateAuthority(cluster, spec, running),
+    usesEmptyDir: createsEmptyDirs(running),
+    hasEphemeralData: isEphemeral,
+    forbidsEviction: isEphemeral && Math.min(members, replicas) < MIN_MEMBERS_FOR_CLONE,
     // Keep the members' cluster domain, because their host names contain it.
     settings: {
       ...settings,
@@ -136,7 +144,7 @@ export function computeEffectiveSpec(
   const applicable = keepClaimTemplates(
     statefulSet,
     running,
-    spec.volumeClaimTemplate?.metadata.name,
+    spec.volumeClaimTemplate.metadata.name,
   );
   return {
     ...effective,

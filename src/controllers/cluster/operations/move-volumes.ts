@@ -7,9 +7,10 @@ import {
   describeVolume,
   findVolumeMove,
   isInOtherClass,
+  isOnEmptyDir,
   type VolumeMove,
 } from "../../../api/cluster/volume-move.ts";
-import { listDataClaims } from "../model/claims.ts";
+import { hasEphemeralData, listDataClaims } from "../model/claims.ts";
 import {
   type ClusterSnapshot,
   ownedStatefulSet,
@@ -17,8 +18,12 @@ import {
 } from "../model/snapshot.ts";
 
 export function findPendingVolumeMove(snapshot: ClusterSnapshot): VolumeMove | undefined {
+  const { cluster, pods } = snapshot;
+  // A Cluster without volumes has only the warning EphemeralStorage until its spec asks for them.
+  if (hasEphemeralData(snapshot) && !cluster.spec?.volumeClaimTemplate) return undefined;
   const wanted = wantedVolumeOf(snapshot);
-  return wanted && findVolumeMove(wanted, ownedStatefulSet(snapshot), listDataClaims(snapshot));
+  return wanted &&
+    findVolumeMove(wanted, ownedStatefulSet(snapshot), listDataClaims(snapshot), pods);
 }
 
 export function pendingVolumeMove(snapshot: ClusterSnapshot): PendingOperation[] {
@@ -32,11 +37,32 @@ export function pendingVolumeMove(snapshot: ClusterSnapshot): PendingOperation[]
       : `has ${describeVolume(claim)}`;
     return `${claim.metadata.name} ${state}`;
   });
-  const difference = claims.join(", ") || "the StatefulSet has an earlier claim template";
+  const pods = snapshot.pods.filter(isOnEmptyDir).map((pod) =>
+    `${pod.metadata.name} has no volume`
+  );
+  const difference = [...pods.sort(), ...claims].join(", ") ||
+    "the StatefulSet has an earlier claim template";
   const message =
     `spec.volumeClaimTemplate asks for ${describeVolume(wanted)}, but ${difference}. ` +
     `Unless it is running, run kubectl mysql move-volumes ${name} -n ${namespace}`;
   return [{ reason: "VolumeMovePending", message }];
+}
+
+/** Kubernetes gives a claim the default StorageClass as soon as one exists. */
+export function pendingStorageClass(snapshot: ClusterSnapshot): PendingOperation[] {
+  const { name, namespace } = snapshot.cluster.metadata;
+  const isUnserved = listDataClaims(snapshot).some(({ spec, status }) =>
+    status?.phase === "Pending" && spec.storageClassName === undefined && !spec.volumeName
+  );
+  const isUnschedulable = snapshot.pods.some(({ status }) =>
+    status?.conditions?.some(({ reason }) => reason === "Unschedulable")
+  );
+  const namesClass = wantedVolumeOf(snapshot)?.spec.storageClassName !== undefined;
+  if (!isUnserved || !isUnschedulable || namesClass) return [];
+  const message = "The members get no volumes, because Kubernetes has no default StorageClass. " +
+    "Mark one as the default, or name one in spec.volumeClaimTemplate and run " +
+    `kubectl mysql move-volumes ${name} -n ${namespace}`;
+  return [{ reason: "PodPending", message }];
 }
 
 /** The class that Jobs keep until the plugin has shown that the new one provides volumes. */

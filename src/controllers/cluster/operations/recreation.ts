@@ -20,10 +20,11 @@ export function planRecreationWrites(cluster: Cluster): KubeWrite[] {
 }
 
 function planGroupRecord(cluster: Cluster): KubeWrite[] {
-  const { metadata, spec, status: { bootstrap, caSecret, restoredTo } = {} } = cluster;
+  const { metadata, status: { bootstrap, caSecret, restoredTo, warnings } = {} } = cluster;
   const groupName = bootstrap?.groupName;
   // Without volumes, no data outlives the Pods.
-  if (groupName === undefined || spec?.volumeClaimTemplate === undefined) return [];
+  const isEphemeral = warnings?.some(({ reason }) => reason === "EphemeralStorage");
+  if (groupName === undefined || isEphemeral) return [];
   const inherited = findInheritedRecord(cluster);
   if (inherited?.groupName === groupName && inherited.restoredTo && restoredTo === undefined) {
     const body = { status: { restoredTo: inherited.restoredTo } };

@@ -7,6 +7,7 @@
 // Only Pods in which mysqld has never run are replaced, one at a time. A mysqld that has run may
 // still be a group member and, without a persistent volume, may hold the only copy of some data.
 
+import { isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
@@ -14,6 +15,7 @@ import { describeFirstDifference } from "../../write/difference.ts";
 import { containerStatusOf, describePodProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { SLOW_LOG_MOUNT } from "../render/volumes.ts";
+import { classifyPodChange } from "./in-place/pod-change.ts";
 
 export type OutdatedPod = {
   readonly pod: Pod;
@@ -39,7 +41,7 @@ export function findStuckOutdatedPods(snapshot: ClusterSnapshot): OutdatedPod[] 
       const keepReason = reasonToKeep(pod, snapshot);
       if (keepReason !== undefined) {
         const message = `${what}. It is not replaced automatically, because ${keepReason}. ${
-          remedyFor(pod, snapshot)
+          remedyFor(pod)
         }`;
         return [{ pod, fate: "Kept", message }];
       }
@@ -99,6 +101,10 @@ export function isFromOldStatefulSetRevision(
 export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownedStatefulSet(snapshot)?.spec.template;
   if (template === undefined || !isFromOldStatefulSetRevision(pod, snapshot)) return false;
+  // The move to volumes replaces such a Pod.
+  if (isOnEmptyDir(pod) && !isOnEmptyDir(template)) {
+    return classifyPodChange(pod, template) !== "none";
+  }
   const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
   const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
   if (pod.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] === undefined) {
@@ -147,10 +153,10 @@ function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | un
   return reportingPeer && `${reportingPeer.metadata.name} sees this Pod's member in the group`;
 }
 
-function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSnapshot): string {
-  const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
+function remedyFor(pod: Pod): string {
+  const { name, namespace } = pod.metadata;
   return `To recreate it: kubectl -n ${namespace} delete pod ${name}. ` +
-    (isOnVolume ? "The Pod's volume is kept" : "The Pod's data will be lost");
+    (isOnEmptyDir(pod) ? "The Pod's data will be lost" : "The Pod's volume is kept");
 }
 
 /**

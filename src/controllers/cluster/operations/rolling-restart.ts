@@ -9,6 +9,7 @@
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
+import { isOnEmptyDir, MIN_MEMBERS_FOR_CLONE } from "../../../api/cluster/volume-move.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
@@ -208,10 +209,8 @@ function findRestartRefusal(
   instances: readonly Instance[],
   first: Pod | undefined,
 ): string | undefined {
-  const { parsed } = snapshot;
-  const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
-  if (!isOnVolume && instances.length < 3) {
-    return "Rolling restart blocked: without spec.volumeClaimTemplate a restarted member loses " +
+  if (isOnEmptyDir(first) && instances.length < MIN_MEMBERS_FOR_CLONE) {
+    return "Rolling restart blocked: without a volume a restarted member loses " +
       "its data. With fewer than 3 members, too few copies of the data would remain";
   }
   return first && checkNodeCapacity(first, snapshot);

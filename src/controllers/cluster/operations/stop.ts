@@ -29,6 +29,7 @@ export function planShutdown(
   snapshot: Pick<ClusterSnapshot, "cluster" | "features" | "pods" | "reports" | "hasRestoreEnded">,
   spec: ClusterSpec,
   running: number,
+  hasEphemeralData = false,
 ): ShutdownPlan | undefined {
   const { cluster: { metadata, status }, features, pods, reports } = snapshot;
   // Without its feature, a Restore or reclone cannot proceed, so no member is stopped for it. Its Job
@@ -40,8 +41,8 @@ export function planShutdown(
     ? reclone && "the standby's reclone"
     : `Restore ${restoreName}. See its status for progress`;
   if (!spec.stopped && restore === undefined) return undefined;
-  if (spec.volumeClaimTemplate === undefined && status?.bootstrap !== undefined) {
-    const why = "without spec.volumeClaimTemplate the data would be lost with the Pods";
+  if (hasEphemeralData && status?.bootstrap !== undefined) {
+    const why = "without volumes the data would be lost with the Pods";
     const remedy = "Remove spec.stopped";
     return { refusal: `spec.stopped: the members keep running, because ${why}. ${remedy}` };
   }

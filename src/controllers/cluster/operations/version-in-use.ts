@@ -119,7 +119,7 @@ export function planVersionRecords(
   { cluster, dataClaims = [], parsed, pods, reports }: ClusterSnapshot,
 ): KubeWrite[] {
   if (!parsed.ok || cluster.status?.bootstrap === undefined) return [];
-  const volume = parsed.spec.volumeClaimTemplate?.metadata.name;
+  const volume = parsed.spec.volumeClaimTemplate.metadata.name;
   return pods.flatMap(({ metadata: { annotations, name } }): KubeWrite[] => {
     const image = annotations?.[SERVER_IMAGE_ANNOTATION];
     const claim = dataClaims.find(({ metadata }) => metadata.name === dataClaimName(volume, name));

@@ -38,8 +38,16 @@ export type RenderContext = {
   readonly hasAuthority?: boolean;
   /** True if innodb_native_foreign_keys is ON by default (operations/foreign-keys.ts). */
   readonly nativeForeignKeys?: boolean;
+  /** True if event_scheduler is OFF by default (operations/held-events.ts). */
+  readonly holdsEvents?: boolean;
   /** True if the agents choose the members of the read Services (model/read-label.ts). */
   readonly hasReadLabel?: boolean;
+  /** True if new Pods get no volume, because the StatefulSet has no claim template for the data. */
+  readonly usesEmptyDir?: boolean;
+  /** True if that is so, or if a Pod still lacks a volume. */
+  readonly hasEphemeralData?: boolean;
+  /** True if, in addition, too few copies of the data would remain after an eviction. */
+  readonly forbidsEviction?: boolean;
   readonly acceptedSettings?: AcceptedSettings | undefined;
 };
 

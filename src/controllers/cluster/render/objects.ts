@@ -117,7 +117,6 @@ function renderRole(context: RenderContext): Role {
   const { cluster, spec, members } = context;
   const name = cluster.metadata.name;
   const podNames = Array.from({ length: members }, (_, ordinal) => podName(name, ordinal));
-  const template = spec.volumeClaimTemplate;
   const rules = [
     ruleForNames([API_GROUP, clusters.plural, [name]], ["get", "list", "watch"]),
     ruleForNames([API_GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
@@ -125,8 +124,10 @@ function renderRole(context: RenderContext): Role {
     ruleForNames(["coordination.k8s.io", "leases", [agentLeaseName(name)]], ["get", "update"]),
     ruleForNames(["", "services", [primaryServiceName(name)]], ["get", "list", "watch", "patch"]),
   ];
-  if (template !== undefined) {
-    const claims = podNames.map((pod) => dataClaimName(template.metadata.name, pod));
+  if (!context.usesEmptyDir) {
+    const claims = podNames.map((pod) =>
+      dataClaimName(spec.volumeClaimTemplate.metadata.name, pod)
+    );
     rules.push(ruleForNames(["", "persistentvolumeclaims", claims], ["get"]));
   }
   if (spec.replica !== undefined) {
@@ -169,7 +170,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     multiPrimary: spec.multiPrimary,
     groupReplication: withSortedKeys(spec.groupReplication),
     mysqld: withSortedKeys(spec.mysqld ?? {}),
-    dataClaim: spec.volumeClaimTemplate?.metadata.name ?? null,
+    dataClaim: context.usesEmptyDir ? null : spec.volumeClaimTemplate.metadata.name,
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: agentLeaseName(name),
     tls: spec.sslSecret !== undefined,
@@ -178,6 +179,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     ...(spec.archive !== undefined && { archive: spec.archive }),
     ...(context.nativeForeignKeys && hasSqlLayerForeignKeys(spec.version) &&
       { nativeForeignKeys: true }),
+    ...(context.holdsEvents && { holdsEvents: true }),
   };
   return {
     ...renderObjectMetadata(context, { type: configMaps, name: configMapName(name) }),
@@ -202,15 +204,15 @@ function withSortedKeys(map: object): Record<string, unknown> {
  * evicting a Pod there destroys data that may still be needed.
  */
 function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
-  const { cluster: { metadata, status }, spec } = context;
-  const mayEvictUnready = spec.volumeClaimTemplate !== undefined || status?.bootstrap === undefined;
+  const { cluster: { metadata, status }, forbidsEviction, hasEphemeralData } = context;
+  const mayEvictUnready = !hasEphemeralData || status?.bootstrap === undefined;
   return {
     ...renderObjectMetadata(context, {
       type: podDisruptionBudgets,
       name: disruptionBudgetName(metadata.name),
     }),
     spec: {
-      maxUnavailable: 1,
+      maxUnavailable: forbidsEviction ? 0 : 1,
       selector: { matchLabels: selectorLabels(metadata.name) },
       ...(mayEvictUnready && { unhealthyPodEvictionPolicy: "AlwaysAllow" }),
     },

@@ -85,7 +85,7 @@ function renderPodTemplate(context: RenderContext): PodTemplateSpec {
         "prometheus.io/port": String(AGENT_PORT),
         // Mark the emptyDir volumes "run" and "tmp" as safe to evict. Otherwise the cluster
         // autoscaler treats them as data and never removes the node.
-        ...(spec.volumeClaimTemplate !== undefined &&
+        ...(!context.usesEmptyDir &&
           { [SAFE_TO_EVICT_VOLUMES_ANNOTATION]: "run,tmp" }),
         ...spec.podMetadata?.annotations,
         [POD_SPEC_HASH_ANNOTATION]: podSpecHash(spec),

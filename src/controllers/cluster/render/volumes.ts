@@ -13,7 +13,6 @@ import {
   agentSecretName,
   caSecretName,
   configMapName,
-  DEFAULT_DATA_VOLUME,
   PASSWORD_KEY,
   rootPasswordSecretName,
 } from "../../../api/names.ts";
@@ -51,8 +50,8 @@ export function renderVolumes(context: RenderContext): Volume[] {
     ...exporterVolumes(context),
   ];
   if (spec.archive !== undefined) volumes.push(...backupStorageVolumes(spec.archive).volumes);
-  if (spec.volumeClaimTemplate === undefined) {
-    volumes.unshift({ name: DEFAULT_DATA_VOLUME, emptyDir: {} });
+  if (context.usesEmptyDir) {
+    volumes.unshift({ name: spec.volumeClaimTemplate.metadata.name, emptyDir: {} });
   }
   if (spec.config !== undefined) {
     const items = [{ key: "my.cnf", path: "my.cnf" }];
@@ -95,7 +94,7 @@ function apiTokenVolume(): Volume {
 
 /** The mounts that every container has: the data volume, the in-memory volume `run`, and /tmp. */
 export function mountsForAllContainers({ spec }: RenderContext): Mount[] {
-  const data = spec.volumeClaimTemplate?.metadata.name ?? DEFAULT_DATA_VOLUME;
+  const data = spec.volumeClaimTemplate.metadata.name;
   return [
     { name: data, mountPath: POD_PATHS.volume, subPath: "mysql" },
     { name: "run", mountPath: POD_PATHS.run },
@@ -148,8 +147,9 @@ export function agentMounts(context: RenderContext): Mount[] {
   return mounts;
 }
 
-export function renderClaimTemplates({ spec }: RenderContext): ClaimTemplate[] {
-  const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
+export function renderClaimTemplates({ spec, usesEmptyDir }: RenderContext): ClaimTemplate[] {
+  const data = usesEmptyDir ? undefined : spec.volumeClaimTemplate;
+  const templates = [data, spec.backupVolumeClaimTemplate];
   return templates.filter((template) => template !== undefined).map(({ metadata, spec }) => ({
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",

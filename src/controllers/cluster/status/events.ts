@@ -212,6 +212,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "ResizePending",
   "VolumeExpansionPending",
   "VolumeMovePending",
+  "EphemeralStorage",
   "SidecarNotReady",
 ]);
 

@@ -4,6 +4,7 @@
 // A change is pending until the agent has set the variable or the member has restarted
 // (operations/rolling-restart.ts). Settings that the operator ignores never count as pending.
 
+import { isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import type { Pod } from "../../../api/kinds.ts";
 import {
   classifySettingChange,
@@ -127,11 +128,11 @@ export function describeRollout({ blocker, isLive, members }: Rollout): string {
   return blocker === undefined ? summary : `${summary}. ${blocker.message}`;
 }
 
-function describeManualRestart({ cluster, parsed }: ClusterSnapshot): string {
+function describeManualRestart({ cluster, parsed, pods }: ClusterSnapshot): string {
   const { name, namespace } = cluster.metadata;
-  if (parsed.ok && parsed.spec.volumeClaimTemplate === undefined && parsed.spec.members === 1) {
+  if (pods.length === 1 && pods.some(isOnEmptyDir)) {
     return "The change takes effect when the Pod is recreated, but without " +
-      "spec.volumeClaimTemplate, recreating the Pod deletes the data";
+      "a volume, recreating the Pod deletes the data";
   }
   if (parsed.ok && parsed.spec.stopped) return "The change takes effect when the Cluster starts";
   return "The change takes effect when each Pod is recreated. To start a rolling restart: " +

@@ -29,6 +29,7 @@ type ProblemInput = {
   readonly instances: readonly Instance[];
   readonly members: number;
   readonly revokedTokens: readonly string[];
+  readonly skippedRestore?: string | undefined;
   /** What the Cluster asks of features that are off. */
   readonly unservedRequests?: readonly string[];
   readonly disabledFeatures: readonly string[];
@@ -67,6 +68,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
       message,
       effect: "unready",
     })),
+    ...skippedRestore(observed),
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),
@@ -163,6 +165,10 @@ function dataDifferences({ instances, stored }: ProblemInput): Problem[] {
   ];
 }
 
+function skippedRestore({ skippedRestore: message }: ProblemInput): Problem[] {
+  return message === undefined ? [] : [{ reason: "RestoreSkipped", message, effect: "unready" }];
+}
+
 function replicaFailures({ replica }: ProblemInput): Problem[] {
   if (replica === undefined || replica.state === "Unknown") return [];
   if (!isReplicaFailure(replica.state)) return [];
@@ -225,10 +231,13 @@ function backupsDisabled({ effective, verdict }: ClusterPlan): Problem[] {
 }
 
 function redundancyWarnings({ members, plan }: ProblemInput): Problem[] {
-  const spec = plan.effective?.context.spec;
+  const context = plan.effective?.context;
   const warnings: Problem[] = [];
-  if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
-    const message = "Without spec.volumeClaimTemplate a member's data is lost with its Pod";
+  if (context?.hasEphemeralData) {
+    const { metadata: { name, namespace }, spec } = context.cluster;
+    const message = "A member without a volume loses its data with its Pod. " +
+      (spec?.volumeClaimTemplate ? "Run" : "Add spec.volumeClaimTemplate, and run") +
+      ` kubectl mysql move-volumes ${name} -n ${namespace}`;
     warnings.push(warning("EphemeralStorage", message));
   }
   if (members === 1) {

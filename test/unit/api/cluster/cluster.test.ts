@@ -26,6 +26,10 @@ t.test("parseClusterSpec() fills in the defaults of an empty spec", async (t) =>
         stopped: false,
         multiPrimary: false,
         imagePullSecrets: [],
+        volumeClaimTemplate: {
+          metadata: { name: "data" },
+          spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } },
+        },
       },
     }, name);
   }

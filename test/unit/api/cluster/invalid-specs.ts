@@ -219,7 +219,6 @@ const combinations: BadSpec[] = [
     row(`a mount at ${path}`, ["server", "volumeMounts", 0, "mountPath"], path)
   ),
   row("root", ["securityContext", "runAsUser"], 0),
-  row("a backup without a volume for it", ["volumeClaimTemplate"], undefined, "spec.initFrom"),
   row(
     "two storage providers for one backup",
     ["initFrom", "location", "storageProvider", "persistentVolumeClaim"],

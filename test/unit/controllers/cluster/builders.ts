@@ -10,6 +10,7 @@ import {
   type InstanceReport,
   renderInstanceReport,
 } from "../../../../src/api/agent/instance-report.ts";
+import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import { parseFeatures } from "../../../../src/api/features.ts";
 import {
   AGENT_REPORT_ANNOTATION,
@@ -27,7 +28,7 @@ import {
   type ClusterSnapshot,
   parseSpecOf,
 } from "../../../../src/controllers/cluster/model/snapshot.ts";
-import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
+import type { ContainerStatus, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { RESTORE_STEPS } from "../../../../src/controllers/restore/cluster-steps.ts";
 import { STANDBY_STEPS } from "../../../../src/controllers/standby/cluster-steps.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
@@ -84,10 +85,10 @@ type SnapshotOptions = Partial<Omit<ClusterSnapshot, "live">> & {
   readonly live?: readonly KubeObject[];
 };
 
-/** Adds the annotation that the operator keeps on a Cluster with volumes, unless it has one. */
+/** Adds the annotation that the operator keeps on a Cluster, unless it has one. */
 function withGroupRecord(cluster: Cluster): Cluster {
-  const { metadata, spec, status } = cluster;
-  const groupName = spec?.volumeClaimTemplate && status?.bootstrap?.groupName;
+  const { metadata, status } = cluster;
+  const groupName = status?.bootstrap?.groupName;
   if (groupName === undefined) return cluster;
   const record = JSON.stringify({
     clusterUid: metadata.uid,
@@ -134,6 +135,28 @@ export function liveObjects(cluster: Cluster): KubeObject[] {
     ...structuredClone(object),
     metadata: { ...structuredClone(object.metadata), uid: `uid-of-${kindAndNameOf(object)}` },
   }));
+}
+
+/** The Pod with its data in an emptyDir, as 0.6.0 created it without spec.volumeClaimTemplate. */
+export function onEmptyDir(pod: Pod): Pod {
+  const volumeMounts = [{ name: "data", mountPath: POD_PATHS.volume }];
+  const [containers, volumes] = [[{ name: "mysql", volumeMounts }], [{
+    name: "data",
+    emptyDir: {},
+  }]];
+  return { ...pod, spec: { ...pod.spec, containers, volumes } };
+}
+
+/** As `liveObjects`, for a Cluster whose StatefulSet has no claim template. */
+export function liveObjectsWithoutVolumes(cluster: Cluster): KubeObject[] {
+  const live = liveObjects(cluster);
+  const { spec } = live.at(-1) as StatefulSet;
+  delete spec.volumeClaimTemplates;
+  spec.template.spec.volumes?.push({ name: "data", emptyDir: {} });
+  const writes = planCluster(aSnapshot({ cluster, live }), OPTIONS).actions.map(({ object }) =>
+    object
+  );
+  return live.map((old) => writes.find((one) => kindAndNameOf(one) === kindAndNameOf(old)) ?? old);
 }
 
 export const SERVICE_ID = kindAndNameKey("Service", "main");

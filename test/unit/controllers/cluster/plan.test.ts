@@ -301,12 +301,6 @@ const rows: Row[] = [
     actions: ["apply ConfigMap main-config", "apply StatefulSet main"],
   },
   {
-    name: "once a group without volumes exists, its unready Pods are protected from eviction",
-    snapshot: aSnapshot({ cluster: running, live: liveObjects(plain) }),
-    state: "free",
-    actions: ["apply PodDisruptionBudget main"],
-  },
-  {
     name: "smaller volumes wait for their move, and other changes still apply",
     snapshot: aSnapshot({
       cluster: aCluster({ ...claim("1Gi"), podMetadata: { labels: { a: "b" } } }, bootstrapped()),

@@ -62,7 +62,10 @@ t.test("only the operator's own write of a report's details is ignored, and only
 });
 
 t.test("a refusal outlasts reconciles that write nothing", async (t) => {
-  const volumeClaimTemplate = { spec: { resources: { requests: { storage: "1Gi" } } } };
+  const volumeClaimTemplate = {
+    metadata: { labels: { team: "a" } },
+    spec: { resources: { requests: { storage: "10Gi" } } },
+  };
   const changed = aCluster({ volumeClaimTemplate }, bootstrapped());
   const settled = new SettledClusters();
   for (const _ of [1, 2]) {

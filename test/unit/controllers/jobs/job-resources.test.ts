@@ -7,7 +7,7 @@ import {
 } from "../../../../src/controllers/jobs/job-pod.ts";
 import { withJobResources } from "../../../../src/controllers/jobs/job-resources.ts";
 import { JOB_RESOURCES } from "../../../../src/controllers/jobs/storage-job.ts";
-import { aCluster } from "../cluster/builders.ts";
+import { aCluster, aPod, onEmptyDir } from "../cluster/builders.ts";
 
 const containers = [{ name: "mysql", resources: SMALL_SERVER_RESOURCES }, {
   name: "backup",
@@ -71,8 +71,10 @@ t.test("the temporary volume is like a member's, except where jobVolume differs"
   for (const [jobVolume, expected] of rows) {
     t.strictSame(claimFor({ volumeClaimTemplate: { spec: members }, jobVolume }), expected);
   }
-  t.equal(claimFor({ volumeClaimTemplate: undefined }), undefined);
-  t.match(claimFor({ volumeClaimTemplate: undefined, jobVolume: { size: "1Gi" } }), {
+  t.match(claimFor({}), { resources: { requests: { storage: "10Gi" } } });
+  const withoutVolumes = (spec: object) => temporaryDataVolume(onEmptyDir(aPod(0)), aCluster(spec));
+  t.strictSame(withoutVolumes({ volumeClaimTemplate: { spec: members } }), []);
+  t.match(withoutVolumes({ jobVolume: { size: "1Gi" } })[0]?.ephemeral?.volumeClaimTemplate?.spec, {
     resources: { requests: { storage: "1Gi" } },
   });
 });

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
-import { bootstrapped, NO_PENDING_CHANGES } from "../cluster/builders.ts";
+import { bootstrapped, NO_PENDING_CHANGES, onEmptyDir } from "../cluster/builders.ts";
 import { aPrimary, ERRANT, reconcile, REPLICA, type Situation } from "./reclone-builders.ts";
 
 const inState = (state: string, more: object = {}) => ({
@@ -67,9 +67,9 @@ t.test("the plan names its cost, and a warning and an Event give the command", a
 });
 
 t.test("a standby without volumes gets the remedy instead of a plan", async (t) => {
-  const { offer, warning } = reconcile({ spec: { volumeClaimTemplate: undefined } });
+  const { offer, warning } = reconcile({ pods: [onEmptyDir(aPrimary(0))] });
   t.equal(offer, undefined);
-  t.match(warning, /needs persistent volumes.*spec.volumeClaimTemplate/);
+  t.match(warning, /needs persistent volumes.*spec.initFrom/);
 });
 
 t.test("the hash changes with every fact that the approval depends on", async (t) => {

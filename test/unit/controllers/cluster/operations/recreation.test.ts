@@ -35,7 +35,11 @@ function annotated(annotations: object, status?: ClusterStatus): Cluster {
 
 const WRITES: [name: string, cluster: Cluster, bodies: object[]][] = [
   ["a new Cluster", annotated({}), []],
-  ["a Cluster without volumes", aCluster({}, bootstrapped()), []],
+  [
+    "a Cluster without volumes",
+    aCluster({}, bootstrapped({ warnings: [{ reason: "EphemeralStorage", message: "" }] })),
+    [],
+  ],
   ["an unrecorded group", annotated({}, bootstrapped()), annotating(record("uid-of-main"))],
   ["a recorded group", annotated(record("uid-of-main"), bootstrapped()), []],
   ["inherited waivers", annotated(waivers("x")), annotating(waivers(null))],

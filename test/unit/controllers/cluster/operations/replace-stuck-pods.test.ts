@@ -20,6 +20,7 @@ import {
   liveObjects,
   NO_PENDING_CHANGES,
   NOW,
+  onEmptyDir,
   OPTIONS,
 } from "../builders.ts";
 
@@ -163,7 +164,7 @@ const rows: Row[] = [
   },
   {
     name: "not if its agent reports that mysqld has run in it",
-    pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
+    pods: [onEmptyDir(failing(2, { report: { ...down, serverVersion: "9.7.4" } }))],
     ready: "PodOutdated",
     message:
       /not replaced automatically, because mysqld has already run in the Pod\. .*pod main-2\. The Pod's data will be lost/,

@@ -3,6 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
+import { isOnEmptyDir } from "../../../../../src/api/cluster/volume-move.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
@@ -22,7 +23,9 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  liveObjectsWithoutVolumes,
   NOW,
+  onEmptyDir,
   OPTIONS,
 } from "../builders.ts";
 
@@ -232,14 +235,14 @@ const rows: Row[] = [
   },
   {
     name: "a single member without a volume is not restarted",
-    spec: { resources: LARGER.resources, members: 1 },
-    pods: [made(anOnlinePod(0, 1))],
-    hold: /^Rolling restart blocked: without spec\.volumeClaimTemplate/,
+    spec: { ...LARGER, members: 1 },
+    pods: [onEmptyDir(made(anOnlinePod(0, 1)))],
+    hold: /^Rolling restart blocked: without a volume/,
   },
   {
     name: "a member without a volume is restarted if two others have the data",
-    spec: { resources: LARGER.resources },
-    pods: three,
+    spec: { priorityClassName: "high" },
+    pods: three.map(onEmptyDir),
     next: /^main-2 /,
   },
   ...SWITCHOVERS.map(([name, report, outcome]) => ({
@@ -264,7 +267,8 @@ for (const { name, asks, next, hold, ...row } of rows) {
   const { spec = DATA_VOLUME, pods, restartedAt, seen = true, userText } = row;
   t.test(`rolling restart: ${name}`, async (t) => {
     const cluster = aCluster(spec, bootstrapped());
-    const live = liveObjects(cluster).map((object) => {
+    const objectsOf = pods.some(isOnEmptyDir) ? liveObjectsWithoutVolumes : liveObjects;
+    const live = objectsOf(cluster).map((object) => {
       if (object.kind !== "StatefulSet") return object;
       const set = object as StatefulSet;
       const { template } = set.spec;

@@ -14,6 +14,7 @@ import {
   DATA_VOLUME,
   liveObjects,
   NOW,
+  onEmptyDir,
   OPTIONS,
 } from "../builders.ts";
 
@@ -102,12 +103,11 @@ const rows: Row[] = [
     ready: /^False Creating: /,
   },
   {
-    name: "a Cluster without volumes refuses to stop",
-    spec: { stopped: true },
+    name: "a member without a volume prevents the stop",
     replicas: 3,
-    pods: three,
+    pods: three.with(0, onEmptyDir(anOnlinePod(0))),
     next: 3,
-    ready: /^False ChangeRefused: .*without spec\.volumeClaimTemplate/,
+    ready: /^False ChangeRefused: .*without volumes/,
   },
   {
     name: "all members start again",

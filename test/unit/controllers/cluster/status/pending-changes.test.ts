@@ -17,6 +17,7 @@ import {
   DATA_VOLUME,
   liveObjects,
   NOW,
+  onEmptyDir,
   OPTIONS,
 } from "../builders.ts";
 
@@ -175,9 +176,9 @@ const rows: {
   {
     name: "the only member would lose its data by a restart",
     spec: { members: 1 },
-    pods: [member(0, "old")],
+    pods: [onEmptyDir(member(0, "new", ["back_log"]))],
     reason: "RestartNeeded",
-    message: /without spec\.volumeClaimTemplate, recreating the Pod deletes the data$/,
+    message: /without a volume, recreating the Pod deletes the data$/,
   },
   {
     name: "my.cnf has an enforced setting and an include directive",

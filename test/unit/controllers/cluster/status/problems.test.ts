@@ -68,13 +68,12 @@ t.test("no warning hides another", async (t) => {
     "ActionFailing",
     "RestartObstacle",
     "BinaryLogsRetained",
-    "EphemeralStorage",
     "EvenMembers",
   ]);
   t.equal(verdict(status, "Degraded"), "True ActionFailing");
   t.match(
     findCondition(status.conditions, "Degraded")?.message,
-    /^main-0: set-primary fails\. .*without a key\. main-0, main-1: logs are kept\. Without .*\. 2 members/,
+    /^main-0: set-primary fails\. .*without a key\. main-0, main-1: logs are kept\. 2 members/,
   );
 });
 

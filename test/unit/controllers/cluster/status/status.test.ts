@@ -109,7 +109,7 @@ const rows: Row[] = [
       }],
     })],
     cluster: aCluster({ members: 1 }),
-    conditions: { Ready: "False PodPending", Degraded: "False EphemeralStorage" },
+    conditions: { Ready: "False PodPending", Degraded: "False SingleMember" },
     message: /Unschedulable: 0\/1 nodes are available/,
   },
   {
