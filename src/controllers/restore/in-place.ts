@@ -14,6 +14,7 @@ import { withDistrustWarning } from "../../api/backup/distrust.ts";
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
+import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
@@ -218,8 +219,8 @@ export function planPhysicalRestoreStart(
   if (statefulSet === undefined) return wait("has no StatefulSet yet; see its conditions");
   const { replicas, template, volumeClaimTemplates: [claim] = [] } = statefulSet.spec;
   const volume = claim?.metadata?.name;
-  if (volume === undefined) {
-    const remedy = "create a new Cluster with spec.initFrom.backup";
+  if (volume === undefined || [template, ...members].some(isOnEmptyDir)) {
+    const remedy = "move it to volumes first, or create a new Cluster with spec.initFrom.backup";
     return { reason: "Refused", message: `${what} has no volumes: ${remedy}` };
   }
   if (missing.length > 0) {

@@ -61,7 +61,9 @@ t.test("what the operator would not carry out is refused", async (t) => {
   t.match(findRefusal("start", aCluster({ paused: true })), "spec.paused");
   t.match(findRefusal("restart", STOPPED), "kubectl mysql start main");
   t.match(findRefusal("restart", STALLED), "Diverged");
-  const ephemeral = aCluster({ volumeClaimTemplate: undefined }, { members: 3 });
+  const warnings = [{ reason: "EphemeralStorage", message: "A member loses its data" }];
+  const ephemeral = aCluster({}, { members: 3, warnings });
+  t.equal(findRefusal("stop", aCluster({ volumeClaimTemplate: undefined })), undefined);
   t.match(findRefusal("stop", ephemeral), "loses its data");
   t.equal(findRefusal("restart", ephemeral), undefined);
 });

@@ -70,7 +70,7 @@ t.test("a Cluster that cannot be parsed is not reconciled, and this is logged", 
     ...{ counter: new ClusterCountMetrics(metrics, "op"), recorder: { emit() {} } },
     features: new Set(),
     availability: { isDisabled: false, onChange() {} },
-    plan: {} as ClusterControllerOptions["plan"],
+    plan: { featureSteps: [] } as unknown as ClusterControllerOptions["plan"],
   });
   const stop = new AbortController();
   const ended = Promise.all([stores.run(stop.signal), controller.run(stop.signal)]);

@@ -54,7 +54,7 @@ t.test("an in-place Restore stops the members, restores the data and starts a ne
       given({
         statefulSet: { ...statefulSet, spec: { ...statefulSet.spec, volumeClaimTemplates: [] } },
       }),
-      ...["Refused", /no volumes: create a new Cluster/, ""] as const,
+      ...["Refused", /no volumes: move it to volumes first/, ""] as const,
     ],
     [
       "a missing storage Secret stops no member",
