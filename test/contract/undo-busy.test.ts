@@ -285,10 +285,14 @@ await test("a payment between two mistakes in its row stays", async (t) => {
   t.equal(await read(), "1,111,150 2,222,200 3,333,300");
 });
 
-await test("a column that was corrected by hand counts as undone", async (t) => {
+await test("a column that was corrected by hand counts as undone on request", async (t) => {
   const gtids = await setUp(WALLETS, ERASE);
   await write(PAY, "UPDATE t SET phone = '111' WHERE id = 1", PAY);
-  t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 1, applied: 2 }] });
+  t.strictSame(list((await stage.undo(gtids)).conflicts), ["t id = 1: OldValue"]);
+  t.match(await stage.undo(gtids, { acceptRepaired: true }), {
+    outcome: "Applied",
+    tables: [{ done: 1, applied: 2 }],
+  });
   t.equal(await read(), "1,111,200 2,222,200 3,333,300");
 });
 
@@ -337,7 +341,7 @@ await test("more than 10,000 rows are not skipped", async (t) => {
     skipped: undefined,
   });
   await write("UPDATE t SET phone = 2 WHERE id = 2");
-  t.match(await stage.undo(gtids, { skipConflicts: true }), {
+  t.match(await stage.undo(gtids, { skipConflicts: true, acceptRepaired: true }), {
     outcome: "AppliedInPart",
     skipped: { length: 10_000 },
   });

@@ -178,7 +178,11 @@ await t.test(
       "id = 4: RowChanged",
     ]);
     await stage.write("UPDATE app.t SET n = 2 WHERE id = 2", "DELETE FROM app.t WHERE id = 4");
-    t.match(await stage.undo(gtids), { outcome: "Applied", tables: [{ done: 2, applied: 2 }] });
+    t.match(await stage.undo(gtids), { conflicts: [{ kind: "OldValue" }, { kind: "OldValue" }] });
+    t.match(await stage.undo(gtids, { acceptRepaired: true }), {
+      outcome: "Applied",
+      tables: [{ done: 2, applied: 2 }],
+    });
   },
 );
 

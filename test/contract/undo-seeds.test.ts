@@ -3,7 +3,7 @@
 // listed rows then differ, and no row loses its parent.
 //
 // UNDO_SEEDS and UNDO_FIRST_SEED choose the seeds. Odd seeds use InnoDB's foreign keys, and even
-// seeds those of the SQL layer. Every third seed asks for a conflict.
+// seeds those of the SQL layer. Every third seed asks for a conflict, and every fifth draws counters.
 
 import t, { type Test } from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
@@ -44,6 +44,10 @@ async function findSkipProblems(
     ),
   );
   count("skipped rows", listed.size);
+  count(
+    "skipped rows with their old values",
+    report.skipped?.filter(({ kind }) => kind === "OldValue").length ?? 0,
+  );
   const textOf = (rows: Row[], key: string) =>
     rows.filter((row) => row.key === key).map(({ text }) => text).join();
   const problems: string[] = [];

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import t, { type Test } from "tap";
 import { ROOT_PASSWORD } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import type { UndoReport } from "../../src/api/backup/undo-report.ts";
+import { undoFilesOn, type UndoReport } from "../../src/api/backup/undo-report.ts";
 import { findChanges } from "../../src/backup/archive/changes.ts";
 import { runUndoJob } from "../../src/backup/undo/job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
@@ -69,10 +69,15 @@ async function openShop(t: Test, port: number, isNative: boolean) {
       ...scratchOf(server),
       ...{ gtids, path, until: "", answerFile: "", unfitMembers: [] },
       undoMode: "Apply",
+      skipConflicts: true,
+      saveSkipped: true,
       volumeDirectory: `${folder}/volume`,
       members: [{ host: primary.host, port }],
       print: async (printed) => void (report = printed),
     }, signal);
+    t.notMatch(JSON.stringify(report), /id = |Later Lane/, "the log has no key or value");
+    const saved = readFileSync(undoFilesOn(`${folder}/volume`).skipped, "utf8");
+    t.match(JSON.parse(saved), { key: "id = 7", current: { street: "Later Lane" } });
     return report;
   }
   return { primary, runFile, find, undo, runJob };
@@ -121,10 +126,13 @@ for (const isNative of [true, false]) {
     await t.test(safety("200 small transactions"), { timeout }, async (t) => {
       runFile("many-small.sql");
       const gtids = await find("addresses");
-      t.match(await (isNative ? runJob(t, gtids) : undo(gtids)), { outcome: "Applied" });
+      if (isNative) {
+        await primary.query("INSERT INTO shop.addresses VALUES (7, 'Later Lane')");
+        t.match(await runJob(t, gtids), { outcome: "AppliedInPart", withholdsKeys: true });
+      } else t.match(await undo(gtids), { outcome: "Applied" });
       const counts = await primary.query(`SELECT (SELECT COUNT(*) FROM shop.carts) carts,
         COUNT(*) addresses FROM shop.addresses WHERE street = CONCAT(id, ' High Street')`);
-      t.same(counts, [{ carts: 20, addresses: 200 }], "the routine cleanups stay");
+      t.same(counts, [{ carts: 20, addresses: isNative ? 199 : 200 }], "the routine cleanups stay");
     });
   });
 }

@@ -1,6 +1,6 @@
 // `kubectl mysql changes` and `undo` on a live Cluster, while a client writes to another table.
 
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import t from "tap";
 import { safety } from "../safety.ts";
 import { backup, waitUntilComplete } from "./backups.ts";
@@ -80,6 +80,11 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
     stderr: /has\s+no\s+transaction/,
   });
   t.match(await succeed(`undo main ${deleted} --in-place --dry-run`), /Transactions to discard/);
+  const damaged = await readShop(await primaryOf(database));
+  for (const kind of ["--in-place", "--apply"]) {
+    t.match(await plugin(`undo main ${deleted} ${kind}`), { status: 1, stderr: /add --yes/ }, kind);
+  }
+  t.equal(await readShop(await primaryOf(database)), damaged, safety("nothing changes unasked"));
   t.match(await succeed(`undo main ${deleted} --apply --yes`), /payments\S* +0 +200 +0/);
   await t.resolves(untilAsBefore(), safety("the rows and links are back, and no trigger fired"));
 
@@ -106,9 +111,19 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
     "connect main",
     "UPDATE shop.wallet SET cents = cents + 50 WHERE id = 1; UPDATE shop.wallet SET phone = '9' WHERE id = 3",
   );
-  t.match(await plugin(`undo main ${erased} --apply --yes --skip-conflicts`), {
-    status: 5,
-    stdout: /Keeps later changes to other columns in 1 [^]*id = 3 +the row has changed/,
+  const file = `${t.testdir()}/skipped.jsonl`;
+  t.match(
+    await plugin(`undo main ${erased} --apply --yes --skip-conflicts --save-skipped ${file}`),
+    {
+      status: 5,
+      stdout: /Keeps later changes to other columns in 1 [^]*id = 3 +the row has changed/,
+    },
+  );
+  t.equal(statSync(file).mode & 0o777, 0o600);
+  t.match(JSON.parse(readFileSync(file, "utf8")), {
+    old: { phone: "333" },
+    damaged: { phone: null },
+    current: { phone: "9" },
   });
   t.strictSame(await readWallets(), ["111:150,222:200,9:300"], safety("both later writes stay"));
 

@@ -4,7 +4,7 @@
 import type { UndoConflict } from "../../api/backup/undo-report.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import type { Session } from "../../mysql/session.ts";
-import { describeKeyRange } from "../../mysql/verify/table-sql.ts";
+import { describeKeyRange, type Key } from "../../mysql/verify/table-sql.ts";
 import type { TableName } from "../../mysql/verify/tables.ts";
 import {
   findOrphans,
@@ -33,6 +33,8 @@ export type CheckContext = {
   readonly mistake: Mistake;
   readonly foreignKeys: readonly ForeignKey[];
   readonly tablesWithSkips: ReadonlySet<TrackedTable>;
+  /** Is asked about each row that another write has brought back to its old value. */
+  readonly isRepaired: (row: PlannedRow, conflict: UndoConflict) => boolean;
   /** If set, the earlier groups are written, and this check locks the rows that it relies on. */
   readonly isWriting: boolean;
 };
@@ -86,17 +88,24 @@ export class GroupCheck {
     return this.#group.rows.every((row) => (hashes.get(row) ?? null) === row.oldHash);
   }
 
+  keyOf(row: PlannedRow): Key {
+    return this.#keys.rows.get(row) ?? [];
+  }
+
   #add(row: PlannedRow, kind: UndoConflict["kind"], other?: string): void {
-    if (this.conflicts.has(row)) return;
+    if (!this.conflicts.has(row)) this.conflicts.set(row, this.#describe(row, kind, other));
+  }
+
+  #describe(row: PlannedRow, kind: UndoConflict["kind"], other?: string): UndoConflict {
     const { table } = this.#group;
-    const key = this.#keys.rows.get(row) ?? [];
-    this.conflicts.set(row, {
+    const key = this.keyOf(row);
+    return {
       table: table.label,
       key: describeKeyRange(table, key, key),
       kind,
       ...other && { other },
       ...row.rejection && !row.isRewritten && { rejection: row.rejection },
-    });
+    };
   }
 
   /** A dropped table has no rows. */
@@ -185,10 +194,14 @@ export class GroupCheck {
       const isAsLeft = (hash === row.newHash || busy.has(row)) && !row.isRewritten;
       // A changed key counts as a deleted and an inserted row. So an inserted row that is gone may
       // have moved on, or may be about to return under its old key.
-      const isUndone = hash === row.oldHash && (hash !== null || !table.hasChangedKeys);
+      const isOld = hash === row.oldHash && (hash !== null || !table.hasChangedKeys);
       if (row.conflict !== null) this.#add(row, row.conflict);
       else if (isAsLeft && row.rejection === null) this.due.push(row);
-      else if (!isUndone) this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
+      else if (!isOld) this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
+      // The plan omits what earlier undos have reverted. A counter can reach its old value by chance.
+      else if (!this.#context.isRepaired(row, this.#describe(row, "OldValue"))) {
+        this.#add(row, "OldValue");
+      }
     }
     // The plan does not know which of these rows are two halves of one moved row.
     if (table.mistakes.has("move") && this.#context.tablesWithSkips.has(table)) {

@@ -1,10 +1,10 @@
 // `backup undo`: runs undo.ts on a restored backup, the archived logs and the Cluster's primary.
 
-import { readFile, rm } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { describeDistrust } from "../../api/backup/distrust.ts";
 import { isClusterFolder } from "../../api/backup/log-archive.ts";
 import { LATEST_RECOVERY_TARGET } from "../../api/backup/recovery-target.ts";
-import type { UndoReport } from "../../api/backup/undo-report.ts";
+import { undoFilesOn, type UndoReport } from "../../api/backup/undo-report.ts";
 import { admitBackup } from "../../archive/distrust.ts";
 import { pollUntil } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -31,16 +31,16 @@ import {
   verifySystemZone,
 } from "../archive/replay.ts";
 import { BeyondArchiveError } from "../archive/target.ts";
+import { type PublishOptions, publishReport } from "./publish.ts";
 import { undoTransactions } from "./undo.ts";
 
-export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & {
+export type UndoJobOptions = ReplayOptions & GroupConnectionOptions & PublishOptions & {
   readonly gtids: string;
-  readonly undoMode: "DryRun" | "Ask" | "Apply";
   readonly skipConflicts?: boolean;
+  readonly acceptRepaired?: boolean;
+  readonly saveSkipped?: boolean;
   readonly answerFile: string;
   readonly unfitMembers: readonly string[];
-  /** Gets the plan, and then the result. */
-  readonly print: (report: UndoReport) => Promise<void>;
 };
 
 const ANSWER_POLL = { intervalMs: 250, timeoutMs: 3_600_000 };
@@ -61,11 +61,13 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
     await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
     const warnings: string[] = [];
     const print = (report: UndoReport): Promise<void> =>
-      options.print({ ...report, warnings: [...warnings, ...report.warnings] });
+      publishReport(options, { ...report, warnings: [...warnings, ...report.warnings] }, signal);
+    const files = undoFilesOn(options.volumeDirectory);
     const report = await undoTransactions({
       ...options,
       scratch: dumpSessionsOn(options, options.server),
       live: dumpSessionsOn(options, primary),
+      onSkipped: options.saveSkipped ? (lines) => writeFile(files.skipped, lines) : undefined,
       async readLogs(visit) {
         warnings.push(...await readArchive(options, { session, visit }, signal));
       },

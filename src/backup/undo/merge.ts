@@ -9,6 +9,7 @@ import { isRejection, sqlErrno } from "../../mysql/session.ts";
 import { rowHashSql } from "../../mysql/verify/table-sql.ts";
 import { decideMerge, type Digest, listColumnsOfSetter } from "./merge-decision.ts";
 import { HASH, listSql, type Part, SEQ, type TrackedTable } from "./tables.ts";
+import { readTriggers } from "./triggers.ts";
 import { CHANGES, WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
 /** One image in the table's `logged` copy, with the images of its changed row. */
@@ -28,9 +29,6 @@ type Shape = {
   readonly dependsOnZone: boolean;
 };
 
-const BEFORE_UPDATE_SQL = `SELECT CONVERT(ACTION_STATEMENT USING utf8mb4) body
-  FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?
-    AND ACTION_TIMING = 'BEFORE' AND EVENT_MANIPULATION = 'UPDATE'`;
 const STRICT_MODE = "STRICT_ALL_TABLES,ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO";
 
 /** False if the mistake may have given a key to another row, whose values then only look updated. */
@@ -95,11 +93,12 @@ export async function mergeUpdates(work: Workspace, table: TrackedTable): Promis
  */
 async function findOpaqueColumns(
   { scratch }: Workspace,
-  { name, schema }: TrackedTable,
+  table: TrackedTable,
   { dependsOnZone, inputs, plain }: Shape,
 ): Promise<Part[]> {
-  const triggers = await scratch.query(BEFORE_UPDATE_SQL, [schema, name]);
-  const named = new Set(triggers.flatMap(({ body }) => listColumnsOfSetter(String(body))));
+  const triggers = (await readTriggers(scratch, table))
+    .filter(({ event, timing }) => timing === "BEFORE" && event === "UPDATE");
+  const named = new Set(triggers.flatMap(({ body }) => listColumnsOfSetter(body)));
   return plain.filter((one) =>
     named.has(one.name.toLowerCase()) || dependsOnZone && inputs.includes(one)
   );

@@ -22,6 +22,7 @@ import { formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts"
 import type { TableName } from "../../mysql/verify/tables.ts";
 import { applyBinaryLogs, relayLogName } from "../archive/apply-logs.ts";
 import { findBatches, recordBatch } from "./earlier-runs.ts";
+import { parseShadowName } from "./followers.ts";
 import { LaterWrites } from "./later-writes.ts";
 import { LiveLogs } from "./live-logs.ts";
 import { ObjectChanges } from "./object-changes.ts";
@@ -196,6 +197,14 @@ export class Mistake {
         this.#gone.add(table);
         await scratch.query(`UPDATE ${CHANGES} SET new = NULL, newHash = NULL, conflict = NULL,
           isRewritten = FALSE WHERE tbl = ${table.number}`);
+        continue;
+      }
+      const isCancelledCopy = verb === "DROP" && parseShadowName(table.name) !== undefined;
+      if (isCancelledCopy && this.#found === this.#total && !this.#isPlanned) {
+        // The triggers of a schema change have passed the mistake on to this table.
+        this.tables.delete(keyOf(table.schema, table.name));
+        this.counters.delete(table);
+        await scratch.query(`DELETE FROM ${CHANGES} WHERE tbl = ${table.number}`);
         continue;
       }
       const remedy = isRevertible(verb)

@@ -152,14 +152,14 @@ export async function* readBatches(
   mistake: Mistake,
   limits: BatchLimits,
 ): AsyncGenerator<Group[]> {
-  const tables = [...mistake.tables.values()];
+  const tables = new Map(mistake.tables.values().map((table) => [table.number, table]));
   let batch: Group[] = [];
   let [position, needs, count, bytes] = [0, 0, 0, 0];
   for (;;) {
     const page = await readRows(scratch, `> ${position} ORDER BY position LIMIT ${PAGE_ROWS}`);
     if (page.length === 0) break;
     for (const row of page) {
-      const table = tables[row.tbl] as TrackedTable;
+      const table = tables.get(row.tbl) as TrackedTable;
       const change = row.oldHash === null ? "delete" : row.newHash === null ? "insert" : "update";
       const last = batch.at(-1);
       const isSameGroup = last?.table === table && last.change === change;

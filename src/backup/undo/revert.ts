@@ -1,15 +1,16 @@
-// Checks the plan against the live Cluster, and writes it. A row or object that is already as it was
+// Checks the plan against the live Cluster, and writes it. An object that is already as it was
 // before the mistake is passed over.
 
-import type { UndoReport } from "../../api/backup/undo-report.ts";
+import type { UndoConflict, UndoReport } from "../../api/backup/undo-report.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { UNDO_BARRIER_TABLE } from "../../mysql/archive/replay-obstacles.ts";
 import { renderRowChange, type RowChange } from "../../mysql/archive/row-events.ts";
-import type { OpenSession } from "../../mysql/dump/session.ts";
+import { type OpenSession, withDumpSession } from "../../mysql/dump/session.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { GroupCheck } from "./conflicts.ts";
 import { BATCH_MARK } from "./earlier-runs.ts";
+import { assertNoFollowers } from "./followers.ts";
 import { LiveObjects } from "./live-objects.ts";
 import type { Mistake } from "./mistake.ts";
 import {
@@ -19,7 +20,8 @@ import {
   readCounter,
   sortForCreation,
 } from "./objects.ts";
-import { type BatchLimits, type Group, type PlannedRow, readBatches, skipRows } from "./plan.ts";
+import { type BatchLimits, type Group, type PlannedRow, readBatches } from "./plan.ts";
+import { MAX_LISTED_ROWS, SkippedRows } from "./skipped-rows.ts";
 import { planCreations } from "./staging.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
 import { acceptRowEvents, encodeRows, type Workspace } from "./workspace.ts";
@@ -31,6 +33,7 @@ export type RevertOptions = Workspace & {
   readonly limits: BatchLimits;
   readonly total: number;
   readonly skipConflicts?: boolean | undefined;
+  readonly acceptRepaired?: boolean | undefined;
   /** How many rows earlier runs have reverted, by the table's number. The plan omits them. */
   readonly reverted: ReadonlyMap<number, number>;
   /** It is kept up to date, so that it is also right after an error. */
@@ -50,8 +53,6 @@ type OpenBatch = {
 
 export const ER_LOCK_WAIT_TIMEOUT = 1205;
 const MAX_LISTED_CONFLICTS = 100;
-/** The report lists them all, in one line of the Pod's log. */
-const MAX_SKIPPED_ROWS = 10_000;
 const MAX_PASSES = 32;
 /** A duplicate key, which the next check names, a lock wait timeout and a deadlock. */
 const RACES = [1062, ER_LOCK_WAIT_TIMEOUT, 1213];
@@ -79,26 +80,32 @@ const isExchange = ({ change, rows }: Group): boolean =>
   change === "update" && rows.some(({ needs, position }) => needs > position);
 
 export class Revert {
+  readonly skipped: SkippedRows;
+
   readonly #options: RevertOptions;
   readonly #objects: LiveObjects;
   readonly #counts = new Map<TrackedTable, Counts>();
   #foreignKeys: readonly ForeignKey[] = [];
   #missing: DroppedObject[] = [];
-  readonly #tablesWithSkips = new Set<TrackedTable>();
-  readonly #skipped = new Set<PlannedRow["position"]>();
+  readonly #repaired = new Set<PlannedRow["position"]>();
   #maySkip: boolean;
+  /** Only until the plan is shown, because the user has not seen what happens later. */
+  #acceptsRepairs: boolean;
 
   constructor(options: RevertOptions) {
     this.#options = options;
-    const { live, mistake } = options;
+    const { live, mistake, report, scratch } = options;
+    this.skipped = new SkippedRows(scratch, report);
     this.#objects = new LiveObjects(live, mistake.objects.dropped, (text) => this.#warn(text));
     this.#maySkip = options.skipConflicts === true;
+    this.#acceptsRepairs = options.acceptRepaired === true;
   }
 
   /** Fills the report, without a write or a lock. @throws TerminalError */
   async check(): Promise<void> {
     const { live, mistake, report } = this.#options;
     await mistake.readLiveLogs();
+    await assertNoFollowers(live, mistake.tables.values(), mistake.objects);
     const definitions = [...mistake.tables.values()].map(({ definition }) => definition);
     const { dropped } = mistake.objects;
     const missing = new Set(await this.#objects.findMissing([...definitions, ...dropped]));
@@ -113,6 +120,7 @@ export class Revert {
     for (let pass = 1; pass <= MAX_PASSES; pass++) {
       const known = report.skipped?.length ?? 0;
       await this.#checkRows();
+      this.#acceptsRepairs = false;
       // Other rows may depend on a skipped row. But on a busy table, each pass finds changed rows.
       const found = report.skipped?.slice(known) ?? [];
       if (!found.some(({ other }) => pass === 1 || other !== undefined)) return;
@@ -134,7 +142,7 @@ export class Revert {
       for (const group of batch) {
         const { conflicts, due } = await this.#checkGroup(group, false);
         const open = [...new Set([...due, ...conflicts.keys()])];
-        const planned = open.filter(({ position }) => !this.#skipped.has(position));
+        const planned = open.filter((row) => !this.skipped.has(row));
         const counts = this.#countsOf(group.table);
         counts[group.change] += planned.length;
         counts.merged += planned.filter(({ merges }) => merges > 0).length;
@@ -235,11 +243,12 @@ export class Revert {
   }
 
   async #checkGroup(group: Group, isWriting: boolean): Promise<GroupCheck> {
-    const { report, scratch } = this.#options;
+    const { report } = this.#options;
     const check = await GroupCheck.run({
       ...this.#options,
       foreignKeys: this.#foreignKeys,
-      tablesWithSkips: this.#tablesWithSkips,
+      tablesWithSkips: this.skipped.tables,
+      isRepaired: (row, conflict) => this.#isRepaired(row, conflict),
       isWriting,
     }, group);
     for (const warning of check.warnings) this.#warn(warning);
@@ -250,19 +259,22 @@ export class Revert {
       report.conflicts.push(...conflicts.slice(0, MAX_LISTED_CONFLICTS - report.conflicts.length));
       return check;
     }
-    if (this.#skipped.size + conflicts.length > MAX_SKIPPED_ROWS) {
-      throw new TerminalError(`over ${MAX_SKIPPED_ROWS} rows would be skipped, too many to list`);
-    }
-    await skipRows(scratch, check.conflicts.keys());
-    for (const { position } of check.conflicts.keys()) this.#skipped.add(position);
-    this.#tablesWithSkips.add(group.table);
-    (report.skipped ??= []).push(...conflicts);
+    await this.skipped.add(group.table, check);
     return check;
+  }
+
+  #isRepaired({ position }: PlannedRow, conflict: UndoConflict): boolean {
+    if (!this.#acceptsRepairs) return this.#repaired.has(position);
+    this.#repaired.add(position);
+    const listed = this.#options.report.repaired ??= [];
+    if (listed.length < MAX_LISTED_ROWS) listed.push(conflict);
+    else this.#warn(`only the first ${MAX_LISTED_ROWS} repaired rows are listed`);
+    return true;
   }
 
   /** Leaves the transaction open, unless there is a conflict. */
   async #writeBatch(batch: readonly Group[], serverId: number): Promise<OpenBatch | undefined> {
-    const { live, mistake } = this.#options;
+    const { live, mistake, openLive, signal } = this.#options;
     const written: Group[] = [];
     const unchecked: GroupCheck[] = [];
     let needsLaterRows = false;
@@ -270,7 +282,7 @@ export class Revert {
     if (batch.some(({ change }) => change === "update")) await mistake.readLiveLogs();
     await live.query("BEGIN");
     for (const { rows, ...rest } of batch) {
-      const group = { ...rest, rows: rows.filter(({ position }) => !this.#skipped.has(position)) };
+      const group = { ...rest, rows: rows.filter((row) => !this.skipped.has(row)) };
       if (group.rows.length === 0) continue;
       const check = await this.#checkGroup(group, true);
       if (check.conflicts.size > 0) return void await live.query("ROLLBACK");
@@ -290,6 +302,13 @@ export class Revert {
       }
       written.push(due);
     }
+    // The batch's metadata locks admit no new trigger until the commit.
+    const tables = new Set(written.map(({ table }) => table));
+    await withDumpSession(
+      openLive,
+      (one) => assertNoFollowers(one, tables, mistake.objects),
+      signal,
+    );
     await live.query(BATCH_MARK);
     return { written, unchecked, needsLaterRows };
   }

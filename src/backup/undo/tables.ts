@@ -7,6 +7,7 @@ import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Row, type Session, sqlErrno } from "../../mysql/session.ts";
 import { encodeSql, type KeyPart, rowHashSql, type Table } from "../../mysql/verify/table-sql.ts";
 import { readColumns, readTable, type TableName } from "../../mysql/verify/tables.ts";
+import { readTriggers, type Trigger } from "./triggers.ts";
 import { WORK_SCHEMA, type Workspace } from "./workspace.ts";
 
 /** A column, or an indexed expression. `sql` names columns without their table. */
@@ -20,6 +21,8 @@ export type TrackedTable = TableName & Omit<Table, "columns" | "key"> & {
   readonly key: readonly Part[];
   readonly uniqueIndexes: ReadonlyMap<string, readonly Part[]>;
   readonly definition: Definition;
+  /** As they were when the mistake first changed the table. */
+  readonly triggers: readonly Trigger[];
   readonly hasGeneratedKey: boolean;
   /** What the mistake may have done to rows, apart from updates. `move` is a change of key. */
   readonly mistakes: Set<"insert" | "delete" | "move">;
@@ -108,6 +111,7 @@ export async function trackTable(
     label,
     columns,
     definition,
+    triggers: await readTriggers(scratch, { name, schema }),
     mistakes: new Set<never>(),
     key: table.key.map(withSql),
     hasGeneratedKey: table.key.length === 1 && table.key[0]?.name === "my_row_id" &&

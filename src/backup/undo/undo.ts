@@ -44,6 +44,10 @@ export type UndoOptions = {
   /** Gets a plan without conflicts. Nothing is written if it returns false. */
   readonly confirm?: (plan: UndoReport) => Promise<boolean>;
   readonly skipConflicts?: boolean;
+  /** Counts the rows that have their old values at the time of the plan as undone. */
+  readonly acceptRepaired?: boolean;
+  /** Gets the values of the skipped rows before `confirm`, and again after the last write. */
+  readonly onSkipped?: ((lines: AsyncIterable<string>) => Promise<void>) | undefined;
   readonly batchRows?: number;
   /** Called before each write to the live Cluster, and after each batch. */
   readonly onStep?: (step: string) => Promise<void> | void;
@@ -92,6 +96,7 @@ export async function undoTransactions(
     if (error instanceof BeyondArchiveError) report.isBeyondArchive = true;
     failure = signal.aborted ? "the Job was stopped" : describeFailure(error);
   }
+  delete report.repaired;
   return { ...report, ...deriveEnd(report, failure) };
 }
 
@@ -185,6 +190,7 @@ async function run(
     report,
     onStep,
   });
+  const checked = await readExecutedGtids(live);
   await revert.check().finally(() => {
     if (!mistake.hasEarlierRun || report.conflictCount === 0 && !report.skipped) return;
     report.warnings.push(
@@ -192,17 +198,17 @@ async function run(
         "leave those out and repeat the command, before you change any row",
     );
   });
-  if (report.tables.some(({ done }) => done > 0)) {
-    report.warnings.push(
-      "an earlier run or a later write has already reverted some rows, which stay as they are now",
-    );
-  }
-  const checked = await readExecutedGtids(live);
-  if (report.conflictCount > 0 || await confirm?.(structuredClone(report)) === false) return;
+  if (report.conflictCount > 0) return;
+  const saveSkipped = async (): Promise<void> => {
+    if (report.skipped) await options.onSkipped?.(revert.skipped.readValues(live));
+  };
+  await saveSkipped();
+  if (await confirm?.(structuredClone(report)) === false) return;
   if (confirm && await readExecutedGtids(live) !== checked) await revert.check();
   if (report.conflictCount > 0) return;
   report.outcome = "Stopped";
   await revert.write();
+  await saveSkipped();
 }
 
 async function readMistake(

@@ -208,6 +208,20 @@ export const backupFlagDefinitions = {
       "For `undo`: whether to leave rows with conflicts as they are, and revert the rest.",
     schema: json(z.boolean(), "true or false"),
   },
+  acceptRepaired: {
+    name: "accept-repaired",
+    type: "JSON",
+    default: "false",
+    description: "For `undo`: whether rows that have their old values again count as undone.",
+    schema: json(z.boolean(), "true or false"),
+  },
+  saveSkipped: {
+    name: "save-skipped",
+    type: "JSON",
+    default: "false",
+    description: "For `undo`: whether to write the values of skipped rows to a file on the volume.",
+    schema: json(z.boolean(), "true or false"),
+  },
   beside: {
     name: "beside",
     type: "uid",

@@ -37,17 +37,17 @@ export function renderTargetCheckJob(
 export function renderUndoJob(
   cluster: Cluster,
   statefulSet: StatefulSet,
-  { gtids, primary, skipsConflicts, until }: {
+  { gtids, primary, switches = [], until }: {
     readonly gtids: string;
     readonly until: RecoveryTargetSpec;
     readonly primary: Pod;
-    readonly skipsConflicts?: boolean | undefined;
+    /** The flags of `backup undo` that are true. */
+    readonly switches?: readonly string[];
   },
 ): Job | undefined {
   const source = archiveSourceOf(cluster);
   const clusterName = cluster.metadata.name;
-  // Running Pods up to 0.5.0: their image rejects the flag, so it is passed only if it is set.
-  const choices = skipsConflicts ? ["--skip-conflicts=true"] : [];
+  const choices = switches.map((name) => `--${name}=true`);
   const metadata = {
     ...pluginJobMetadata(cluster),
     name: `${clusterName}-undo-apply`,

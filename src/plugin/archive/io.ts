@@ -32,7 +32,7 @@ export type UndoJobs = {
       readonly until: RecoveryTargetSpec;
       readonly gtids: string;
       readonly primary: Pod;
-      readonly skipsConflicts?: boolean | undefined;
+      readonly switches: readonly string[];
     },
   ) => Job | undefined;
   readonly deriveJobState: (job: Job, pods: readonly Pod[]) => JobState;

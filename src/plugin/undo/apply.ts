@@ -30,6 +30,7 @@ import {
 } from "../archive/io.ts";
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
 import { describeApplyRefusal, type GtidTarget, hasKnownStart, type UndoFlags } from "./request.ts";
+import { assertCanCreate, confirmFetch, execIn, fetchReport, saveSkippedRows } from "./rows.ts";
 
 type Request = {
   readonly cluster: Cluster;
@@ -50,12 +51,15 @@ const MAX_SET_LENGTH = 130_000;
 const START_TIMEOUT_MS = 600_000;
 /** The scheduler often reports the Pod's new claim as missing for a moment. */
 const OBSTACLE_DELAY_MS = 15_000;
+const SWITCHES = ["skip-conflicts", "accept-repaired", "save-skipped"] as const;
 /** The kubelet counts each 16 KiB of a report as a line. */
 const LOG_LINES = 1_000;
 const REPEAT = "Repeat the command to finish; rows that are already undone are skipped.";
 
 /** @throws KubectlError, but only while nothing is written */
 export async function applyUndo(io: UndoIo, request: Request): Promise<PluginCommandResult> {
+  const file = request.flags["save-skipped"];
+  if (file !== undefined) assertCanCreate(file);
   const ending = { isBeyondArchive: false };
   const result = await runJob(io, request, ending);
   if (result.code !== EXIT_CODES.Refused || !ending.isBeyondArchive) return result;
@@ -85,9 +89,12 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
   };
   io.onInterrupt(() => io.progress(leave("Interrupted.").text.trimEnd()));
   try {
-    let { pod = "", report } = await waitForReport(io, job, { acceptsPlan: true, ending });
-    const plan = report.outcome === "Planned" ? report : undefined;
-    if (plan !== undefined) {
+    let { pod = "", report } = await collectReport(io, request, job, { acceptsPlan: true, ending });
+    let plan: UndoReport | undefined;
+    if (report.outcome === "Planned") {
+      // If nobody reads the plan first, the result lists all skipped rows together.
+      const isUnread = request.flags.yes && !request.flags["dry-run"];
+      plan = isUnread ? { ...report, skipped: undefined } : report;
       io.print(renderUndoPlan(plan));
       if (request.flags["dry-run"]) {
         if (plan.skipped === undefined) {
@@ -116,7 +123,7 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
       ]);
       mayHaveWritten = true;
       await sendAnswer(io, job, pod);
-      ({ report } = await waitForReport(io, job, { acceptsPlan: false }));
+      ({ report } = await collectReport(io, request, job, { acceptsPlan: false }));
     }
     // The Pod's volume holds a copy of all data.
     optional(() => deleteJob(io, job));
@@ -196,7 +203,7 @@ function startJob(io: UndoIo, request: Request): Job {
   const job = jobs.renderUndoJob(cluster, kubectl.get("statefulset", cluster.metadata.name), {
     gtids,
     until: request.target.until,
-    skipsConflicts: request.flags["skip-conflicts"],
+    switches: SWITCHES.filter((name) => request.flags[name]),
     primary: kubectl.get("pod", cluster.status?.primary ?? ""),
   });
   if (job === undefined) {
@@ -225,24 +232,49 @@ function startJob(io: UndoIo, request: Request): Job {
 }
 
 async function sendAnswer(io: UndoIo, job: Job, pod: string): Promise<void> {
-  const command = [
-    "exec",
-    pod,
-    "--container=mysql",
-    "--",
-    "sh",
-    "-c",
-    `echo yes >${POD_PATHS.run}/answer`,
-  ];
+  const command = execIn(pod, `echo yes >${POD_PATHS.run}/answer`);
   await poll(io, () => observeJob(io, job).state === "running" ? io.kubectl.run(command) : "");
+}
+
+type Wait = {
+  readonly acceptsPlan: boolean;
+  readonly ending?: Ending;
+  /** Set once the plugin has the result's keys. */
+  readonly hasFetched?: boolean;
+};
+/** `pod` is set while the Job runs. */
+type Received = { readonly report: UndoReport; readonly pod?: string | undefined };
+
+/** Returns the next report, with its keys if the Job still runs. @throws JobFailure, KubectlError */
+async function collectReport(
+  io: UndoIo,
+  { flags }: Request,
+  job: Job,
+  wait: Wait,
+): Promise<Received> {
+  const received = await waitForReport(io, job, wait);
+  const { pod } = received;
+  if (!received.report.withholdsKeys || pod === undefined) return received;
+  const report = await poll(io, () => fetchReport(io, pod));
+  const { outcome, skipped } = report;
+  const file = flags["save-skipped"];
+  const isComplete = outcome === "AppliedInPart" || outcome === "Planned" && flags["dry-run"];
+  if (file !== undefined && skipped && isComplete) {
+    await saveSkippedRows(io, { count: skipped.length, file, pod });
+  }
+  if (outcome === "Planned") return { report, pod };
+  // The Pod may end before kubectl has its answer. The Job does not wait for ever.
+  optional(() => confirmFetch(io, pod));
+  await waitForReport(io, job, { acceptsPlan: false, hasFetched: true });
+  return { report };
 }
 
 /** Shows the progress meanwhile. @throws JobFailure, KubectlError */
 async function waitForReport(
   io: UndoIo,
   job: Job,
-  { acceptsPlan, ending }: { readonly acceptsPlan: boolean; readonly ending?: Ending },
-): Promise<{ readonly report: UndoReport; readonly pod: string | undefined }> {
+  { acceptsPlan, ending, hasFetched }: Wait,
+): Promise<Received> {
   const { clock, progress } = io;
   const { name } = job.metadata;
   const deadline = clock.monotonic() + START_TIMEOUT_MS;
@@ -259,9 +291,11 @@ async function waitForReport(
     }
     const isFinal = report?.outcome !== "Planned";
     // The Job still removes its hold on the backup after it has printed its result.
-    if (report && (state === "running" ? !isFinal && acceptsPlan : isFinal)) return { report, pod };
+    if (report && isFinal && state !== "running") return { report };
+    const waitsForPlugin = isFinal ? report?.withholdsKeys && !hasFetched : acceptsPlan;
+    if (report && waitsForPlugin && state === "running") return { report, pod };
     if (exitCode === USAGE_EXIT_CODE) {
-      return `The operator's image does not support --apply or --skip-conflicts: upgrade the operator. Its error: ${failure}`;
+      return `The operator's image does not support these flags: upgrade the operator. Its error: ${failure}`;
     }
     if (state !== "running") {
       return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;

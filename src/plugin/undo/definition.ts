@@ -21,6 +21,11 @@ import {
 import { restoreCopy, restoreInPlace } from "./restore.ts";
 
 const GTIDS = "3e11fa47-71ca-11e1-9e33-c80aa9429562:4711";
+const PREREQUISITES = [
+  ["skip-conflicts", "apply"],
+  ["accept-repaired", "apply"],
+  ["save-skipped", "skip-conflicts"],
+] as const;
 
 export const UNDO_COMMAND = defineCommand({
   args: ["CLUSTER", "GTIDS|TIME"],
@@ -35,6 +40,13 @@ export const UNDO_COMMAND = defineCommand({
     "apply": { help: "Revert these transactions in the running Cluster" },
     "skip-conflicts": {
       help: "With --apply: leave rows with conflicts as they are, and list them",
+    },
+    "save-skipped": {
+      value: "FILE",
+      help: "With --skip-conflicts: save the old, damaged and current values of those rows",
+    },
+    "accept-repaired": {
+      help: "With --apply: count rows that have their old values again as undone",
     },
     "into": { value: "NAME", help: "The name of the new Cluster (default: CLUSTER-undo)" },
     "in-place": { help: "Restore the Cluster itself, and discard all later writes" },
@@ -64,8 +76,10 @@ export async function undo(
     // Callers up to 0.4.0: they expect the exit code 1 here.
     throw new KubectlError("give only one of --apply, --into and --in-place");
   }
-  if (flags["skip-conflicts"] && !flags.apply) {
-    throw new CommandLineError("--skip-conflicts needs --apply");
+  for (const [flag, needed] of PREREQUISITES) {
+    if (flags[flag] !== undefined && !flags[needed]) {
+      throw new CommandLineError(`--${flag} needs --${needed}`);
+    }
   }
   const target = parseUndoTarget(text, io.clock.now());
   if (flags.apply && target.gtids === undefined) {

@@ -1,10 +1,15 @@
 // Pure: the text of an undo Job's report.
 
-import type { UndoConflict, UndoReport } from "../../api/backup/undo-report.ts";
+import {
+  compareConflicts,
+  type UndoConflict,
+  type UndoReport,
+} from "../../api/backup/undo-report.ts";
 import { wrap } from "../cli/wrap.ts";
 
 const CONFLICTS: Record<UndoConflict["kind"], string> = {
   RowChanged: "the row has changed since",
+  OldValue: "another write has brought back the old value",
   KeyReused: "the key is in use again",
   ParentMissing: "the parent row is missing",
   LaterChild: "a later row refers to it",
@@ -13,6 +18,8 @@ const CONFLICTS: Record<UndoConflict["kind"], string> = {
 const REMEDIES: typeof CONFLICTS = {
   RowChanged: "you can add the later transaction to the GTIDs, but that DISCARDS all its writes; " +
     "`changes --match TABLE --each` lists it",
+  OldValue:
+    "the row may lack that write's effect. If you repaired it by hand, use --accept-repaired",
   KeyReused: "give the new row another key",
   ParentMissing:
     "insert it, or add its deletion to the GTIDs, which DISCARDS all writes of that transaction",
@@ -23,7 +30,8 @@ const SAME_VALUE_WARNING = "Warning: if such a change, or a REPLACE, wrote the d
   "purpose, the binary log does not show that, and the value is reverted";
 const ER_CHECK_CONSTRAINT_VIOLATED = 3819;
 
-export function renderUndoPlan({ objects, skipped = [], tables, warnings }: UndoReport): string {
+export function renderUndoPlan(plan: UndoReport): string {
+  const { objects, repaired = [], skipped = [], tables, warnings } = plan;
   const rows = tables.map((one) => [one.table, one.insert, one.update, one.delete, one.done]);
   const merges = tables.filter(({ merged }) => merged).map(({ merged, table }) =>
     `Keeps later changes to other columns in ${merged} of the rows of ${table}`
@@ -33,12 +41,13 @@ export function renderUndoPlan({ objects, skipped = [], tables, warnings }: Undo
     ...merges,
     ...merges.length > 0 ? [SAME_VALUE_WARNING] : [],
     ...objects.map((object) => `Restores ${object}`),
+    ...listConflicts("COUNTS AS REPAIRED BECAUSE", repaired),
     ...listConflicts("SKIPPED BECAUSE", skipped),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ]);
 }
 
-/** Leaves out the warnings that `plan` has shown. */
+/** Leaves out the warnings and rows that `plan` has shown. The Job only appends to `skipped`. */
 export function renderUndoResult(report: UndoReport, plan: UndoReport | undefined): string {
   const { conflictCount, conflicts, message, skipped = [], tables, warnings } = report;
   const unlisted = conflictCount - conflicts.length;
@@ -47,9 +56,10 @@ export function renderUndoResult(report: UndoReport, plan: UndoReport | undefine
       ["TABLE", "ROWS WRITTEN"],
       tables.filter(({ applied }) => applied > 0).map((one) => [one.table, one.applied]),
     ),
-    ...listConflicts("SKIPPED BECAUSE", skipped),
+    ...listConflicts("SKIPPED BECAUSE", skipped.slice(plan?.skipped?.length)),
     ...listConflicts("CONFLICT", conflicts),
-    ...unlisted > 0 ? [`and ${unlisted} more`] : [],
+    ...report.withholdsKeys ? ["The Job has ended. Repeat the command to list the rows."] : [],
+    ...unlisted > 0 && !report.withholdsKeys ? [`and ${unlisted} more`] : [],
     ...listAdvice(report),
     ...warnings.filter((one) => !plan?.warnings.includes(one)).map((one) => `Warning: ${one}`),
     ...wrap(message).split("\n"),
@@ -60,7 +70,7 @@ function listAdvice({ conflicts, outcome }: UndoReport): string[] {
   // Once rows are written, a larger set of GTIDs would conflict with the undo's own writes.
   if (outcome === "AppliedInPart") {
     return [
-      "The skipped rows still have the mistake. Correct them by hand, with values from a copy.",
+      "Correct the skipped rows by hand. --save-skipped FILE gives their values.",
     ];
   }
   if (conflicts.length === 0) return [];
@@ -70,7 +80,9 @@ function listAdvice({ conflicts, outcome }: UndoReport): string[] {
 }
 
 function listConflicts(title: string, conflicts: readonly UndoConflict[]): string[] {
-  const rows = conflicts.map((one) => [one.table, one.key, describeConflict(one)]);
+  const rows = conflicts.toSorted(compareConflicts).map((
+    one,
+  ) => [one.table, one.key, describeConflict(one)]);
   return align(["TABLE", "KEY", title], rows);
 }
 

@@ -14,6 +14,8 @@ import { KubectlError } from "../kubectl.ts";
 export type UndoFlags = {
   readonly apply?: boolean | undefined;
   readonly "skip-conflicts"?: boolean | undefined;
+  readonly "save-skipped"?: string | undefined;
+  readonly "accept-repaired"?: boolean | undefined;
   readonly into?: string | undefined;
   readonly "in-place"?: boolean | undefined;
   readonly "dry-run"?: boolean | undefined;

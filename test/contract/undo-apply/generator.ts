@@ -13,13 +13,16 @@ export class Generator extends Schema {
   readonly database: string;
   /** Such a seed's mistakes are all updates that keep the keys. */
   readonly isBusy: boolean;
+  /** Such a seed's mistakes all lower the counter `n`, which the application then raises. */
+  readonly isCounting: boolean;
   readonly #isNative: boolean;
 
   constructor(seed: number, isNative: boolean) {
     super(seed);
     this.database = `app${seed}`;
     this.#isNative = isNative;
-    this.isBusy = seed % 4 < 2;
+    this.isCounting = seed % 5 === 0;
+    this.isBusy = seed % 4 < 2 || this.isCounting;
   }
 
   setup(): string[] {
@@ -49,6 +52,10 @@ export class Generator extends Schema {
   mistake(): string[] {
     if (this.isBusy) {
       const rows = this.one("TRUE", `id > ${this.key()}`, "id % 2 = 0");
+      if (this.isCounting) {
+        const table = this.one("parent", "child", "leaf");
+        return [`UPDATE ${table} SET n = ${this.one("0", "n - 1", "n - 5")} WHERE ${rows}`];
+      }
       return [`UPDATE ${this.table()} SET ${this.columnAssignment()} WHERE ${rows}`];
     }
     const unchecked = (sql: string) => [

@@ -6,6 +6,7 @@
 // - Or it updates one damaged row, in the same way on both servers, and in columns that no mistake
 //   has changed. That is tried only in tables in which no mistake can have reused a key.
 // - A seed with a conflict gets one more write on the live server, which is aimed at the damage.
+// - A seed with counters instead raises damaged counters on both servers, often to their old values.
 
 import type { Mysqld } from "../../../fixtures/mysqld/mod.ts";
 import { COLUMNS, TABLES } from "../application-sql/schema.ts";
@@ -29,7 +30,7 @@ export type History = {
   readonly otherWrites: number;
   /** How many of these have changed a damaged row. */
   readonly mergedWrites: number;
-  /** The keys of the rows that the conflicting write has changed. */
+  /** The keys of the rows that a conflicting write has changed on the live server alone. */
   readonly conflictKeys: readonly string[];
 };
 
@@ -161,6 +162,33 @@ async function addConflict(s: Generator, live: Side, right: Side): Promise<Confl
   return undefined;
 }
 
+/** Each raised row must be wrong on the live server, even if it looks as before the mistake. */
+async function raiseCounters(s: Generator, live: Side, right: Side): Promise<Conflict | undefined> {
+  const counterOf = (rows: Row[], key: string) =>
+    Number(findRow(rows, key)?.values[NAMES.indexOf("n")]);
+  const raised: { sql: string; row: Row }[] = [];
+  for (const row of minus(live.rows, right.rows).filter(({ table }) => table !== "loose")) {
+    const { id, key, table } = row;
+    const gap = counterOf(right.rows, key) - counterOf(live.rows, key);
+    if (!gap || s.is(0.3)) continue;
+    const sql = `UPDATE ${table} SET n = n + ${s.one(gap, gap, 1)} WHERE id = ${id}`;
+    const [a, b] = await Promise.all([live.begin([sql]), right.begin([sql])]);
+    const isAlone = [a, b].every(({ changes }) =>
+      changes.length === 2 && changes.every((one) => one.key === key)
+    );
+    const commits = isAlone &&
+      [live.rows, b.after].every((rows) => counterOf(rows, key) !== counterOf(a.after, key));
+    await Promise.all([a.end(commits), b.end(commits)]);
+    if (commits) raised.push({ sql, row });
+  }
+  if (raised.length === 0) return undefined;
+  return {
+    kind: "counters",
+    sql: raised.map(({ sql }) => sql).join(";\n"),
+    rows: raised.map(({ row }) => row),
+  };
+}
+
 export async function runHistory(
   s: Generator,
   servers: readonly [live: Mysqld, reference: Mysqld],
@@ -243,8 +271,12 @@ export async function runHistory(
     for (let left = 4; left > 0; left--) await tryOtherWrite(s.otherWrite());
     for (let left = 8; left > 0; left--) await tryWriteToDamagedRow();
     const beforeConflict = live.rows;
-    const conflict = wantsConflict ? await addConflict(s, live, right) : undefined;
-    const conflictKeys = changed(beforeConflict, live.rows).map(({ key }) => key);
+    let conflict: Conflict | undefined;
+    if (s.isCounting) conflict = await raiseCounters(s, live, right);
+    else if (wantsConflict) conflict = await addConflict(s, live, right);
+    const conflictKeys = s.isCounting
+      ? []
+      : changed(beforeConflict, live.rows).map(({ key }) => key);
     if (conflict) script.push(`/* ${conflict.kind} */ ${conflict.sql}`);
     if (conflict && /changed row|primary key/.test(conflict.kind) && s.is(0.4)) {
       // The row then looks as the last mistake left it, although it has another write in it.

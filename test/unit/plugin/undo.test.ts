@@ -1,5 +1,6 @@
 // `kubectl mysql undo` against a scripted kubectl, with the real renderers of its Jobs.
 
+import { existsSync, readFileSync, statSync } from "node:fs";
 import t from "tap";
 import { renderUndoReport, type UndoReport } from "../../../src/api/backup/undo-report.ts";
 import type { Job } from "../../../src/api/kinds.ts";
@@ -18,7 +19,13 @@ const APPLY = { apply: true, yes: true };
 const ORDERS = { table: "shop.orders", insert: 200, update: 0, delete: 0, done: 0, applied: 0 };
 
 /** A container's log and, once it has ended, its exit code. */
-type Step = { readonly log?: string; readonly exitCode?: number; readonly message?: string };
+type Step = {
+  readonly log?: string;
+  readonly exitCode?: number;
+  readonly message?: string;
+  /** The report with keys. With it, a Job that has a result ends only once the plugin has fetched that. */
+  readonly file?: string;
+};
 
 const report = (outcome: UndoReport["outcome"], more: Partial<UndoReport> = {}): string =>
   renderUndoReport({
@@ -31,6 +38,11 @@ const report = (outcome: UndoReport["outcome"], more: Partial<UndoReport> = {}):
     warnings: [],
     ...more,
   });
+
+const withKeys = (outcome: UndoReport["outcome"], more: Partial<UndoReport>): Step => ({
+  log: report(outcome, { withholdsKeys: true, ...more.skipped && { skipped: [] } }),
+  file: report(outcome, more),
+});
 
 class World extends Kubectl {
   readonly cluster = aCluster(
@@ -58,6 +70,9 @@ class World extends Kubectl {
     exitCode: 0,
   };
   isAnswered = false;
+  isFetched = false;
+  /** The lines of the Job's file with the values of skipped rows. */
+  values: string[] = [];
   restoreStatus = {};
   databases: object[] = [];
   podConditions: object[] = [];
@@ -78,7 +93,12 @@ class World extends Kubectl {
     const command = args.join(" ");
     this.before(command);
     const step = this.isAnswered ? this.afterAnswer : this.steps[this.created.length - 1] ?? {};
-    if (args[0] === "get") return JSON.stringify(this.#read(args, step)) ?? "";
+    if (args[0] === "get") {
+      return JSON.stringify(this.#read(args, this.isFetched ? { ...step, exitCode: 0 } : step)) ??
+        "";
+    }
+    if (command.includes("cat /var/lib/mysql/undo-report.json")) return step.file ?? "";
+    if (command.includes(">/var/lib/mysql/undo-fetched")) this.isFetched = true;
     if (args[0] === "logs") return step.log ?? "";
     if (args[0] === "create") return this.#create(JSON.parse(input));
     if (args[0] === "delete") this.job = undefined;
@@ -87,6 +107,15 @@ class World extends Kubectl {
     }
     if (command.includes("echo yes")) this.isAnswered = true;
     return input.includes("gtid_executed") ? `${UUID}:1-100\n` : "newer.things\n";
+  }
+
+  override async readLines(
+    args: readonly string[],
+    use: (line: string) => Promise<boolean>,
+  ): Promise<number> {
+    if (this.isFetched || args.at(-1) !== "cat /var/lib/mysql/undo-skipped.jsonl") return 1;
+    for (const line of this.values) await use(line);
+    return 0;
   }
 
   #create(object: Job): string {
@@ -234,7 +263,7 @@ t.test("each way to fail has its exit code", async (t) => {
   for (
     const [first, second, code, text] of [
       [
-        { log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 },
+        withKeys("Conflicts", { conflicts, conflictCount: 3 }),
         {},
         3,
         /id = 7 +the key is in use again\nand 2 more\n.*--skip-conflicts.*\n.*give the new row another key/,
@@ -255,7 +284,7 @@ t.test("each way to fail has its exit code", async (t) => {
 t.test("advice that discards a later write says so, after the harmless way out", async (t) => {
   const conflicts = (["RowChanged", "ParentMissing", "LaterChild"] as const)
     .map((kind) => ({ table: "shop.orders", key: "id = 7", kind }));
-  const steps = [{ log: report("Conflicts", { conflicts, conflictCount: 3 }), exitCode: 3 }];
+  const steps = [withKeys("Conflicts", { conflicts, conflictCount: 3 })];
   const { text = "" } = await Object.assign(new World(), { steps }).undo(APPLY);
   t.match(text, /use --skip-conflicts\.\n(If .* DISCARDS .*\n){3}/);
 });
@@ -267,8 +296,8 @@ t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) =
     key: `id = ${id}`,
     kind: "RowChanged" as const,
   }));
-  const steps = [{ log: report("Planned", { skipped, tables: [{ ...ORDERS, merged: 2 }] }) }];
-  const afterAnswer = { log: report("AppliedInPart", { skipped }), exitCode: 0 };
+  const steps = [withKeys("Planned", { skipped, tables: [{ ...ORDERS, merged: 2 }] })];
+  const afterAnswer = withKeys("AppliedInPart", { skipped });
   const world = Object.assign(new World(), { steps, afterAnswer });
   const { code, text = "" } = await world.undo(flags);
   t.strictSame([code, text.match(/id = \d+/g)?.length], [5, 300]);
@@ -285,6 +314,65 @@ t.test("--skip-conflicts lists every skipped key, and exits with 5", async (t) =
   const dry = Object.assign(new World(), { steps });
   t.match(await dry.undo({ ...flags, "dry-run": true }), { code: 5, text: /would be skipped/ });
   await t.rejects(new World().undo({ "skip-conflicts": true }), /needs --apply/);
+});
+
+const rowsOf = (...ids: number[]) =>
+  ids.map((id) => ({ table: "shop.orders", key: `id = ${id}`, kind: "OldValue" as const }));
+const SKIP = { ...APPLY, "skip-conflicts": true };
+/** Row 3 becomes a conflict after the plan. */
+const skippingWorld = (): World =>
+  Object.assign(new World(), {
+    steps: [withKeys("Planned", { skipped: rowsOf(10, 9) })],
+    afterAnswer: withKeys("AppliedInPart", { skipped: rowsOf(10, 9, 3) }),
+    values: ["3", "9", "10"],
+  });
+
+t.test("each skipped key is shown once and sorted, and before any question", async (t) => {
+  for (const [yes, expected] of [[true, "|3,9,10"], [false, "9,10|3"]] as const) {
+    const world = skippingWorld();
+    const { text } = await world.undo({ ...SKIP, yes }, undefined, () => true);
+    t.equal([world.output, text].map((one) => one.match(/(?<=id = )\d+/g)).join("|"), expected);
+  }
+});
+
+t.test("--save-skipped writes a private and complete file, and replaces none", async (t) => {
+  const folder = t.testdir();
+  const saving = (name: string) => ({ ...SKIP, "save-skipped": `${folder}/${name}` });
+  t.equal((await skippingWorld().undo(saving("rows"))).code, 5);
+  t.equal(readFileSync(`${folder}/rows`, "utf8"), "3\n9\n10\n");
+  t.equal(statSync(`${folder}/rows`).mode & 0o777, 0o600);
+  const again = skippingWorld();
+  await t.rejects(again.undo(saving("rows")), /EEXIST/);
+  t.strictSame(again.kinds, []);
+
+  const dry = Object.assign(skippingWorld(), { values: ["9", "10"] });
+  await dry.undo({ ...saving("dry"), "dry-run": true });
+  t.strictSame([readFileSync(`${folder}/dry`, "utf8"), dry.isAnswered], ["9\n10\n", false]);
+
+  const cut = Object.assign(skippingWorld(), { values: ["3"] });
+  t.match(await cut.undo(saving("cut")), { code: 4, text: /1 of 3 rows[^]*Repeat the command/ });
+  t.strictSame([existsSync(`${folder}/cut`), cut.isFetched], [false, false]);
+  await t.rejects(new World().undo({ ...APPLY, "save-skipped": "x" }), /needs --skip-conflicts/);
+});
+
+t.test("a Job that has ended before its keys were fetched must be repeated for them", async (t) => {
+  const world = skippingWorld();
+  world.afterAnswer = { ...world.afterAnswer, exitCode: 0 };
+  t.match(await world.undo(SKIP), { code: 5, text: /Repeat the command to list the rows/ });
+});
+
+t.test("--accept-repaired reaches the Job, and the plan lists those rows", async (t) => {
+  const world = Object.assign(new World(), {
+    steps: [withKeys("Planned", { repaired: rowsOf(7) })],
+  });
+  const file = `${t.testdir()}/rows`;
+  t.equal((await world.undo({ ...SKIP, "accept-repaired": true, "save-skipped": file })).code, 0);
+  t.match(world.output, /COUNTS AS REPAIRED.*\nshop.orders +id = 7/);
+  const args = world.created[0]?.spec.template.spec?.containers[0]?.args ?? [];
+  const env = { POD_NAMESPACE: "db", POD_UID: "u", MYSQL_CLUSTER_NAME: "main" };
+  t.match(parseCommandLine({ args, env, readFile: () => undefined }), {
+    config: { acceptRepaired: true, saveSkipped: true },
+  });
 });
 
 t.test("an undone DROP DATABASE names the Database that waits for an acknowledgement", async (t) => {
