@@ -16,7 +16,6 @@ export { ChoiceRecorder } from "./tasks/archive/choice-recorder.ts";
 export { BlockedWritesObserver } from "./tasks/blocked-writes.ts";
 export { BlockingClientCloser } from "./tasks/blocking-clients.ts";
 export { CertificateReloader } from "./tasks/certificates.ts";
-export { CopiedEventObserver } from "./tasks/restore/copied-events.ts";
 export { ErrantTransactionObserver } from "./tasks/drift/errant-transactions.ts";
 export { GtidMismatchDetector } from "./tasks/drift/gtid-numbering.ts";
 export { MetadataDamageObserver } from "./tasks/drift/metadata.ts";

@@ -1,46 +1,24 @@
-// Keeps the users' scheduled events (CREATE EVENT) running after a change of primary. A replica
-// stores every event as REPLICA_SIDE_DISABLED, so a new primary cannot tell which events were
-// enabled. The primary's agent therefore records the disabled events in the AdminAPI's metadata, as
-// a cluster tag. That metadata is replicated and cloned with the data.
+// Reads and changes the status of the users' scheduled events (CREATE EVENT). The primary's agent
+// records that status in two cluster tags of the AdminAPI's metadata, which is replicated and cloned
+// with the data: the list of disabled events, and a full record (event-decision.ts).
 
 import { type ClientCharset, runInCharset } from "./client-charset.ts";
+import type { EventRecord } from "./event-decision.ts";
 import { quoteIdentifier } from "./quote.ts";
+import { readClusterTag } from "./replication/cluster-tags.ts";
 import { findMissingSchemaPrivileges } from "./schemas.ts";
 import type { Session } from "./session.ts";
 
 const DISABLED_EVENTS_TAG = "operator_events_off";
+const RECORD_TAG = "operator_events";
 const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
       CHARACTER_SET_CLIENT charset, COLLATION_CONNECTION collation,
+      UNIX_TIMESTAMP(CREATED) * 1000 createdAt, UNIX_TIMESTAMP(LAST_ALTERED) * 1000 alteredAt,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
 const DISABLED_EVENTS_SQL =
   `SELECT attributes->>'$.tags.${DISABLED_EVENTS_TAG}' record FROM mysql_innodb_cluster_metadata.clusters`;
-
-/**
- * Enables the scheduled events that were enabled on the previous primary, and returns their names.
- *
- * The previous primary has listed its disabled events in a tag in the AdminAPI's metadata. Those
- * events stay disabled. If the tag does not exist yet, all disabled events stay disabled. Finally,
- * this function writes the current list to the tag.
- *
- * The session needs the EVENT privilege and the privilege to set any definer.
- * @throws SqlError
- */
-export async function reenableScheduledEventsOnPrimary(session: Session): Promise<string[]> {
-  const events = await readEvents(session);
-  const record = await readDisabledEventsTag(session);
-  const toEnable = record === undefined
-    ? []
-    : events.filter((event) => isReplicaSideDisabled(event) && !record.includes(event.id));
-  for (const event of toEnable) await setEventStatus(session, event, "ENABLE");
-  const disabled = events.filter((event) => event.status !== "ENABLED" && !toEnable.includes(event))
-    .map(({ id }) => id);
-  if (JSON.stringify(disabled) !== JSON.stringify(record)) {
-    await writeDisabledEventsTag(session, disabled);
-  }
-  return toEnable.map(({ id }) => id);
-}
 
 /**
  * Disables the events that the tag lists and that are enabled here. A standby needs this before its
@@ -79,12 +57,15 @@ export type UserEvent = ClientCharset & {
   readonly plainName: string;
   /** When a one-time event runs, in milliseconds since 1970. */
   readonly executeAt: number | undefined;
+  readonly createdAt: number;
+  readonly alteredAt: number;
   readonly definer: string;
   readonly status: string;
 };
 
 /** True if the event is disabled only because it arrived by replication. */
-const isReplicaSideDisabled = ({ status }: UserEvent): boolean => status.endsWith("SIDE_DISABLED");
+export const isReplicaSideDisabled = ({ status }: UserEvent): boolean =>
+  status.endsWith("SIDE_DISABLED");
 
 /** @throws SqlError */
 export async function readEvents(session: Session): Promise<UserEvent[]> {
@@ -93,6 +74,8 @@ export async function readEvents(session: Session): Promise<UserEvent[]> {
     schema: String(row.schema),
     plainName: String(row.name),
     executeAt: row.executeAt === null ? undefined : Number(row.executeAt),
+    createdAt: Number(row.createdAt),
+    alteredAt: Number(row.alteredAt),
     name: quoteIdentifier(row.schema, row.name),
     definer: quoteDefiner(String(row.definer)),
     status: String(row.status),
@@ -131,11 +114,20 @@ export async function readDisabledEventsTag(session: Session): Promise<string[] 
 }
 
 /** @throws SqlError */
+export async function readEventRecord(session: Session): Promise<EventRecord | undefined> {
+  const text = await readClusterTag(session, RECORD_TAG);
+  return text === undefined ? undefined : JSON.parse(text) as EventRecord;
+}
+
+/** Without `record`, removes the earlier one. @throws SqlError */
 export async function writeDisabledEventsTag(
   session: Session,
   disabled: readonly string[],
+  record?: EventRecord,
 ): Promise<void> {
-  const tags = JSON.stringify({ tags: { [DISABLED_EVENTS_TAG]: disabled } });
+  const tags = JSON.stringify({
+    tags: { [DISABLED_EVENTS_TAG]: disabled, [RECORD_TAG]: record ? JSON.stringify(record) : null },
+  });
   await session.query(
     "UPDATE mysql_innodb_cluster_metadata.clusters SET attributes = JSON_MERGE_PATCH(attributes, ?)",
     [tags],

@@ -11,13 +11,13 @@ import type { StorageProvider } from "../../src/api/backup/storage-provider.ts";
 import { logCloneProgress } from "../../src/backup/create/clone-progress.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
-import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { Chance, ModelClock } from "../model/random.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { resumeEvents } from "./resume-events.ts";
 
 t.setTimeout(600_000);
 const signal = AbortSignal.timeout(500_000);
@@ -68,7 +68,7 @@ t.test("a physical backup is stored in S3 and restored completely", async (t) =>
   for (const sql of EVERY_KIND) await primary.query(sql);
   // CLONE throttles only after its first 100 ms, in which a small copy can finish.
   await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
-  await withSession(primary, reenableScheduledEventsOnPrimary);
+  await resumeEvents(primary);
   await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'totals'");
 
   const storage: StorageProvider = {

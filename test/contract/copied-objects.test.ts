@@ -1,10 +1,9 @@
-// The warnings about accounts and scheduled events that came with another Cluster's data.
+// The warning about accounts that came with another Cluster's data.
 
 import t from "tap";
 import { OrphanedAccountObserver } from "../../src/agent/tasks/applications/orphaned-accounts.ts";
-import { CopiedEventObserver } from "../../src/agent/tasks/restore/copied-events.ts";
 import type { SiteRole, Task, TaskView } from "../../src/agent/tasks/task.ts";
-import { formatTime, systemClock as clock } from "../../src/base/clock.ts";
+import { systemClock as clock } from "../../src/base/clock.ts";
 import { ACCOUNT_ATTRIBUTE } from "../../src/mysql/accounts/read-accounts.ts";
 import { wantedUser } from "../unit/agent/tasks/applications/builders.ts";
 import { openApplicationsStage } from "./applications-stage.ts";
@@ -53,31 +52,4 @@ await t.test("accounts whose Users went with an earlier Cluster are reported", a
   t.equal(await orphans(), "hidden, reader");
   await asRoot("ALTER USER reader ACCOUNT LOCK", "DROP USER hidden");
   t.equal(await orphans(), undefined, "each remedy ends the warning");
-});
-
-await t.test("the original's events are reported while they run in a copy", async (t) => {
-  const task = new CopiedEventObserver({ root });
-  const cluster = { bootstrap: { at: formatTime(clock.now() - 60_000) } };
-  const running = (spec: object) => named(task, { cluster, spec });
-  const clone = { initFrom: { clone: { name: "main" } } };
-  await asRoot(
-    "SET GLOBAL event_scheduler = ON, GLOBAL time_zone = '+09:00'",
-    "CREATE DATABASE shop",
-    "SET timestamp = UNIX_TIMESTAMP() - 600",
-    "CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DO DO 1",
-    "CREATE EVENT shop.retired ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1",
-    "SET timestamp = DEFAULT",
-    "ALTER EVENT shop.nightly ENABLE",
-    "CREATE EVENT shop.own ON SCHEDULE EVERY 1 DAY DO DO 1",
-  );
-  t.equal(await running(clone), "shop.nightly");
-  t.equal(
-    await running({ initFrom: { backup: { name: "b" } } }),
-    "shop.nightly",
-    "a restored copy",
-  );
-  t.equal(await running({}), undefined, "initFrom is removed");
-  t.equal(await running({ initFrom: { source: {} } }), undefined, "a migration");
-  await asRoot("SET GLOBAL event_scheduler = OFF");
-  t.equal(await running(clone), undefined, "the scheduler is off");
 });

@@ -7,11 +7,10 @@ import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/ever
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { storeDump } from "../../src/backup/dump/dump.ts";
 import { loadDump } from "../../src/backup/dump/load-dump.ts";
-import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
 import { openDumpStage } from "./dump-stage.ts";
-import { withSession } from "./mysql-session.ts";
+import { resumeEvents } from "./resume-events.ts";
 
 t.setTimeout(400_000);
 const signal = AbortSignal.timeout(350_000);
@@ -27,7 +26,7 @@ t.test("a dump restores its databases", async (t) => {
   await primary.query("CREATE TABLE shop.gone (id INT PRIMARY KEY)");
   await primary.query("CREATE VIEW shop.broken AS SELECT id FROM shop.gone");
   await primary.query("DROP TABLE shop.gone");
-  await withSession(primary, reenableScheduledEventsOnPrimary);
+  await resumeEvents(primary);
 
   const options = { ...job, path: PATH, databases: ["shop", "gröbe-Näme"] };
   const looks = [CHECKSUMS, WHAT_IS_THERE, EVENTS];
@@ -45,14 +44,14 @@ t.test("a dump restores its databases", async (t) => {
   await primary.query("DROP DATABASE `gröbe-Näme`");
   await primary.query("DELETE FROM shop.people");
   await primary.query("DROP EVENT shop.resting");
-  await withSession(primary, reenableScheduledEventsOnPrimary);
+  await resumeEvents(primary);
   await primary.query("SET GLOBAL read_only = ON");
   await t.rejects(loadDump(options, signal), /read-only, so nothing was loaded/, "a standby");
   t.strictSame(await primary.query("SELECT id FROM shop.people"), []);
   await primary.query("SET GLOBAL read_only = OFF");
   await loadDump({ ...options, sha256: result.sha256 }, signal);
   t.strictSame(
-    await withSession(primary, reenableScheduledEventsOnPrimary),
+    (await resumeEvents(primary))?.enabled,
     [],
     safety("the agent does not start an event that was disabled"),
   );

@@ -9,6 +9,7 @@ import { prepareForShutdown } from "../../src/mysql/statements.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
+import { eventLogOf } from "./resume-events.ts";
 import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(800_000);
@@ -38,6 +39,7 @@ t.test("scheduled events run only on the new primary after a switchover", async 
   const keeperOf = (server: typeof first) =>
     new ScheduledEventEnabler({
       log,
+      readEventLog: eventLogOf(server),
       root: { openSession: () => openTestSession(server, clock) },
     });
   pollTask(keeperOf(first), { actsForGroup: true }, clock);

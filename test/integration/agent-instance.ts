@@ -33,6 +33,7 @@ import { LIMIT, waitFor, type World } from "./operator-world.ts";
 import { readServerPid } from "./server-pid.ts";
 
 export const PASSWORDS = { root: "r'oo\"t\\pw", agent: "agent-pw-0815" };
+const CURRENT = { connect, startAgent };
 const DIE_WITH_PARENT = existsSync("/usr/bin/setpriv")
   ? ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"]
   : [];
@@ -297,8 +298,12 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     };
   }
 
-  /** The container `agent`, with the rights of its ServiceAccount. */
-  async startAgent(): Promise<void> {
+  /** The container `agent`, with the rights of its ServiceAccount. `source` is a release's folder. */
+  async startAgent(source?: string): Promise<void> {
+    const { connect, startAgent } = source === undefined ? CURRENT : {
+      ...await import(`${source}/src/kube/client.ts`),
+      ...await import(`${source}/src/commands/agent/run.ts`),
+    } as typeof CURRENT;
     const { config, identity: { podUid }, kubeconfig } = await this.describeAgent();
     const log = createLogger({
       level: "debug",

@@ -19,6 +19,7 @@ import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   disableRecordedEvents,
   readDisabledEventsTag,
+  readEventRecord,
   writeDisabledEventsTag,
 } from "../../mysql/scheduled-events.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -168,7 +169,10 @@ export class SiteReconciler {
       saved,
       lock: await readWriteLock(session),
       channel: found?.isReplay ? { ...found, received: saved?.gtids ?? "" } : found,
-      disabledEvents: await readDisabledEventsTag(session),
+      // With a full record, the list is from this site's active time, and not from the source.
+      disabledEvents: await readEventRecord(session)
+        ? undefined
+        : await readDisabledEventsTag(session),
       time: formatTime(this.#options.clock.now()),
     };
   }

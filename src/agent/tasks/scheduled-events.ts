@@ -1,19 +1,34 @@
 // Keeps scheduled events (CREATE EVENT) running after a failover or switchover. MySQL runs an event
 // only on the server where it was created or enabled, and disables the replicated copies. So the
 // new primary's agent enables the events that ran on the previous primary. In a multi-primary
-// group, the first primary by host name runs all events.
+// group, the first primary by host name runs all events. The task also reports the events that
+// wait for their owner's decision.
 //
 // This task logs in as root, because the agents' account cannot see events.
 
-import type { Logger } from "../../base/log.ts";
-import { reenableScheduledEventsOnPrimary } from "../../mysql/scheduled-events.ts";
+import type { Finding } from "../../api/agent/findings.ts";
+import { canonicalVariableName } from "../../mysql/config/enforced-settings.ts";
+import { parseUserSettings } from "../../mysql/config/my-cnf.ts";
+import { type EventState, idOf, type Runs } from "../../mysql/event-decision.ts";
+import { type EventLogReader, resumeScheduledEvents } from "../../mysql/event-failover.ts";
 import { isMysqlAccessError } from "../../mysql/session.ts";
+import { formatTruncatedNameList } from "../../mysql/shell/reboot-check.ts";
+import type { ContextFields } from "../context.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import { siteRoleOf, type SiteRoleOption, type Task, type TaskDeclaration } from "./task.ts";
+import type { PendingRestartChecker } from "./settings/pending.ts";
+import {
+  type RunResult,
+  siteRoleOf,
+  type SiteRoleOption,
+  type Task,
+  type TaskDeclaration,
+  type TaskView,
+} from "./task.ts";
 
-type ScheduledEventOptions = SiteRoleOption & {
+type ScheduledEventOptions = SiteRoleOption & ContextFields<"holdsEvents" | "log"> & {
   readonly root: Pick<RootPasswordRotation, "openSession">;
-  readonly log: Logger;
+  readonly pending?: Pick<PendingRestartChecker, "current">;
+  readonly readEventLog: EventLogReader;
 };
 
 export class ScheduledEventEnabler implements Task {
@@ -23,16 +38,19 @@ export class ScheduledEventEnabler implements Task {
     whilePaused: "skip",
     writes: ["the status of scheduled events"],
     intervalMs: 15_000,
-    activity: "enabling scheduled events on the primary",
-    remedy:
-      "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event, " +
-      "with the event's own definer, character set and collation",
+    activity: "checking the scheduled events on the primary",
     testedBy: "contract/mysql-events.test.ts",
   };
   readonly #options: ScheduledEventOptions;
+  #isEligible = false;
+  #findings: readonly Finding[] = [];
 
   constructor(options: ScheduledEventOptions) {
     this.#options = options;
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#isEligible ? this.#findings : [];
   }
 
   /** accounts/account-keeper.ts reports a refused root login. */
@@ -42,10 +60,51 @@ export class ScheduledEventEnabler implements Task {
     return siteRoleOf(this.#options) === "active";
   }
 
-  async run(): Promise<void> {
-    const { log, root } = this.#options;
-    const session = await root.openSession();
-    const events = await reenableScheduledEventsOnPrimary(session).finally(() => session.close());
-    if (events.length > 0) log.info("enabled the scheduled events on the new primary", { events });
+  rerunKey(): boolean {
+    return this.#isHeld();
   }
+
+  standDown(): void {
+    this.#isEligible = false;
+  }
+
+  async run({ spec }: TaskView): Promise<RunResult> {
+    const { log, readEventLog: readLog, root } = this.#options;
+    this.#isEligible = true;
+    const session = await root.openSession();
+    const hasSource = spec?.replica !== undefined;
+    const result = await resumeScheduledEvents(session, { hasSource, readLog })
+      .finally(() => session.close());
+    if (result === undefined) return { skippedForMs: 1_000 };
+    const { enabled: events, states } = result;
+    if (events.length > 0) log.info("enabled the scheduled events on the new primary", { events });
+    this.#findings = describeWaitingEvents(states, this.#isHeld());
+  }
+
+  #isHeld(): boolean {
+    const { holdsEvents, pending } = this.#options;
+    const user = pending?.current?.user;
+    if (!holdsEvents || user === undefined) return false;
+    const { used } = parseUserSettings(user, "");
+    return !used.some(({ name }) => canonicalVariableName(name) === "event_scheduler");
+  }
+}
+
+function describeWaitingEvents(states: readonly EventState[], isHeld: boolean): Finding[] {
+  const idsWith = (runs: Runs): string[] => states.filter((one) => one.runs === runs).map(idOf);
+  const [enabled, unknown] = [idsWith(true), idsWith("unknown")];
+  const findings: Finding[] = [];
+  if (isHeld && enabled.length > 0) {
+    const message = "This Cluster began as a copy, so its scheduled events do not run: " +
+      `${formatTruncatedNameList(enabled)}. Set event_scheduler in spec.mysqld: "ON" runs them ` +
+      'after a rolling restart, and "OFF" keeps them off';
+    findings.push({ reason: "EventsHeld", message });
+  }
+  if (unknown.length > 0) {
+    const message = "These scheduled events stay off, because they may have been disabled or " +
+      `finished before the primary changed: ${formatTruncatedNameList(unknown)}. For each, run ` +
+      "ALTER EVENT with ENABLE or DISABLE on the primary, as the event's definer";
+    findings.push({ reason: "EventsInDoubt", message });
+  }
+  return findings;
 }

@@ -31,7 +31,10 @@ export const FINDING_REASONS = {
   AccountsOrphaned: act(
     "accounts that were created for Users can log in, but have no User in this Cluster",
   ),
-  CopiedEventsRunning: act("scheduled events that came with spec.initFrom run in this Cluster"),
+  EventsHeld: act("a copy runs no scheduled events until its spec sets event_scheduler"),
+  EventsInDoubt: act(
+    "a new primary cannot tell whether scheduled events should run, so they are off",
+  ),
   PeerNotFollowing: act(
     "the standby site is broken or lags, so losing this site would lose writes",
   ),
@@ -120,7 +123,8 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   SourceDiffers: "warning",
   SourceUnverified: "warning",
   AccountsOrphaned: "warning",
-  CopiedEventsRunning: "warning",
+  EventsHeld: "warning",
+  EventsInDoubt: "warning",
   PeerNotFollowing: "degraded",
   ConnectionsExhausted: "degraded",
   WritesBlocked: "degraded",

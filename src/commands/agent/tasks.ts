@@ -25,6 +25,7 @@ import { TaskRunner } from "../../agent/tasks/task-runner.ts";
 import type { TaskClass } from "../../agent/tasks/task.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
+import { createEventLogReader } from "../../mysql/archive/event-log.ts";
 import type { Login, Session } from "../../mysql/session.ts";
 import type { AgentConfig } from "./flags.ts";
 import type { AgentIo } from "./io.ts";
@@ -68,6 +69,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     renewCertificate: (extraNames: readonly string[] | undefined) =>
       renewServerCertificate({ ...config, ...components, extraNames }, clock.now()),
     readMyCnf: () => readFile(`${runDirectory}/my.cnf`, "utf8"),
+    readEventLog: createEventLogReader(dataDirectoryPath(config), components.log),
     openAs,
     queryDns,
     /** Connects to `spec.replica.source`. `open` connects only to members. */

@@ -53,9 +53,7 @@ export async function readOriginalEventStates(
   session: Session,
   { before, eventChanges, time }: EventHistory,
 ): Promise<OriginalEventState[]> {
-  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
-  const keyOf = ({ name, schema }: ScheduledEventName): string =>
-    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
+  const keyOf = await readEventKeyFunction(session);
   const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
   const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
   return (await readEvents(session)).map((event) => {
@@ -64,4 +62,13 @@ export async function readOriginalEventStates(
     // but the binary log has no statement that disables it.
     return { event, runs: enabled && (event.executeAt ?? Infinity) > time };
   });
+}
+
+/** The function gives equal keys to the names that this server takes as equal. @throws SqlError */
+export async function readEventKeyFunction(
+  session: Session,
+): Promise<(event: ScheduledEventName) => string> {
+  const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
+  return ({ name, schema }) =>
+    `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
 }

@@ -147,12 +147,12 @@ function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
  * `keyOf` builds an event's key. For an empty event name, it must return a prefix of all keys in
  * that schema. This prefix is used to remove the events of a dropped schema.
  */
-export function applyScheduledEventChanges(
-  before: ReadonlyMap<string, boolean>,
+export function applyScheduledEventChanges<State>(
+  before: ReadonlyMap<string, State>,
   changes: readonly ScheduledEventChange[],
   keyOf: (event: ScheduledEventName) => string,
-): Map<string, boolean> {
-  const events = new Map(before);
+): Map<string, State | boolean> {
+  const events = new Map<string, State | boolean>(before);
   for (const change of changes) {
     if (change.type === "dropSchema") {
       const prefix = keyOf({ schema: change.schema, name: "" });

@@ -59,7 +59,11 @@ t.test("a new primary rotates at once, with the password that it saw as a second
 
 t.test("the events task waits for a rotation that a secondary's round has delayed", async (t) => {
   const { clock, poll, rotation, world } = start();
-  const events = new ScheduledEventEnabler({ log, root: rotation });
+  const events = new ScheduledEventEnabler({
+    log,
+    root: rotation,
+    readEventLog: () => Promise.reject(new Error("unused")),
+  });
   poll(false);
   poll(true);
   pollTask(events, { actsForGroup: true }, clock);
