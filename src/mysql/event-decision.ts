@@ -39,8 +39,8 @@ export type LogWindow = { readonly since: number; readonly until: number };
 export type EventLog = {
   /** The transactions before the part that was read. */
   readonly unread: string;
-  /** True if any statement in that part names the event. */
-  readonly names: (event: EventName) => boolean;
+  /** True if that part has the event's last change. */
+  readonly explains: (event: EventVersion) => boolean;
   /** Applies the statements that follow the record. */
   readonly replay: (before: readonly EventState[]) => (event: EventName) => Runs | undefined;
 };
@@ -92,7 +92,7 @@ function deriveFromRecord(
     ),
   );
   return (event) => {
-    if (event.alteredAt > record.at && !log.names(event)) return "unknown";
+    if (event.alteredAt > record.at && !log.explains(event)) return "unknown";
     return runsOf(event) ?? "unknown";
   };
 }
@@ -114,7 +114,7 @@ function deriveFromList(facts: EventFacts, log: EventLog): (event: EventVersion)
     const runs = runsOf(event) ?? !isListed(event);
     const isDoubtful = hasSource
       ? disabled?.includes(idOf(event))
-      : event.alteredAt > now - LIST_AGE_MS && !log.names(event);
+      : event.alteredAt > now - LIST_AGE_MS && !log.explains(event);
     return runs === true && isDoubtful ? "unknown" : runs;
   };
 }

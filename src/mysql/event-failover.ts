@@ -33,6 +33,12 @@ import { waitUntilCaughtUpWithGroup } from "./statements.ts";
 export type EventLogRequest = LogWindow & { readonly gtids: string | undefined };
 export type EventLogReader = (session: Session, request: EventLogRequest) => Promise<EventLog>;
 
+export type ResumeOptions = Pick<EventFacts, "hasSource"> & {
+  readonly readLog: EventLogReader;
+  /** True if a member may have joined since the last call. */
+  readonly hasNewView?: boolean;
+  readonly multiPrimary?: boolean | undefined;
+};
 export type ResumedEvents = { readonly states: EventState[]; readonly enabled: string[] };
 
 /** While a Cluster with events takes writes, its record is renewed, so that little log follows it. */
@@ -48,7 +54,7 @@ const IS_UNCHANGED_SQL = `SELECT 1 FROM information_schema.EVENTS
  */
 export async function resumeScheduledEvents(
   session: Session,
-  { hasSource, readLog }: { readonly hasSource: boolean; readonly readLog: EventLogReader },
+  { hasNewView, hasSource, multiPrimary, readLog }: ResumeOptions,
 ): Promise<ResumedEvents | undefined> {
   // The backlog of a new primary may hold the statement that disables an event.
   await waitUntilCaughtUpWithGroup(session);
@@ -82,8 +88,12 @@ export async function resumeScheduledEvents(
     runs: isReplicaSideDisabled(event) ? runsOf(event) ?? "unknown" : event.status === "ENABLED",
   }));
 
+  // A member that was cloned from a primary has the events enabled too, until an ALTER replicates.
+  // It would run them beside another primary, or repeat a one-time event after a failover.
+  const mayRunTwice = ({ executeAt }: UserEvent): boolean | undefined =>
+    hasNewView && (executeAt === undefined ? multiPrimary : executeAt > now);
   const toEnable = found.filter((one, index) =>
-    isReplicaSideDisabled(one) && states[index]?.runs === true
+    states[index]?.runs === true && (isReplicaSideDisabled(one) || mayRunTwice(one))
   );
   for (const event of toEnable) {
     if (!await isUnchanged(session, event)) return undefined;

@@ -13,6 +13,7 @@ import { eventLogOf } from "./resume-events.ts";
 import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(800_000);
+const PRIMARY = { actsForGroup: true, local: { member: { viewId: "1:2" } } };
 
 async function eventsAt(stage: Stage, port: number): Promise<string[]> {
   const rows = await stage.server(port).query(
@@ -42,7 +43,7 @@ t.test("scheduled events run only on the new primary after a switchover", async 
       readEventLog: eventLogOf(server),
       root: { openSession: () => openTestSession(server, clock) },
     });
-  pollTask(keeperOf(first), { actsForGroup: true }, clock);
+  pollTask(keeperOf(first), PRIMARY, clock);
   const tags = "mysql_innodb_cluster_metadata.clusters WHERE attributes->'$.tags' LIKE '%app.off%'";
   await stage.eventuallySome(4102, tags);
   await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
@@ -50,7 +51,7 @@ t.test("scheduled events run only on the new primary after a switchover", async 
     t.match(event, /SIDE_DISABLED/, "the new primary starts with the event disabled");
   }
 
-  pollTask(keeperOf(second), { actsForGroup: true }, clock);
+  pollTask(keeperOf(second), PRIMARY, clock);
   await waitFor("events at the new primary", 30_000, async () => {
     const events = await eventsAt(stage, 4102);
     return events.at(-1) === "tick `1 ENABLED shop keeper@10.%" || events.join();

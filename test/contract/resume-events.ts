@@ -6,6 +6,7 @@ import { createEventLogReader } from "../../src/mysql/archive/event-log.ts";
 import {
   type EventLogReader,
   type ResumedEvents,
+  type ResumeOptions,
   resumeScheduledEvents,
 } from "../../src/mysql/event-failover.ts";
 import { withSession } from "./mysql-session.ts";
@@ -15,8 +16,11 @@ export const eventLogOf = ({ directory }: Mysqld): EventLogReader =>
 
 export function resumeEvents(
   server: Mysqld,
-  hasSource = false,
+  options: Partial<ResumeOptions> = {},
 ): Promise<ResumedEvents | undefined> {
   const readLog = eventLogOf(server);
-  return withSession(server, (session) => resumeScheduledEvents(session, { hasSource, readLog }));
+  return withSession(
+    server,
+    (session) => resumeScheduledEvents(session, { hasSource: false, readLog, ...options }),
+  );
 }

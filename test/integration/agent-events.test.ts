@@ -75,7 +75,7 @@ async function changePrimary(change: typeof CHANGES[number], old: Instance): Pro
   if (change === "crash") await old.killServer();
   else {
     const ref = { namespace, name: "main" };
-    await world.client.of(clusters).patch(ref, { metadata: { annotations } }, LIMIT);
+    await world.client.of(clusters).patch(ref, { body: { metadata: { annotations } } }, LIMIT);
   }
   await waitFor("another primary", FORM_MS, async () => {
     return await untilHealthy(world, namespace, FORM_MS) !== old.pod || "the same";

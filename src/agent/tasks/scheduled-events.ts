@@ -18,14 +18,15 @@ import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
 import type { PendingRestartChecker } from "./settings/pending.ts";
 import {
   type RunResult,
+  type ServerView,
   siteRoleOf,
   type SiteRoleOption,
   type Task,
   type TaskDeclaration,
-  type TaskView,
 } from "./task.ts";
 
 type ScheduledEventOptions = SiteRoleOption & ContextFields<"holdsEvents" | "log"> & {
+  readonly multiPrimary?: boolean;
   readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly pending?: Pick<PendingRestartChecker, "current">;
   readonly readEventLog: EventLogReader;
@@ -43,6 +44,7 @@ export class ScheduledEventEnabler implements Task {
   };
   readonly #options: ScheduledEventOptions;
   #isEligible = false;
+  #viewId: string | undefined;
   #findings: readonly Finding[] = [];
 
   constructor(options: ScheduledEventOptions) {
@@ -60,24 +62,25 @@ export class ScheduledEventEnabler implements Task {
     return siteRoleOf(this.#options) === "active";
   }
 
-  rerunKey(): boolean {
-    return this.#isHeld();
+  rerunKey({ local }: ServerView): string {
+    return `${local.member.viewId} ${this.#isHeld()}`;
   }
 
   standDown(): void {
     this.#isEligible = false;
   }
 
-  async run({ spec }: TaskView): Promise<RunResult> {
-    const { log, readEventLog: readLog, root } = this.#options;
+  async run({ local: { member: { viewId } }, spec }: ServerView): Promise<RunResult> {
+    const { log, multiPrimary, readEventLog: readLog, root } = this.#options;
     this.#isEligible = true;
     const session = await root.openSession();
-    const hasSource = spec?.replica !== undefined;
-    const result = await resumeScheduledEvents(session, { hasSource, readLog })
+    const group = { hasNewView: viewId !== this.#viewId, hasSource: spec?.replica !== undefined };
+    const result = await resumeScheduledEvents(session, { ...group, multiPrimary, readLog })
       .finally(() => session.close());
     if (result === undefined) return { skippedForMs: 1_000 };
+    this.#viewId = viewId;
     const { enabled: events, states } = result;
-    if (events.length > 0) log.info("enabled the scheduled events on the new primary", { events });
+    if (events.length > 0) log.info("enabled scheduled events", { events });
     this.#findings = describeWaitingEvents(states, this.#isHeld());
   }
 

@@ -39,12 +39,13 @@ export function createEventLogReader(dataDirectory: string, log: Logger): EventL
     const replayed = changes
       .filter(({ committedAt, gtid }) => gtids?.has(gtid) ?? committedAt >= request.since)
       .map(({ change }) => change);
-    const named = changes.flatMap(({ change }) =>
-      "renamedTo" in change ? keyOf(change.renamedTo ?? change.event) : []
-    );
     return {
       unread,
-      names: (event) => named.includes(keyOf(event)),
+      explains: (event) =>
+        changes.some(({ change, committedAt }) =>
+          "renamedTo" in change && committedAt >= event.alteredAt &&
+          keyOf(change.renamedTo ?? change.event) === keyOf(event)
+        ),
       replay: (before) => {
         const initial = new Map(before.map((event) => [keyOf(event), event.runs]));
         const states = applyScheduledEventChanges(initial, replayed, keyOf);

@@ -6,7 +6,11 @@
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
-import { CLUSTER_LABEL, NATIVE_FOREIGN_KEYS_ANNOTATION } from "../../../api/labels.ts";
+import {
+  CLUSTER_LABEL,
+  HOLDS_EVENTS_ANNOTATION,
+  NATIVE_FOREIGN_KEYS_ANNOTATION,
+} from "../../../api/labels.ts";
 import { configMapName } from "../../../api/names.ts";
 import { parseJson } from "../../../base/json.ts";
 import { hasSqlLayerForeignKeys } from "../../../mysql/config/foreign-keys.ts";
@@ -47,19 +51,23 @@ function agentSettingsOf(
   return parseJson(text ?? "") ?? {};
 }
 
+/** The same patch copies `status.holdsEvents` (held-events.ts). */
 export function planForeignKeyRecords(
   { cluster, dataClaims = [] }: ClusterSnapshot,
   isNative: boolean,
 ): KubeWrite[] {
-  const value = String(isNative);
+  const annotations = {
+    [NATIVE_FOREIGN_KEYS_ANNOTATION]: String(isNative),
+    ...(cluster.status?.holdsEvents && { [HOLDS_EVENTS_ANNOTATION]: "true" }),
+  };
   return dataClaims.filter((claim) =>
     claim.status?.phase === "Bound" && !isBeingDeleted(claim, cluster) &&
-    claim.metadata.annotations?.[NATIVE_FOREIGN_KEYS_ANNOTATION] !== value
+    Object.entries(annotations).some(([key, value]) => claim.metadata.annotations?.[key] !== value)
   ).map((object) => ({
     type: "patch",
     resource: persistentVolumeClaims,
     object,
-    body: { metadata: { annotations: { [NATIVE_FOREIGN_KEYS_ANNOTATION]: value } } },
-    reason: "it does not record the default for foreign keys",
+    body: { metadata: { annotations } },
+    reason: "it does not record the Cluster's defaults",
   }));
 }

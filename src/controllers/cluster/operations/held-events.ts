@@ -1,8 +1,11 @@
 // Decides whether event_scheduler is OFF by default, because the Cluster began as a copy. The
 // original's scheduled events could delete the rows that the copy was made for.
+//
+// The first claim records the hold together with the end of the restore. The status and the other
+// claims repeat it. A copy whose data was restored without that record keeps its events.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
-import { INIT_FROM_ANNOTATION } from "../../../api/labels.ts";
+import { HOLDS_EVENTS_ANNOTATION, INIT_FROM_ANNOTATION } from "../../../api/labels.ts";
 import { isBeingDeleted } from "../model/claims.ts";
 import { awaitsInitialData, type ClusterSnapshot } from "../model/snapshot.ts";
 
@@ -16,5 +19,6 @@ export function decideHeldEvents(snapshot: ClusterSnapshot, spec: ClusterSpec): 
   const claims = dataClaims.filter((claim) => !isBeingDeleted(claim, cluster));
   const isMarked = (annotation: string): boolean =>
     claims.some(({ metadata }) => metadata.annotations?.[annotation] !== undefined);
+  if (cluster.status?.holdsEvents || isMarked(HOLDS_EVENTS_ANNOTATION)) return true;
   return awaitsInitialData(snapshot) && isIndependentCopy(spec) && !isMarked(INIT_FROM_ANNOTATION);
 }

@@ -66,6 +66,8 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   // Until the StatefulSet exists, the user may still delete the volumes of an earlier Cluster.
   const nativeForeignKeys = cluster.status?.nativeForeignKeys ??
     (ownedStatefulSet(snapshot) && plan.effective?.context.nativeForeignKeys);
+  const holdsEvents = cluster.status?.holdsEvents ??
+    (ownedStatefulSet(snapshot) && plan.effective?.context.holdsEvents);
   const volumeSize = deriveGrownVolumeSize(snapshot);
   const volumeClass = deriveVolumeClass(snapshot);
   const instanceStatuses = instances.map((one) =>
@@ -132,6 +134,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(image !== undefined && { image }),
     ...(hasAuthority && { caSecret: caSecretName(name) }),
     ...(nativeForeignKeys !== undefined && { nativeForeignKeys }),
+    ...(holdsEvents && { holdsEvents }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(volumeClass !== undefined && { volumeClass }),
     ...(lastValidSpec !== undefined && { lastValidSpec }),

@@ -66,7 +66,7 @@ t.test("the events task waits for a rotation that a secondary's round has delaye
   });
   poll(false);
   poll(true);
-  pollTask(events, { actsForGroup: true }, clock);
+  pollTask(events, { actsForGroup: true, local: { member: {} } }, clock);
   await settle();
   t.equal(world.logins, 2, "the rotation's and the events task's");
 });
