@@ -169,10 +169,7 @@ export class History implements Past {
     this.archivedAt = now;
   }
 
-  /**
-   * For operations that can change the primary. An event that was enabled or disabled in the last
-   * 15 s may get its earlier status back (deploy/docs/failover.md), until the agent has recorded it.
-   */
+  /** Waits until the primary's agent has seen the ledger's events, also after a change of primary. */
   async waitForEventRecord(): Promise<void> {
     const { database, ledger: { contents } } = this;
     await waitFor("the agent's record of disabled events", EVENTS_TIMEOUT_MS, async () => {

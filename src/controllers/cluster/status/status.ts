@@ -104,6 +104,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     plan,
     instances,
     members,
+    skippedRestore: snapshot.skippedRestore,
     revokedTokens: describeRevokedTokens(snapshot),
     unservedRequests: [
       ...describeUnservedRequests(snapshot),

@@ -42,7 +42,7 @@ const STATUS_OR_BODY = pattern`\b(ENABLE|DISABLE(?: ON (?:REPLICA|SLAVE))?)\b|(?
 
 /**
  * Whether an event is DISABLE ON REPLICA. A server gives that status to every event that it got by
- * replication, enabled or not, and the primary's agent would enable it (../../scheduled-events.ts).
+ * replication, enabled or not.
  */
 export function isReplicatedEvent(sql: SqlText): boolean {
   return sql.find(STATUS_OR_BODY)?.parts[1]?.has(/\bON\b/i) ?? false;
