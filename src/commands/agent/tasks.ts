@@ -106,6 +106,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     writeLimit,
   });
   const archiver = new taskList.BinlogArchiver({ ...base, site });
+  const purger = new taskList.BinaryLogPurger({ ...base, archiver, resources });
   const accounts = new taskList.AccountRepairTask({ ...base, root });
   const lag = new taskList.MemberLagObserver(base);
   const shared = {
@@ -114,6 +115,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     credentials,
     lag,
     pending,
+    purger,
     resources,
     root,
     site,
