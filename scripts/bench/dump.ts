@@ -25,7 +25,7 @@ const PEAK = "process.on('exit', () => console.error('peak', process.resourceUsa
 const PLUGIN = `node --import "data:text/javascript,${PEAK}" src/commands/kubectl-mysql.ts ${
   flags.join(" ")
 }`;
-const IMPORT = `${PLUGIN} import main ${folder}/in.sql`;
+const IMPORT = `${PLUGIN} import main ${folder}/in.sql --yes`;
 const EXPORT = `${PLUGIN} export main - --database shop >/dev/null`;
 const CLIENT = `${PLUGIN} connect main <${folder}/in.sql`;
 const MYSQLDUMP = `kubectl ${flags.join(" ")} exec -i main-0 -c agent -- mysqldump ` +

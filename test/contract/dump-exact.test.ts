@@ -46,11 +46,12 @@ t.test(safety("a dump keeps every value, or names its column"), {
     await mysql(drawDatabase(chance, characterSets), "--commands");
     const expected = await readContents(primary, "shop");
     const { warnings = [] } = await backUp();
-    const { report, text } = await exportText({ "allow-inexact": warnings.length > 0 });
+    const flags = { "allow-inexact": warnings.length > 0 };
+    const { report, text } = await exportText(flags);
     totals.columns += Object.keys(expected).length;
     totals.named += warnings.length;
     const differences = warnings.filter((warning) => !report.includes(warning));
-    const loads = { restore, import: () => importText(text), client: () => mysql(text) };
+    const loads = { restore, import: () => importText(text, flags), client: () => mysql(text) };
     for (const [way, load] of Object.entries(loads)) {
       await mysql(changeServer());
       await load().catch((error) => Promise.reject(new Error(`${way}: ${error}`)));

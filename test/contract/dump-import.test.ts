@@ -54,6 +54,7 @@ const CASES: Record<string, Case> = {
     sql: `${ITEM}\nDELIMITER //\nSET GLOBAL max_connections = 7;
       CREATE PROCEDURE p () BEGIN IF 1 THEN INSERT t VALUES (1, 'a'); END IF; SELECT 1; END;
       SET sql_log_bin = 0; CALL p()//`,
+    flags: { "allow-inexact": true },
     rows: "1 a",
     report: /server-wide.*line 3[^]*SQL_LOG_BIN.*line 5/,
   },
@@ -178,6 +179,7 @@ const CASES: Record<string, Case> = {
   },
   "an empty string for a number": {
     sql: `SET sql_mode = ''; ${ITEM} INSERT t VALUES ('', 'a');`,
+    flags: { "allow-inexact": true },
     rows: "0 a",
     report:
       /Warning: the server changed values in shop\.t: Incorrect integer value for column 'id'/,
@@ -296,7 +298,7 @@ t.test(safety("a small transaction stays whole, and a large one is split"), asyn
   const rows = Array.from({ length: 3000 }, (_, id) => `INSERT t VALUES (${id}, 'a');`).join("\n");
   for (const start of ["BEGIN", "SET autocommit = 0; LOCK TABLES t WRITE"]) {
     t.match(
-      await importText(`TRUNCATE t; ${start}; ${rows} COMMIT;`, SHOP),
+      await importText(`TRUNCATE t; ${start}; ${rows} COMMIT;`, { ...SHOP, yes: true }),
       /Committed a transaction early/,
     );
     t.equal(await read("SELECT COUNT(*) FROM t"), "3000");
@@ -312,16 +314,52 @@ t.test("an import that leaves a table without a key fails", async (t) => {
   );
 });
 
-t.test("--strict fails when MySQL changes or skips a value", async (t) => {
+t.test("an import fails when MySQL changes or skips a value", async (t) => {
   for (const values of ["(1, 'too long', 1)", "(1, 'a', 1.25)", "(1, 'a', 1), (1, 'b', 1)"]) {
     await reset();
     const sql =
       `SET sql_notes = 0; CREATE TABLE t (id INT PRIMARY KEY, a CHAR(1), b DECIMAL(2, 1));\nINSERT IGNORE t VALUES ${values};`;
     await t.rejects(
-      importText(sql, { ...SHOP, strict: true }),
-      /line 2: the server (changed|skipped) .* --strict/,
+      importText(sql, SHOP),
+      /line 2: the server (changed|skipped) .* --allow-inexact/,
       values,
     );
+    await reset();
+    t.match(await importText(sql, { ...SHOP, "allow-inexact": true }), /Warning: the server/);
+  }
+  await t.rejects(importText("CALL p();", SHOP), /--allow-inexact.*\nNothing was imported/);
+});
+
+t.test(safety("a warning fails an import only if a value has changed"), async (t) => {
+  const table = `SET sql_mode = 'NO_ZERO_DATE,NO_ZERO_IN_DATE'; DROP TABLE IF EXISTS t;
+    CREATE TABLE t (id INT(11) ZEROFILL KEY, e ENUM('a'), f FLOAT(7, 2),
+      d DATETIME NOT NULL DEFAULT '0000-00-00 00:00:00') CHARSET utf8;`;
+  const many = Array.from({ length: 2000 }, (_, id) => `(${id + 9}, '')`);
+  const rows: [sql: string, stored?: string][] = [
+    ["INSERT t VALUES (1, '', 1, '0000-00-00 00:00:00')", " 0000-00-00 00:00:00"],
+    [
+      "INSERT t (d, e, id) VALUES ('0000-00-00', 'a', 1)",
+      "a 0000-00-00 00:00:00",
+    ],
+    [
+      "SET sql_mode = DEFAULT; INSERT IGNORE t VALUE (1, '', 1, '0000-00-00')",
+      " 0000-00-00 00:00:00",
+    ],
+    [`INSERT t (id, e) VALUES ${many}`, " 0000-00-00 00:00:00"],
+    [`INSERT t (id, e) VALUES ${many}, (1, 'b')`],
+    ["INSERT t VALUES (1, '', '', NOW())"],
+    ["INSERT t VALUES (1, 'a', 1, '0000-00-00'), (2, 'a', 1, '2020-00-10')"],
+    ["CREATE TABLE u (a CHAR(1)) SELECT 'long' a"],
+  ];
+  for (const [sql, stored] of rows) {
+    await reset();
+    const output = await importText(`${table} ${sql};`, SHOP).catch(String);
+    t.match(
+      output,
+      stored ? /^(?![^]*Warning)[^]*Imported/ : /the server changed/,
+      sql.slice(0, 70),
+    );
+    if (stored) t.equal(await read("SELECT DISTINCT e, d FROM t"), stored);
   }
 });
 
@@ -359,7 +397,7 @@ t.test("export --table dumps only the named tables, with their triggers", async 
   t.match(report, /^Exported shop.t to /);
   t.notMatch(String(text), /`[uv]`|ON u|PROCEDURE|ALTER DATABASE/);
   await mysql("UPDATE shop.t SET name = 'b'");
-  t.match(await importText(text), /match their checksums: 1/);
+  t.match(await importText(text, { yes: true }), /match their checksums: 1/);
   t.equal(await read("TABLE t; TABLE u"), "1 a|1");
   t.match(await read("SHOW TRIGGERS"), /of_t/);
   const named = (...table: string[]) => exportText({ database: undefined, table });
@@ -391,7 +429,7 @@ t.test("a large import warns if the group's memory use has no bound", async (t) 
 t.test("an import succeeds only if every member confirms it", async (t) => {
   await stage.server(4102).query("STOP GROUP_REPLICATION");
   await t.rejects(
-    importText("DROP DATABASE shop;"),
+    importText("DROP DATABASE shop;", { yes: true }),
     /main-1 has not applied the dump: it has left[^]*not every member has confirmed/,
   );
   members.all[1]!.isOnline = false;

@@ -1,6 +1,7 @@
 // Logical Backups and exports on a real group: what they keep, and what a load does to live tables.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
 import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { unpackReleasedSource } from "../releases.ts";
@@ -114,8 +115,23 @@ t.test(safety("a column that no load can keep is named"), LIMIT, async (t) => {
   const { report, text } = await exportText({ "allow-inexact": true });
   t.match(report, /^Warning: .*shop\.t\.m,/);
   t.match(await restore(), [/^Warning: .*shop\.t\.m /]);
-  await t.rejects(importText(text, { strict: true }), /shop\.t\.m, which --strict/);
+  await t.rejects(importText(text, { yes: true }), /shop\.t\.m;.* --allow-inexact.*\nNothing/);
+  t.match(await importText(text, { "allow-inexact": true, yes: true }), /^Warning: .*shop\.t\.m /);
 });
+
+t.test(
+  safety("a Restore of a dump without checksums fails if a value changes"),
+  LIMIT,
+  async (t) => {
+    await create("");
+    const dump = `-- MySQL dump 10.13\nSET sql_mode = ''; USE shop;
+    CREATE TABLE t (a CHAR(4) KEY); INSERT t VALUES ('abcdefgh');
+    CREATE TABLE u (id INT KEY); INSERT u VALUES (1);\n-- Dump completed\n`;
+    writeFileSync(`${folder}/store/old.sql.gz`, gzipSync(dump));
+    await t.rejects(restore({ path: "old.sql.gz" }), /ran to its end.*changed values in shop\.t/);
+    t.equal(await run("TABLE u"), "1", "the rest is loaded");
+  },
+);
 
 t.test(safety("a load notices a changed value and a missing row"), LIMIT, async (t) => {
   await create(
@@ -123,10 +139,13 @@ t.test(safety("a load notices a changed value and a missing row"), LIMIT, async 
   );
   const text = String((await exportText()).text);
   await t.rejects(
-    importText(text.replace("bolt", "boat")),
+    importText(text.replace("bolt", "boat"), { yes: true }),
     /shop\.t differs from its checksum in name/,
   );
-  await t.rejects(importText(text.replace(",(2,'nut')", "")), /shop\.t has 1 rows, but/);
+  await t.rejects(
+    importText(text.replace(",(2,'nut')", ""), { yes: true }),
+    /shop\.t has 1 rows, but/,
+  );
 });
 
 t.test(
@@ -178,6 +197,9 @@ t.test(safety("a copy under another name never touches the original"), LIMIT, as
       await run("SELECT STATUS FROM information_schema.EVENTS ORDER BY EVENT_SCHEMA"),
       "DISABLED|ENABLED",
     );
+    const before = await executed();
+    await t.rejects(load(), /nothing was loaded.* cö py\.customer, .* another name|add --yes/);
+    t.equal(await executed(), before, "a copy with rows is not replaced");
     await run("DROP DATABASE `cö py`");
   }
   await t.rejects(

@@ -13,10 +13,14 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { openDumpFile } from "../../src/mysql/dump/source/file.ts";
+import type { Confirm } from "../../src/plugin/cli/terminal.ts";
 import { exportDump, type ExportOptions } from "../../src/plugin/dump/export.ts";
 import { importDump, type ImportFlags, parseImportFlags } from "../../src/plugin/dump/import.ts";
 import { login } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+
+/** With `confirm`, an import has a terminal. */
+export type Flags = ImportFlags & { readonly confirm?: Confirm };
 
 const LIMIT_MS = 300_000;
 
@@ -67,15 +71,15 @@ export async function openDumpStage(t: Test, offset: number, size: number) {
     return (await running).stdout.trimEnd();
   }
 
-  async function importFile(path: string, flags: ImportFlags = {}, signal = limit()) {
+  async function importFile(path: string, flags: Flags = {}, signal = limit()) {
     const file = await openDumpFile(path);
-    return await importDump(members, { ...parseImportFlags(flags), file, progress }, signal)
-      .finally(file.close);
+    const options = { ...parseImportFlags(flags), confirm: flags.confirm, file, progress };
+    return await importDump(members, options, signal).finally(file.close);
   }
 
   return {
     ...{ stage, primary, folder, job, members, progressLines, mysql, importFile },
-    importText(text: Buffer | string, flags: ImportFlags = {}, signal = limit()) {
+    importText(text: Buffer | string, flags: Flags = {}, signal = limit()) {
       writeFileSync(`${folder}/import.sql`, text);
       return importFile(`${folder}/import.sql`, flags, signal);
     },

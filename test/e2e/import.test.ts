@@ -111,6 +111,18 @@ t.test("kubectl mysql import and export", async (t) => {
     t.strictSame(await look(), before);
   });
 
+  await t.test(safety("without a terminal, only --yes lets an import delete rows"), async (t) => {
+    await query(["INSERT legacy.tickets VALUES (77)"]);
+    const count = () => query(["SELECT COUNT(*) FROM legacy.tickets WHERE id = 77"]);
+    const input = "DELETE FROM legacy.tickets WHERE id = 77;";
+    const pipe = (...flags: string[]) =>
+      runPlugin(database.namespace, ["import", "main", "-", ...flags], { input });
+    t.match(await pipe(), { status: 1, stderr: /legacy\.tickets[^]*add --yes/ });
+    t.strictSame(await count(), ["1"]);
+    t.match(await pipe("--yes", "--strict"), { status: 0 });
+    t.strictSame(await count(), ["0"]);
+  });
+
   await t.test("a failure on the server is never reported as success", async (t) => {
     const rows: [name: string, script: string, stderr: RegExp][] = [
       [
@@ -127,7 +139,7 @@ t.test("kubectl mysql import and export", async (t) => {
       [
         "text in the wrong encoding",
         "SET sql_mode = '';\nINSERT INTO notes VALUES (3, 'Zo\xeb!');\n",
-        /file's encoding .* Incorrect string value/,
+        /Incorrect string value.* file's encoding/,
       ],
       ["a lost connection", "KILL CONNECTION_ID();\n", /line 1: /],
       [

@@ -55,7 +55,8 @@ export const restoreSpecSchema = withValidationRules(
     ).optional(),
     until: recoveryTargetSchema.optional(),
     rename: databaseRenamesSchema.meta({
-      description: "New names for all databases of a dump. Default: their own.",
+      description: "New names for all databases of a dump. The Restore then replaces no table " +
+        "that has rows. Default: their own.",
       "x-kubernetes-list-type": "atomic",
     }).optional(),
     previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(

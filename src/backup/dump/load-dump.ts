@@ -8,12 +8,14 @@ import { admitBackup } from "../../archive/distrust.ts";
 import { describeError } from "../../base/errors.ts";
 import { sha256 } from "../../base/hash.ts";
 import { createProgressLogger } from "../../base/progress.ts";
-import { checkDump, type CheckOptions } from "../../mysql/dump/check/check.ts";
+import { checkDump, type CheckedDump, type CheckOptions } from "../../mysql/dump/check/check.ts";
+import { readLosses } from "../../mysql/dump/check/discards.ts";
 import { DumpError, WARNING_TAG } from "../../mysql/dump/error.ts";
 import { confirmLoad, loadCheckedDump } from "../../mysql/dump/load.ts";
 import { describeNames } from "../../mysql/dump/rewrite/report.ts";
 import { withDumpSession } from "../../mysql/dump/session.ts";
 import { readItems } from "../../mysql/dump/source/decode.ts";
+import type { Session } from "../../mysql/session.ts";
 import { type ObjectStore, StoreError } from "../../objectstore/object-store.ts";
 import { choosePrimary, podOf } from "../create/donor.ts";
 import { downloadParts, unpackDump } from "./dump-object.ts";
@@ -71,13 +73,17 @@ async function loadFrom(
     .catch(refuse);
   if (checked.obstacles.length > 0) refuse(new DumpError(checked.obstacles.join(" ")));
   await assertWritable(options, primary);
+  const isCopy = rename.length > 0;
+  if (isCopy) {
+    await withDumpSession(open, (session) => refuseLosses(session, checked), signal).catch(refuse);
+  }
 
   options.onLoading?.();
   log.info("loading", { path, into: primary.host });
   const report = await loadCheckedDump(
     open,
     read("loading the dump"),
-    { ...rules, ...checked },
+    { ...rules, ...checked, failsAtEnd: true, mayDiscard: isCopy ? new Set() : undefined },
     signal,
   );
   const notes = [...doubt ? [`${WARNING_TAG}${describeDistrust(doubt)}.`] : [], ...report.notes];
@@ -101,6 +107,15 @@ async function loadFrom(
     );
   }
   return notes;
+}
+
+async function refuseLosses(session: Session, { discards }: CheckedDump): Promise<void> {
+  const tables = [...(await readLosses(session, discards)).keys()];
+  if (tables.length === 0) return;
+  throw new DumpError(
+    `spec.rename replaces no table that has rows, but these do: ${describeNames(tables)}. Choose ` +
+      "another name, or drop the database if it is only a copy, such as a failed Restore leaves",
+  );
 }
 
 /** Returns a function that downloads the dump. The second download must equal the first. */

@@ -87,7 +87,7 @@ export async function readTarget(session: Session): Promise<Target> {
 export async function prepareForLoad(session: Session): Promise<void> {
   await setSessionVariables(session, [
     "sql_mode = REPLACE(@@GLOBAL.sql_mode, 'NO_BACKSLASH_ESCAPES', ''), sql_notes = ON, " +
-    "max_error_count = 1024, group_concat_max_len = DEFAULT",
+    "max_error_count = 65535, group_concat_max_len = DEFAULT",
     "sql_generate_invisible_primary_key = ON",
   ]);
 }

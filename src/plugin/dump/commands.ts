@@ -7,6 +7,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { systemClock } from "../../base/clock.ts";
 import { DumpError } from "../../mysql/dump/error.ts";
 import { openDumpFile } from "../../mysql/dump/source/file.ts";
+import { terminalConfirm } from "../cli/terminal.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { checkTrust } from "../trust.ts";
 import { exportDump, type ExportOptions } from "./export.ts";
@@ -14,7 +15,7 @@ import { importDump, type ImportFlags, parseImportFlags } from "./import.ts";
 import { connectThroughKubectl, connectToMember } from "./members.ts";
 import { createProgress } from "./progress.ts";
 
-export type TransferFlags = ImportFlags & Pick<ExportOptions, "allow-inexact" | "table"> & {
+export type TransferFlags = ImportFlags & Pick<ExportOptions, "table"> & {
   readonly member?: string | undefined;
 };
 type Request = TransferFlags & { readonly file: string; readonly getCluster: () => Cluster };
@@ -45,7 +46,9 @@ export async function runImport(kubectl: Kubectl, request: Request): Promise<str
   try {
     // A pipe can take hours to end.
     const members = connectThroughKubectl(kubectl, file.isPipe ? getActiveCluster() : cluster);
-    return await importDump(members, { ...options, file, progress }, abortOnSignals());
+    const signal = abortOnSignals();
+    const confirm = terminalConfirm();
+    return await importDump(members, { ...options, confirm, file, progress }, signal);
   } finally {
     await file.close();
   }

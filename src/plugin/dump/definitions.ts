@@ -1,6 +1,6 @@
 // The command lines of `kubectl mysql import` and `export`.
 
-import { defineCommand } from "../cli/command.ts";
+import { defineCommand, YES_FLAG } from "../cli/command.ts";
 import { getCluster } from "../cluster-commands.ts";
 import type { Kubectl } from "../kubectl.ts";
 import type { TransferFlags } from "./commands.ts";
@@ -13,12 +13,14 @@ export const IMPORT_COMMAND = defineCommand({
     "database": { value: "NAME", multiple: true, help: "The database for a dump that names none" },
     "rename": { value: "OLD=NEW", multiple: true, help: "Load a database under another name" },
     "definer": { value: "USER", help: "Replace each DEFINER that does not exist" },
-    "strict": { help: "Fail if MySQL changes a value" },
+    "allow-inexact": { help: "Go on if MySQL changes or skips a value" },
+    "strict": { help: "Fail if it does, which is the default" },
     "allow-incomplete": { help: "Load a dump that seems to be truncated" },
+    ...YES_FLAG,
   },
   examples: {
-    "Load a dump exactly": "import main shop.sql.gz --strict",
-    "Load a database beside the original": "import main shop.sql --strict --rename shop=shop_copy",
+    "Load a dump": "import main shop.sql.gz",
+    "Load a database beside the original": "import main shop.sql --rename shop=shop_copy",
   },
   run: transfer("runImport"),
 });

@@ -4,11 +4,13 @@
 import { describeRenameProblem } from "../../api/backup/restore.ts";
 import { PREEMPTIVE_COLLECTION_SQL } from "../../mysql/config/garbage-collection.ts";
 import { checkDump, type CheckedDump, type CheckOptions } from "../../mysql/dump/check/check.ts";
+import { readLosses } from "../../mysql/dump/check/discards.ts";
 import { DumpError } from "../../mysql/dump/error.ts";
 import { confirmLoad, loadCheckedDump } from "../../mysql/dump/load.ts";
 import { withDumpSession } from "../../mysql/dump/session.ts";
 import type { DumpFile } from "../../mysql/dump/source/file.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
+import { type Confirm, findLackOfConsent } from "../cli/terminal.ts";
 import type { Members } from "./members.ts";
 import type { Progress } from "./progress.ts";
 
@@ -19,11 +21,17 @@ export type ImportFlags = {
   /** `USER` or `USER@HOST`. */
   readonly definer?: string | undefined;
   readonly strict?: boolean | undefined;
+  readonly "allow-inexact"?: boolean | undefined;
   readonly "allow-incomplete"?: boolean | undefined;
+  readonly yes?: boolean | undefined;
 };
 
-export type ImportOptions = CheckOptions & { readonly isStrict: boolean };
-type Import = ImportOptions & { readonly file: DumpFile; readonly progress: Progress };
+export type ImportOptions = CheckOptions & { readonly isStrict: boolean; readonly yes: boolean };
+type Import = ImportOptions & {
+  readonly file: DumpFile;
+  readonly progress: Progress;
+  readonly confirm?: Confirm | undefined;
+};
 
 /** A compressed dump of this size can hold a million rows. */
 const LARGE_DUMP_BYTES = 8 * 2 ** 20;
@@ -52,7 +60,8 @@ export function parseImportFlags(flags: ImportFlags): ImportOptions {
     renames,
     missingDefiner: replacement === undefined ? "refuse" : { replacement },
     closingLine: flags["allow-incomplete"] ? "optional" : "expected",
-    isStrict: flags.strict ?? false,
+    isStrict: flags.strict === true || !flags["allow-inexact"],
+    yes: flags.yes ?? false,
   };
 }
 
@@ -88,10 +97,16 @@ export async function importDump(
     signal,
   )
     .catch(explain("Nothing was imported."));
+  const findLosses = (): Promise<Map<string, string>> =>
+    withDumpSession(members.openPrimary, (session) => readLosses(session, checked.discards), signal)
+      .catch(explain("Nothing was imported."));
+  const agreed = checked.discards.size === 0
+    ? new Set<string>()
+    : await obtainConsent(findLosses, options);
   const { failures, gtids, notes, statements, verified } = await loadCheckedDump(
     members.openPrimary,
     read("Loading"),
-    { ...options, ...checked },
+    { ...options, ...checked, mayDiscard: options.yes ? undefined : agreed },
     signal,
   )
     .catch(explain(...checked.notes, "The import failed. What it has committed remains applied."));
@@ -114,6 +129,25 @@ export async function importDump(
   return [...notes, `Imported ${statements} statements, confirmed on ${names}.${checksums}\n`].join(
     "\n",
   );
+}
+
+/** Returns the tables that may lose their rows. @throws DumpError */
+async function obtainConsent(
+  findLosses: () => Promise<Map<string, string>>,
+  { confirm, progress, yes }: Import,
+): Promise<Set<string>> {
+  const agreed = new Set<string>();
+  // More tables can get rows while the question waits.
+  do {
+    const losses = [...await findLosses()].filter(([key]) => !agreed.has(key));
+    if (losses.length === 0) break;
+    const list = losses.map(([, description]) => `\n  ${description}`).join("");
+    progress(`The import can delete or overwrite the rows of these tables:${list}`);
+    const refusal = await findLackOfConsent(yes, confirm, "Import the dump?");
+    if (refusal !== undefined) throw new DumpError(refusal);
+    for (const [key] of losses) agreed.add(key);
+  } while (!yes);
+  return agreed;
 }
 
 async function check(

@@ -35,7 +35,7 @@ t.test("ten times the data needs no more memory", async (t) => {
 
   async function measurePeakKib(rows: number): Promise<number> {
     await pipeline(dump(rows), createWriteStream(file));
-    const args = ["import", database.name, file, "--database=large"];
+    const args = ["import", database.name, file, "--database=large", "--yes"];
     const result = await runPlugin(database.namespace, args, { limitMs: 400_000 });
     t.match(result, { status: 0 });
     const stored = "SELECT COUNT(*), SUM(bytes) FROM large.t";

@@ -10,6 +10,7 @@ import type { DumpItem } from "../source/statement-reader.ts";
 import { pattern } from "../sql-text.ts";
 import { prepareForLoad, readTarget, type Target } from "../target.ts";
 import { type ClosingLine, CompletenessCheck } from "./completeness.ts";
+import { DiscardCheck, type Discards } from "./discards.ts";
 import { ExistenceCheck } from "./existence.ts";
 import { ForeignKeyCheck } from "./foreign-keys.ts";
 import { type Conflict, type FindConflicts, readConflictFinder } from "./kept-tables.ts";
@@ -35,6 +36,7 @@ export type CheckedDump = {
   readonly replaced?: ReadonlySet<string>;
   /** The live tables and views in the dump's databases that it does not replace. */
   readonly kept: readonly string[];
+  readonly discards: Discards;
 };
 
 /** The command byte and the header of the query attributes count towards max_allowed_packet. */
@@ -56,6 +58,7 @@ export class DumpCheck {
   #largest = { bytes: 0, place: "" };
   readonly #foreignKeys: ForeignKeyCheck;
   readonly #existence: ExistenceCheck;
+  readonly #discards: DiscardCheck;
   readonly #functions: RemovedFunctionCheck;
   /** A Restore brings back even the objects that cannot run. */
   readonly #keepsBrokenObjects: boolean;
@@ -75,6 +78,7 @@ export class DumpCheck {
     this.#findConflicts = find;
     this.#foreignKeys = new ForeignKeyCheck(target);
     this.#existence = new ExistenceCheck(target);
+    this.#discards = new DiscardCheck(target);
     this.#functions = new RemovedFunctionCheck(session);
     this.#keepsBrokenObjects = options.missingDefiner === "keep";
     this.#rewriter = new Rewriter(target, options);
@@ -139,6 +143,7 @@ export class DumpCheck {
       statements: this.#statements,
       hasRows: this.#hasRows,
       checksummed: this.#checksummed,
+      discards: this.#discards.discards,
       id: sha256(`${this.#statements} ${this.#sample}`),
       ...(isMysqldump && { replaced: this.#dropped }),
       kept: [...target.tables].filter(([key, { database }]) =>
@@ -153,6 +158,7 @@ export class DumpCheck {
     if (this.#statements++ < 100) this.#sample = sha256(this.#sample + key + sql.text.slice(-999));
     if (/^DROP (TABLE|VIEW|DATABASE)/.test(action)) this.#dropped.add(key);
     this.#foreignKeys.push(statement);
+    this.#discards.push(statement);
     await this.#functions.push(statement);
     this.#hasRows ||= action === "INSERT";
     const obstacle = this.#existence.push(statement) ??

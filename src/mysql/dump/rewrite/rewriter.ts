@@ -2,6 +2,7 @@
 // The rules protect a Cluster from ordinary dumps. They are no defence against hostile SQL.
 
 import { parseChecksum, type TableChecksum } from "../checksum.ts";
+import { WARNING_TAG } from "../error.ts";
 import type { DumpItem } from "../source/statement-reader.ts";
 import { pattern, quoteName, SqlText } from "../sql-text.ts";
 import { headOf, isDatabaseAction, parseSubject, type Subject } from "../syntax.ts";
@@ -86,7 +87,7 @@ export class Rewriter {
     else if (item.kind === "source") this.#reporter.refuse('Only a file can use "source"');
     else {
       const checksum = parseChecksum(item.text, place);
-      if (checksum) this.#steps.push({ ...this.#locate(undefined, checksum.table), checksum });
+      if (checksum) this.#addVerification(checksum);
     }
     return this.#steps.splice(0);
   }
@@ -95,6 +96,19 @@ export class Rewriter {
     const { note, refuse } = this.#reporter;
     if (this.#transactions.hasUncommittedRows) note("Committed a transaction that was left open");
     for (const name of this.#unusedRenames) refuse(`The dump has no database ${name} to rename`);
+  }
+
+  #addVerification(checksum: TableChecksum): void {
+    const located = this.#locate(undefined, checksum.table);
+    for (const [name] of checksum.columns.filter(([, , sum]) => sum === null)) {
+      this.#reportDoubt(`The dump lacks exact values for ${located.key}.${name}`, WARNING_TAG);
+    }
+    this.#steps.push({ ...located, checksum });
+  }
+
+  #reportDoubt(doubt: string, tag = ""): void {
+    if (!this.#options.isStrict) return this.#reporter.note(tag + doubt);
+    this.#reporter.refuse(`${doubt}; to accept that, add --allow-inexact`);
   }
 
   #pushStatement(original: SqlText): void {
@@ -166,9 +180,7 @@ export class Rewriter {
     if (action === "SET") return rewriteSet(original, reporter);
     if (action === "LOAD") reporter.refuse("LOAD DATA is not supported; dump the rows as INSERTs");
     if (action === "CALL") {
-      const limit = "MySQL does not report the values that a CALL changes";
-      if (this.#options.isStrict) reporter.refuse(`${limit}; leave out --strict`);
-      else reporter.note(limit);
+      this.#reportDoubt("MySQL does not report the values that a CALL changes");
     }
     const located = this.#locate(database, name);
     let sql = this.#tables.rewrite(original, action, located.key);

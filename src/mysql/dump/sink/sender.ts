@@ -14,7 +14,7 @@ type Entry = { readonly text: string; readonly statement: Statement };
 
 const MAX_BATCH_BYTES = 2 ** 21;
 const MAX_BATCH_ENTRIES = 500;
-const SHOW_WARNINGS = "SHOW WARNINGS LIMIT 1024";
+const SHOW_WARNINGS = "SHOW WARNINGS LIMIT 65535";
 /** A statement may end in a line comment. */
 const SEPARATOR = "\n;";
 /** These statements have exactly one result, so an error can be traced to its statement. */

@@ -13,16 +13,20 @@ import {
 import { describeNames, Tally } from "../rewrite/report.ts";
 import type { RewriteOptions, Statement, Step, Verification } from "../rewrite/rewriter.ts";
 import { queryText } from "../session.ts";
-import { NAME, pattern, quoteName } from "../sql-text.ts";
-import { parseSubject } from "../syntax.ts";
+import { NAME, pattern, quoteName, type SqlText } from "../sql-text.ts";
+import { parseSubject, parseTable } from "../syntax.ts";
 import { keyOf } from "../target.ts";
 import { Sender } from "./sender.ts";
-import { describeChange, isInvalidText } from "./warnings.ts";
+import { describeChange, isFalseAlarm, isInvalidText } from "./warnings.ts";
 
 export type SinkOptions =
   & Pick<CheckedDump, "target" | "replaced" | "checksummed">
   & Pick<RewriteOptions, "isStrict">
   & {
+    /** Loads the whole dump although the server changes values, and then reports a failure. */
+    readonly failsAtEnd?: boolean;
+    /** The only tables that may be dropped with rows. By default, all may. */
+    readonly mayDiscard?: ReadonlySet<string> | undefined;
     /** Runs before the second attempt to create a view, which may need its definer's grants. */
     readonly onViewRefused?: () => Promise<void>;
   };
@@ -42,6 +46,8 @@ export type LoadReport = {
 const CONFLICT_ERRORS = [1050, 1359, 1822, 1826, 3734, 3780, 3822, 6125];
 /** A lock timeout, a read-only server, an interruption and a switchover affect any statement. */
 const SERVER_ERRORS = [1205, 1290, 1317, 3100, 4094];
+/** An unknown database or table. */
+const MISSING_ERRORS = [1049, 1146];
 const ER_TABLESPACE_EXISTS = 1813;
 const ADDED_KEYS_SQL = `SELECT TABLE_SCHEMA db, TABLE_NAME name FROM information_schema.COLUMNS
   WHERE COLUMN_NAME IN ('${ADDED_KEY_NAMES.join("', '")}')
@@ -59,6 +65,7 @@ export class Sink {
   readonly #outdated: Set<string>;
   /** The tables that the dump has created, except those that bring a generated key. */
   readonly #created = new Set<string>();
+  readonly #elements = new Map<string, readonly SqlText[] | undefined>();
   readonly #routines = new Set<string>();
   /** The tables whose primary key the dump has dropped. */
   readonly #unkeyed = new Set<string>();
@@ -72,12 +79,14 @@ export class Sink {
     this.#sender = new Sender(
       session,
       options.target.maxAllowedPacket,
-      (code, text, { key, place }) => {
+      (code, text, statement) => {
+        const { key, place } = statement;
         // The exact value can need a warning, as the invalid value of an ENUM does.
         const change = options.checksummed.has(key) || key.endsWith(`.${STAGING_TABLE}`)
           ? undefined
           : describeChange(code, text, key);
-        if (change !== undefined) this.#reportChange(change, place);
+        if (change === undefined || isFalseAlarm(text, statement, this.#elements.get(key))) return;
+        this.#reportChange(change, place);
       },
     );
   }
@@ -89,6 +98,10 @@ export class Sink {
     const [, verb, kind] = /^(CREATE|DROP) (PROCEDURE|FUNCTION)$/.exec(step.action) ?? [];
     if (kind) {
       this.#routines[verb === "DROP" ? "delete" : "add"](`${kind} ${step.key}`.toLowerCase());
+    }
+    if (step.action === "DROP TABLE" && this.#outdated.has(step.key)) {
+      const { end, start } = parseSubject(step.sql);
+      await this.#refuseNewRows(step.key, step.sql.text.slice(start, end));
     }
     if (step.action === "ALTER TABLE") await this.#alterTable(step);
     else if (/^CREATE (TABLE|VIEW|TRIGGER)$/.test(step.action)) await this.#create(step);
@@ -131,9 +144,26 @@ export class Sink {
   }
 
   #reportChange(change: string, place: string): void {
-    if (this.#options.isStrict) throw new DumpError(`${change}, which --strict forbids`, place);
-    if (!isInvalidText(change)) return this.#notes.add(`${WARNING_TAG}${change}`, place);
-    this.#failures.add(`Check that the file's encoding matches its SET NAMES: ${change}`, place);
+    const { failsAtEnd, isStrict } = this.#options;
+    const isText = isInvalidText(change);
+    const remedy = isText
+      ? "check that the file's encoding matches its SET NAMES"
+      : "correct the dump, or add --allow-inexact";
+    if (isStrict) throw new DumpError(`${change}; ${remedy}`, place);
+    if (isText) this.#failures.add(`${change}; ${remedy}`, place);
+    else if (failsAtEnd) this.#failures.add(change, place);
+    else this.#notes.add(`${WARNING_TAG}${change}`, place);
+  }
+
+  /** A load can take hours to reach a table that was empty or missing at its start. */
+  async #refuseNewRows(key: string, name: string): Promise<void> {
+    const { mayDiscard, target } = this.#options;
+    if (!mayDiscard || mayDiscard.has(key) || target.tables.get(key)?.kind === "VIEW") return;
+    await this.#sender.finish();
+    const rows = await queryText(this.#session, `SELECT 1 FROM ${name} LIMIT 1 FOR SHARE`)
+      .catch((error) => MISSING_ERRORS.includes(sqlErrno(error) ?? 0) ? [] : Promise.reject(error));
+    if (rows.length === 0) return;
+    throw new DumpError(`${key} has got rows since the check, and was kept; stop its writers`);
   }
 
   async #runAlone(statement: Statement): Promise<void> {
@@ -158,6 +188,7 @@ export class Sink {
     await this.#sender.finish();
     if (action === "CREATE TABLE") {
       if (!sql.text.includes(`\`${ADDED_KEY_NAMES[0]}\``)) this.#created.add(key);
+      this.#elements.set(key, parseTable(sql)?.elements);
       await this.#createTablespaces(statement);
     }
     if (this.#options.replaced === undefined) return await this.#runAlone(statement);
@@ -187,10 +218,9 @@ export class Sink {
     for (const key of this.#outdated) {
       const live = this.#options.target.tables.get(key);
       if (live === undefined) continue;
-      await queryText(
-        this.#session,
-        `DROP ${live.kind} IF EXISTS ${quoteName(live.database, live.name)}`,
-      );
+      const name = quoteName(live.database, live.name);
+      await this.#refuseNewRows(key, name);
+      await queryText(this.#session, `DROP ${live.kind} IF EXISTS ${name}`);
     }
     this.#outdated.clear();
   }
@@ -234,11 +264,8 @@ export class Sink {
       if (sqlErrno(error) === undefined) throw error;
       return this.#failures.add(`${key} cannot be verified: ${(error as Error).message}`, place);
     }
-    const changed: string[] = [];
-    for (const [at, [name, , sum]] of checksum.columns.entries()) {
-      if (sum === null) this.#reportChange(`the dump lacks exact values for ${key}.${name}`, place);
-      else if (sum !== sums[at]) changed.push(name);
-    }
+    const changed = checksum.columns.filter(([, , sum], at) => sum !== null && sum !== sums[at])
+      .map(([name]) => name);
     if (rows !== checksum.rows) {
       this.#failures.add(
         `${key} has ${rows} rows, but its checksum counts ${checksum.rows}`,

@@ -1,6 +1,11 @@
 import t from "tap";
 import { type ImportFlags, parseImportFlags } from "../../../../src/plugin/dump/import.ts";
 
+t.test("import is strict unless the user says otherwise", async (t) => {
+  const rows: ImportFlags[] = [{}, { strict: true }, { "allow-inexact": true }];
+  t.strictSame(rows.map((flags) => parseImportFlags(flags).isStrict), [true, true, false]);
+});
+
 t.test("import refuses flags that it cannot honour", async (t) => {
   const rows: [ImportFlags, RegExp][] = [
     [{ database: ["a", "b"] }, /only once/],

@@ -137,7 +137,7 @@ t.test("import refuses statements that it cannot convert", async (t) => {
     ["CALL run('DROP TABLE shop.t')", /Dynamic SQL/, RENAMING],
     ["SET @db = 'shop'", /Dynamic SQL/, RENAMING],
     ["CREATE PROCEDURE p () CALL run('DELETE FROM shop.t')", /Dynamic SQL/, RENAMING],
-    ["CALL p()", /--strict/, { isStrict: true }],
+    ["CALL p()", /--allow-inexact/, { isStrict: true }],
     ["LOAD DATA LOCAL INFILE 'a' INTO TABLE t", /LOAD DATA/],
     [`${KEYED}) ENGINE=FEDERATED`, /shop\.t uses the engine FEDERATED/],
     ["CREATE TABLE t (a INT) /*!50100 PARTITION BY HASH (a) */", /partitioned table shop\.t/],
