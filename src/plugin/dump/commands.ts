@@ -47,7 +47,7 @@ export async function runImport(kubectl: Kubectl, request: Request): Promise<str
     // A pipe can take hours to end.
     const members = connectThroughKubectl(kubectl, file.isPipe ? getActiveCluster() : cluster);
     const signal = abortOnSignals();
-    const confirm = terminalConfirm();
+    const confirm = terminalConfirm(signal);
     return await importDump(members, { ...options, confirm, file, progress }, signal);
   } finally {
     await file.close();
