@@ -125,7 +125,7 @@ spec:
                   nullable: true
                 rename:
                   type: array
-                  description: "New names for all databases of a dump. Default: their own."
+                  description: "New names for all databases of a dump. The Restore then replaces no table that has rows. Default: their own."
                   items:
                     type: object
                     description: One database.

@@ -198,7 +198,10 @@ t.test(safety("a copy under another name never touches the original"), LIMIT, as
       "DISABLED|ENABLED",
     );
     const before = await executed();
-    await t.rejects(load(), /nothing was loaded.* cö py\.customer, .* another name|add --yes/);
+    await t.rejects(
+      load().then(String),
+      /nothing was loaded.* cö py\.customer, .* another name|add --yes/,
+    );
     t.equal(await executed(), before, "a copy with rows is not replaced");
     await run("DROP DATABASE `cö py`");
   }
