@@ -9,7 +9,7 @@ import { aJob, type End } from "../job-builders.ts";
 import { aBackup, holds, snapshot, statefulSet } from "./builders.ts";
 
 export const ASKED = { annotations: { "mysql.oracle.com/restore": "back" } };
-export const member = { metadata: { name: "main-0" } } as Pod;
+export const member = { metadata: { name: "main-0" }, spec: statefulSet.spec.template.spec } as Pod;
 const physical = aBackup(holds("Complete"), { executor: undefined });
 export const stopped = { ...statefulSet, spec: { ...statefulSet.spec, replicas: 0 } };
 

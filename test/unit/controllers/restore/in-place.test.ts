@@ -57,6 +57,16 @@ t.test("an in-place Restore stops the members, restores the data and starts a ne
       ...["Refused", /no volumes: move it to volumes first/, ""] as const,
     ],
     [
+      "a member has not moved to its volume yet",
+      given({
+        members: [{
+          ...member,
+          spec: { ...member.spec, volumes: [{ name: "data", emptyDir: {} }] },
+        }],
+      }),
+      ...["Refused", /no volumes: move it to volumes first/, ""] as const,
+    ],
+    [
       "a missing storage Secret stops no member",
       given({ missing: ["Secret x"] }),
       ...["ReferenceMissing", /Secret x/, ""] as const,
