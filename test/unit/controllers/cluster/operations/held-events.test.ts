@@ -37,8 +37,13 @@ function reconcile({ annotations, isRunning, spec, status }: Given) {
 
 const name = { name: "original" };
 const COPY = { initFrom: { backup: name } };
-const location = { storageProvider: { volume: { claimName: "backups" } }, path: "a/b" };
-const replica = { enabled: true, source: { host: "db", user: "copier", passwordSecret: name } };
+const location = {
+  storageProvider: {
+    s3: { endpoint: "minio:9000", region: "r", bucket: "b", credentialsSecret: name },
+  },
+  path: "a/b",
+};
+const replica = { enabled: true, source: { host: "db", credentialsSecret: name } };
 const RESTORED = { [INIT_FROM_ANNOTATION]: "hash" };
 const HELD = { ...RESTORED, [HOLDS_EVENTS_ANNOTATION]: "true" };
 const RUNNING = { status: bootstrapped(), isRunning: true };
