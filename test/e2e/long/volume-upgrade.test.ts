@@ -8,7 +8,7 @@ import { type Database, getPods, manifest, sql, waitUntilRight } from "../databa
 import { apply, kubectl, patchSpec } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { runPlugin } from "../run-plugin.ts";
-import { haveAgentsOf, lives, TODAY, withVersion } from "../versions.ts";
+import { hasTakenOver, haveAgentsOf, lives, TODAY, withVersion } from "../versions.ts";
 import { moveWithKills, volumes } from "../volume-move.ts";
 import { waitFor } from "../wait.ts";
 import { everyRowIsEverywhere, startWriter } from "../writer.ts";
@@ -73,14 +73,12 @@ t.test("Clusters of 0.6.0 without volumes", LIMIT, async (t) => {
     }
     return [await lives(one, "mysql"), await lives(three, "mysql")];
   });
-  for (const [database, members] of both) {
-    await haveAgentsOf(TODAY, database);
-    await waitUntilRight(database, members, STEP_MS);
-  }
+  await hasTakenOver(TODAY, one); // a single member keeps its agent
+  await haveAgentsOf(TODAY, three);
+  for (const [database, members] of both) await waitUntilRight(database, members, STEP_MS);
   const after = [await lives(one, "mysql"), await lives(three, "mysql")];
   t.strictSame(after, before, safety("the upgrade restarts no mysqld"));
 
-  t.jobs = 2;
   t.test("one member", LIMIT, async (t) => {
     const writer = await startWriter(t, one, { hosts: ["main-primary"], clients: 1 });
     await addField(t, one, 1);

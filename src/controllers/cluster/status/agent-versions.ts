@@ -46,8 +46,11 @@ export function describeAgentVersions({ instances, plan, stored }: AgentVersionI
   // The condition Applied says when they are replaced.
   if (plan.effective.gate?.isOpen === false && instances.length > 1) return [];
   const versions = [...new Set(differing.map(({ version }) => version))].toSorted().join(" and ");
+  const recreation = plan.effective.context.hasEphemeralData
+    ? "Do not delete the Pod: the move onto volumes replaces it"
+    : "Request a rolling restart when a short outage is acceptable";
   const remedy = instances.length === 1
-    ? "A single member keeps its agent until its Pod is recreated. Request a rolling restart when a short outage is acceptable"
+    ? `A single member keeps its agent until its Pod is recreated. ${recreation}`
     : "The operator replaces them one at a time, while all members are ONLINE and the Cluster is not paused";
   return [
     `The operator has version ${operatorVersion}, but agents of version ${versions} are running. ${remedy}`,
