@@ -62,7 +62,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
     },
     plan: planRestore,
     deriveStatus: deriveRestoreStatus,
-    // This records the Restores of earlier releases, and renews a record on a replaced claim.
+    // This renews the record on a replaced claim. Stored data up to 0.6.0: it has no record yet.
     async reconcileFinished(reconciler, restore, signal) {
       if (!isConditionTrue(restore.status?.conditions, "Complete")) return {};
       const name = restore.spec?.cluster.name ?? "";
