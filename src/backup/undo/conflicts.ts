@@ -19,6 +19,7 @@ import {
 import { canMerge } from "./merge.ts";
 import type { Mistake } from "./mistake.ts";
 import { type Group, hasExactKey, type PlannedRow, refreshRows } from "./plan.ts";
+import type { RepairedRows } from "./repaired-rows.ts";
 import {
   columnsOf,
   type ForeignKey,
@@ -33,8 +34,7 @@ export type CheckContext = {
   readonly mistake: Mistake;
   readonly foreignKeys: readonly ForeignKey[];
   readonly tablesWithSkips: ReadonlySet<TrackedTable>;
-  /** Is asked about each row that another write has brought back to its old value. */
-  readonly isRepaired: (row: PlannedRow, conflict: UndoConflict) => boolean;
+  readonly repaired: RepairedRows;
   /** If set, the earlier groups are written, and this check locks the rows that it relies on. */
   readonly isWriting: boolean;
 };
@@ -199,7 +199,7 @@ export class GroupCheck {
       else if (isAsLeft && row.rejection === null) this.due.push(row);
       else if (!isOld) this.#add(row, row.newHash === null ? "KeyReused" : "RowChanged");
       // The plan omits what earlier undos have reverted. A counter can reach its old value by chance.
-      else if (!this.#context.isRepaired(row, this.#describe(row, "OldValue"))) {
+      else if (!this.#context.repaired.accept(row, this.#describe(row, "OldValue"))) {
         this.#add(row, "OldValue");
       }
     }

@@ -1,7 +1,7 @@
 // Checks the plan against the live Cluster, and writes it. An object that is already as it was
 // before the mistake is passed over.
 
-import type { UndoConflict, UndoReport } from "../../api/backup/undo-report.ts";
+import type { UndoReport } from "../../api/backup/undo-report.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { UNDO_BARRIER_TABLE } from "../../mysql/archive/replay-obstacles.ts";
@@ -20,8 +20,9 @@ import {
   readCounter,
   sortForCreation,
 } from "./objects.ts";
-import { type BatchLimits, type Group, type PlannedRow, readBatches } from "./plan.ts";
-import { MAX_LISTED_ROWS, SkippedRows } from "./skipped-rows.ts";
+import { type BatchLimits, type Group, readBatches } from "./plan.ts";
+import { RepairedRows } from "./repaired-rows.ts";
+import { SkippedRows } from "./skipped-rows.ts";
 import { planCreations } from "./staging.ts";
 import { type ForeignKey, readForeignKeys, SEQ, type TrackedTable } from "./tables.ts";
 import { acceptRowEvents, encodeRows, type Workspace } from "./workspace.ts";
@@ -87,10 +88,8 @@ export class Revert {
   readonly #counts = new Map<TrackedTable, Counts>();
   #foreignKeys: readonly ForeignKey[] = [];
   #missing: DroppedObject[] = [];
-  readonly #repaired = new Set<PlannedRow["position"]>();
+  readonly #repaired: RepairedRows;
   #maySkip: boolean;
-  /** Only until the plan is shown, because the user has not seen what happens later. */
-  #acceptsRepairs: boolean;
 
   constructor(options: RevertOptions) {
     this.#options = options;
@@ -98,7 +97,7 @@ export class Revert {
     this.skipped = new SkippedRows(scratch, report);
     this.#objects = new LiveObjects(live, mistake.objects.dropped, (text) => this.#warn(text));
     this.#maySkip = options.skipConflicts === true;
-    this.#acceptsRepairs = options.acceptRepaired === true;
+    this.#repaired = new RepairedRows(report, options.acceptRepaired === true);
   }
 
   /** Fills the report, without a write or a lock. @throws TerminalError */
@@ -120,7 +119,7 @@ export class Revert {
     for (let pass = 1; pass <= MAX_PASSES; pass++) {
       const known = report.skipped?.length ?? 0;
       await this.#checkRows();
-      this.#acceptsRepairs = false;
+      this.#repaired.takesMore = false;
       // Other rows may depend on a skipped row. But on a busy table, each pass finds changed rows.
       const found = report.skipped?.slice(known) ?? [];
       if (!found.some(({ other }) => pass === 1 || other !== undefined)) return;
@@ -248,7 +247,7 @@ export class Revert {
       ...this.#options,
       foreignKeys: this.#foreignKeys,
       tablesWithSkips: this.skipped.tables,
-      isRepaired: (row, conflict) => this.#isRepaired(row, conflict),
+      repaired: this.#repaired,
       isWriting,
     }, group);
     for (const warning of check.warnings) this.#warn(warning);
@@ -261,15 +260,6 @@ export class Revert {
     }
     await this.skipped.add(group.table, check);
     return check;
-  }
-
-  #isRepaired({ position }: PlannedRow, conflict: UndoConflict): boolean {
-    if (!this.#acceptsRepairs) return this.#repaired.has(position);
-    this.#repaired.add(position);
-    const listed = this.#options.report.repaired ??= [];
-    if (listed.length < MAX_LISTED_ROWS) listed.push(conflict);
-    else this.#warn(`only the first ${MAX_LISTED_ROWS} repaired rows are listed`);
-    return true;
   }
 
   /** Leaves the transaction open, unless there is a conflict. */
@@ -304,11 +294,8 @@ export class Revert {
     }
     // The batch's metadata locks admit no new trigger until the commit.
     const tables = new Set(written.map(({ table }) => table));
-    await withDumpSession(
-      openLive,
-      (one) => assertNoFollowers(one, tables, mistake.objects),
-      signal,
-    );
+    const check = (one: Session): Promise<void> => assertNoFollowers(one, tables, mistake.objects);
+    await withDumpSession(openLive, check, signal);
     await live.query(BATCH_MARK);
     return { written, unchecked, needsLaterRows };
   }

@@ -2,6 +2,7 @@
 
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { DEFAULT_DATA_CLAIM } from "../../api/cluster/volume-claim.ts";
 import { canonicalVariableName } from "../../mysql/config/enforced-settings.ts";
 
 /** The copy must neither act in the original's place nor receive its clients. */
@@ -36,7 +37,8 @@ export function renderCopy(cluster: Cluster, until: RecoveryTargetSpec, copy: st
 }
 
 function specOfCopy({ spec = {}, status }: Cluster): object {
-  const { affinity, mysqld = {}, podMetadata, volumeClaimTemplate: claim } = spec;
+  const { affinity, mysqld = {}, podMetadata, volumeClaimTemplate: claim = DEFAULT_DATA_CLAIM } =
+    spec;
   const { volumeClass: storageClassName, volumeSize: storage } = status ?? {};
   const settings = Object.entries(mysqld).filter(([key]) =>
     canonicalVariableName(key) !== "event_scheduler"
@@ -51,16 +53,13 @@ function specOfCopy({ spec = {}, status }: Cluster): object {
     podMetadata: podMetadata?.annotations && { annotations: podMetadata.annotations },
     // A scheduled event may be what deleted the rows.
     mysqld: { ...Object.fromEntries(settings), event_scheduler: "OFF" },
-    ...(claim &&
-      {
-        volumeClaimTemplate: {
-          ...claim,
-          spec: {
-            ...claim.spec,
-            ...(storage && { resources: { requests: { storage } } }),
-            ...(storageClassName && { storageClassName }),
-          },
-        },
-      }),
+    volumeClaimTemplate: {
+      ...claim,
+      spec: {
+        ...claim.spec,
+        ...(storage && { resources: { requests: { storage } } }),
+        ...(storageClassName && { storageClassName }),
+      },
+    },
   };
 }

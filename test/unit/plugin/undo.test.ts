@@ -523,6 +523,16 @@ t.test("a script with --yes needs no permission for Jobs", async (t) => {
   t.notMatch(JSON.stringify(world.created[1]), "verifySchedule");
 });
 
+t.test("the copy of a Cluster with default volumes gets their present size", async (t) => {
+  const world = new World();
+  Object.assign(world.cluster.spec!, { volumeClaimTemplate: undefined });
+  Object.assign(world.cluster.status!, { volumeSize: "20Gi" });
+  await world.undo({}, IN_WINDOW);
+  t.match(world.created[0]?.spec, {
+    volumeClaimTemplate: { spec: { resources: { requests: { storage: "20Gi" } } } },
+  });
+});
+
 t.test("--follow exits with the restore's result", async (t) => {
   const follow = (type: string): ReturnType<typeof undo> => {
     const conditions = [{ type, status: "True", reason: "RestoreFailed", message: "no space" }];
