@@ -5,6 +5,7 @@ import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
+import { VolumeGrowthObserver } from "../../src/agent/tasks/limits/volume-growth.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
 import { PeerAndArchiveGtidTracker } from "../../src/agent/tasks/limits/log-readers.ts";
@@ -16,6 +17,7 @@ import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
+import { totalBytes } from "../../src/mysql/binlog/retention.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -60,6 +62,7 @@ await first.query("INSERT INTO app.t VALUES (1, 0, REPEAT('x', 530000))");
 const storage = { folder: t.testdir({}), isAway: false };
 const world = {
   memory: { limit: 1024 * MIB },
+  claimBytes: CLAIM_BYTES,
   /** What each member's my.cnf sets. */
   options: servers.map(() => "innodb_buffer_pool_size = 64M\nmax_connections = 100"),
   cluster: { bootstrap, spec: {}, paused: false } as ClusterFacts,
@@ -101,7 +104,7 @@ function agentOf(server: Mysqld, ordinal: number) {
   const volume = new DataVolumeFiles(server.directory);
   const resources = {
     get current() {
-      return { memory: world.memory, volumeBytes: CLAIM_BYTES };
+      return { memory: world.memory, volumeBytes: world.claimBytes };
     },
     run: async () => 0,
   };
@@ -139,7 +142,8 @@ function agentOf(server: Mysqld, ordinal: number) {
     (await volume.binaryLogs()).reduce((sum, { bytes }) => sum + bytes, 0) / MIB;
   const said = (): string =>
     purger.findings.map((one) => `${one.reason}: ${one.message}`).join("\n");
-  return { archive, local, logMebibytes, said, tick, volume };
+  const growth = new VolumeGrowthObserver({ ...parts, purger });
+  return { archive, growth, local, logMebibytes, said, tick, volume };
 }
 
 function until(what: string, holds: () => Promise<boolean> | boolean): Promise<unknown> {
@@ -222,6 +226,61 @@ await t.test("every member keeps the binary logs that the archive needs", async 
   for (const agent of agents) await until("the share", fits(agent));
   await until("no finding", () => primary.said() + secondary.said() === "");
   t.equal(primary.archive.failure, "");
+});
+
+await t.test("every member keeps an application's logs while an in-place Restore fits", async (t) => {
+  // The servers' own files are large, so the test gives their size: a sixteenth of the volume.
+  world.claimBytes = 2 * CLAIM_BYTES;
+  const share = 32;
+  const contents = { data: 8 * MIB, binaryLogs: 0, relayLogs: 0, kept: 0, other: 0 };
+  for (const { volume } of agents) {
+    t.capture(
+      volume,
+      "contents",
+      async () => ({ ...contents, binaryLogs: totalBytes(await volume.binaryLogs()) }),
+    );
+  }
+  const eachHas = async (low: number, high: number): Promise<void> => {
+    await caughtUp(stage, 4102);
+    for (const { logMebibytes } of agents) {
+      await until(`at most ${high} MiB`, async () => await logMebibytes() <= high);
+      t.ok(await logMebibytes() > low, `${await logMebibytes()} MiB of logs`);
+    }
+  };
+  await first.query("CREATE ROLE streams, reader");
+  await first.query("GRANT REPLICATION SLAVE ON *.* TO streams");
+  await first.query("GRANT streams TO reader");
+  await churn(24);
+  await eachHas(share - 4, share); // no account has these roles yet
+  await first.query("CREATE USER capture DEFAULT ROLE reader");
+  const has = await withSession(first, readExecutedGtids);
+  await churn(40);
+  await caughtUp(stage, 4102);
+  for (const server of servers) {
+    const sql = `SELECT GTID_SUBSET(@@global.gtid_purged, '${has}') canContinue`;
+    t.equal(Number((await server.query(sql))[0]?.canContinue), 1, "a stopped reader can continue");
+  }
+  await churn(20);
+  await eachHas(76, 80); // 128 MiB, less the data twice and the reserve
+  // At 7 MiB an hour, the volume would grow if these logs counted.
+  for (const data of [8, 15]) {
+    contents.data = data * MIB;
+    for (const { growth } of agents) await growth.run();
+  }
+  for (const { growth, said } of agents) {
+    t.strictSame(
+      [growth.report.neededVolumeBytes, said()],
+      [undefined, ""],
+      "no growth or warning",
+    );
+  }
+  contents.data = 20 * MIB;
+  await eachHas(52, 56);
+  await first.query("ALTER USER capture ACCOUNT LOCK");
+  await eachHas(share - 4, share);
+  await first.query("DROP USER capture, reader, streams");
+  world.claimBytes = CLAIM_BYTES;
+  await eachHas(12, 16);
 });
 
 await t.test("a volume that other files have filled is reported", async (t) => {

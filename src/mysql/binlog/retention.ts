@@ -1,6 +1,7 @@
 // Pure: decides which binary logs a member purges. The logs are limited to a share of the volume,
 // and the oldest are purged first. A log that the archive or another member needs is kept until the
-// volume runs low on space. deploy/docs/configure.md has the same rules for users.
+// volume runs low on space. If an application may read the logs, they exceed their share while an
+// in-place Restore would still fit. deploy/docs/configure.md has the same rules for users.
 
 import { clampAndRoundToMiB } from "../config/sizing.ts";
 
@@ -22,6 +23,8 @@ export type BinlogRetentionInput = {
   readonly readers: readonly BinlogConsumer[];
   /** True if the member is catching up, or is ONLINE in a group with quorum. */
   readonly isInGroup: boolean;
+  /** Set if an application may read the logs: the bytes of the data, and of all files but the logs. */
+  readonly forApplications?: { readonly data: number; readonly occupied: number } | undefined;
 };
 
 export type BinlogPurgeDecision = {
@@ -66,12 +69,12 @@ function usableBytes({ capacity, free, logs }: BinlogRetentionInput): number {
   return Math.min(free, capacity - totalBytes(logs));
 }
 
-function totalBytes(logs: readonly BinlogFile[]): number {
+export function totalBytes(logs: readonly BinlogFile[]): number {
   return logs.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecision {
-  const { capacity, isInGroup, logs, readers } = facts;
+  const { capacity, forApplications, isInGroup, logs, readers } = facts;
   const { file, reserve, share } = computeBinlogSpaceLimits(capacity);
   const givenUp = new Set<string>();
   let total = totalBytes(logs);
@@ -82,7 +85,9 @@ export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecis
     // free almost nothing. It could also force a lagging member to clone, or leave a gap in the
     // archive.
     if (total <= 2 * file) break;
-    const isOverShare = total > share;
+    const isKeptForApplications = forApplications !== undefined &&
+      Math.min(free, capacity - forApplications.occupied - total) > forApplications.data + reserve;
+    const isOverShare = total > share && !isKeptForApplications;
     const isAtRisk = free < reserve;
     const isAlmostFull = free < reserve / 4;
     const waitingReaders = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) =>

@@ -22,11 +22,11 @@ import {
   type BinlogRetentionInput,
   decideBinlogPurge,
   isVolumeSpaceLow,
+  totalBytes,
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { readExplicitVariables } from "../../../mysql/config/variables.ts";
-import type { ContextFields } from "../../context.ts";
 import {
   allMembersOnline,
   type ClusterFacts,
@@ -35,6 +35,7 @@ import {
   stateOf,
 } from "../../decide/facts.ts";
 import type { SecretBackedAccount } from "../accounts/secret-login.ts";
+import { ApplicationReaderObserver, type ApplicationReaderOptions } from "./application-readers.ts";
 import type { MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
@@ -50,7 +51,7 @@ import {
 } from "./log-findings.ts";
 import type { ServerView, Task, TaskDeclaration } from "../task.ts";
 
-type PurgerOptions = ContextFields<"clock" | "log"> & {
+type PurgerOptions = ApplicationReaderOptions & {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
   readonly resources: Pick<MemoryAndVolumeLimitsObserver, "current">;
   readonly volume: Pick<
@@ -104,7 +105,12 @@ export class BinaryLogPurger implements Task {
     activity: "purging binary logs",
     testedBy: "contract/limits.test.ts",
   };
+  /** The bytes of the logs that are kept only for applications. Infinity until that is known. */
+  spareBytes = Infinity;
   readonly #options: PurgerOptions;
+  readonly #applications: ApplicationReaderObserver;
+  /** Older logs count as spare even if a reader has not answered since the agent started. */
+  #shareFromAtStart: number | undefined;
   #newest: BinlogFile | undefined;
   /**
    * The newest binary log's number and the Group Replication view ID, as they were when the agent
@@ -121,6 +127,7 @@ export class BinaryLogPurger implements Task {
 
   constructor(options: PurgerOptions) {
     this.#options = options;
+    this.#applications = new ApplicationReaderObserver(options);
   }
 
   get findings(): readonly Finding[] {
@@ -171,7 +178,12 @@ export class BinaryLogPurger implements Task {
     mayWrite: boolean,
   ): Promise<Finding[]> {
     const { archiver, clock, local, readers, readPeerSite } = this.#options;
-    const facts = await this.#observe(view);
+    const observed = await this.#observe(view);
+    const isOverShare = decideBinlogPurge(observed).keepFrom !== undefined;
+    this.#shareFromAtStart ??= decideBinlogPurge({ ...observed, isInGroup: true }).keepFrom ?? 0;
+    const forApplications = isOverShare ? await this.#applications.read(observed) : undefined;
+    if (forApplications === undefined && observed.isInGroup) this.spareBytes = 0;
+    const facts = { ...observed, forApplications };
     this.#newest = facts.logs.at(-1);
     if (isVolumeSpaceLow(facts)) this.#spaceLowSince ??= clock.monotonic();
     else this.#spaceLowSince = undefined;
@@ -190,12 +202,19 @@ export class BinaryLogPurger implements Task {
         ? async () => this.#replica && await readPeerSite?.(this.#replica)
         : undefined,
     );
-    if (!isDue) return [];
-    if (!mayWrite) return [BINLOGS_KEPT_BY_PAUSE_WARNING];
+    if (!isDue && forApplications === undefined) return [];
+    if (!mayWrite) return isDue ? [BINLOGS_KEPT_BY_PAUSE_WARNING] : [];
     return await local.withSession(async (session) => {
       await acquireAgentTaskLock(session, "purge");
       const setting = await readUserRetentionSetting(session, await this.#options.readMyCnf());
-      if (setting === undefined) return await this.#purge(session, view, positions);
+      if (setting === undefined) {
+        return await this.#purge(
+          session,
+          { ...await this.#observe(view), forApplications },
+          positions,
+        );
+      }
+      this.spareBytes = 0;
       const everything = [{ name: setting, needsFrom: 0 }];
       const { givenUp } = decideBinlogPurge({ ...facts, readers: everything });
       return givenUp.map(binlogsKeptByUserSettingWarning);
@@ -222,12 +241,16 @@ export class BinaryLogPurger implements Task {
 
   async #purge(
     session: Session,
-    view: RunningServer,
+    facts: BinlogRetentionInput,
     positions: PeerAndArchiveGtidSets,
   ): Promise<Finding[]> {
     const { clock, log, volume } = this.#options;
-    const facts = await this.#observe(view);
     const readers = await findOldestNeededLogs(session, facts, positions);
+    const neededFrom = Math.min(
+      ...readers.map(({ needsFrom }) => needsFrom || (this.#shareFromAtStart ?? 0)),
+    );
+    const unneeded = facts.logs.filter(({ number }) => number < neededFrom);
+    this.spareBytes = facts.forApplications ? totalBytes(unneeded) : 0;
     const { givenUp, keepFrom, ...retention } = decideBinlogPurge({ ...facts, readers });
     if (keepFrom !== undefined) {
       // If the disk is full, free some space by deleting the oldest log file directly. PURGE BINARY

@@ -3,17 +3,19 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { quantityValue } from "../../../api/quantity.ts";
-import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
+import { computeBinlogSpaceLimits, totalBytes } from "../../../mysql/binlog/retention.ts";
 import type { ContextFields } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { DataVolumeFiles } from "../../observe/volume.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
+import type { BinaryLogPurger } from "./log-purger.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type VolumeGrowthOptions = ContextFields<"clock"> & {
   readonly resources: Pick<MemoryAndVolumeLimitsObserver, "current">;
-  readonly volume: Pick<DataVolumeFiles, "usage">;
+  readonly volume: Pick<DataVolumeFiles, "binaryLogs" | "usage">;
+  readonly purger: Pick<BinaryLogPurger, "spareBytes">;
 };
 
 export type VolumeGrowthFacts = {
@@ -21,6 +23,9 @@ export type VolumeGrowthFacts = {
   readonly used: number;
   /** Bytes by which the data has grown within the last hour. The logs are bounded and left out. */
   readonly hourlyGrowth: number;
+  /** Bytes of all binary logs, and of those that only applications may need. */
+  readonly logs: number;
+  readonly spareLogs: number;
 };
 
 const GIB = 2 ** 30;
@@ -32,8 +37,11 @@ const HOURS_AHEAD = 7;
 
 /** Pure: the size to expand the volume to, or undefined if it is large enough. */
 export function decideVolumeSize(facts: VolumeGrowthFacts): number | undefined {
-  const { capacity, hourlyGrowth, used } = facts;
-  const { reserve } = computeBinlogSpaceLimits(capacity);
+  const { capacity, hourlyGrowth, logs, spareLogs } = facts;
+  const { reserve, share } = computeBinlogSpaceLimits(capacity);
+  // Spare logs beyond the logs' share give way to the data. On a volume this full, they have not.
+  const isLow = capacity - facts.used < reserve / 2;
+  const used = facts.used - (isLow ? 0 : Math.min(spareLogs, Math.max(0, logs - share)));
   if (capacity - used >= Math.max(capacity / 5, reserve, HOURS_AHEAD * hourlyGrowth)) {
     return undefined;
   }
@@ -86,7 +94,7 @@ export class VolumeGrowthObserver implements Task {
   }
 
   async run(): Promise<number> {
-    const { clock, resources, volume } = this.#options;
+    const { clock, purger, resources, volume } = this.#options;
     const capacity = resources.current.volumeBytes;
     if (capacity === Infinity) return CHECK_INTERVAL_MS;
     const at = clock.monotonic();
@@ -95,7 +103,14 @@ export class VolumeGrowthObserver implements Task {
     const lastAt = this.#samples.at(-1)?.at ?? -Infinity;
     if (at - lastAt >= SAMPLE_INTERVAL_MS) this.#samples.push({ at, data });
     const hourlyGrowth = data - (this.#samples[0]?.data ?? data);
-    const size = decideVolumeSize({ capacity, used, hourlyGrowth });
+    const logs = totalBytes(await volume.binaryLogs());
+    const size = decideVolumeSize({
+      capacity,
+      used,
+      hourlyGrowth,
+      logs,
+      spareLogs: purger.spareBytes,
+    });
     // Keep an open request unchanged, because a second one could cost six hours.
     const isOpen = this.#request?.capacity === capacity;
     if (size === undefined) this.#request = undefined;

@@ -25,6 +25,9 @@ function volume(logs: number, more: Partial<BinlogRetentionInput> & { data?: num
   };
 }
 
+const withApplication = (logs: number, data: number, more: Partial<BinlogRetentionInput> = {}) =>
+  volume(logs, { data, forApplications: { data: data * MIB, occupied: data * MIB }, ...more });
+
 const peer = (needsFrom: number) => ({ name: "main-2", needsFrom });
 const archive = (needsFrom: number) => ({ name: "the archive", needsFrom });
 const sized = (...sizes: number[]) =>
@@ -38,6 +41,17 @@ const ROWS: readonly [
   ["no logs", volume(0), {}],
   ["exactly the share", volume(16), {}],
   ["above the share, the oldest logs are purged", volume(19), { keepFrom: 4 }],
+  ["an application keeps its logs while a restore fits", withApplication(31, 256), {}],
+  ["and loses only as many as a restore needs", withApplication(34, 256), { keepFrom: 4 }],
+  ["also on a shared disk", withApplication(34, 256, { free: 100 * GIB }), { keepFrom: 4 }],
+  ["an application has the share even if no restore fits", withApplication(18, 900), {
+    keepFrom: 3,
+  }],
+  ["no warning while there is room", withApplication(31, 256, { readers: [peer(1)] }), {}],
+  ["an absent member outlasts an application", withApplication(34, 256, { readers: [peer(2)] }), {
+    keepFrom: 2,
+    retainedFor: ["main-2"],
+  }],
   ["readers that are up to date", volume(19, { readers: [peer(19), archive(18)] }), {
     keepFrom: 4,
   }],

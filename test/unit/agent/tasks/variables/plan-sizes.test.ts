@@ -295,8 +295,14 @@ for (
 }
 
 t.test("decideVolumeSize() expands a volume by its usage and growth rate", (t) => {
-  const size = (capacity: number, used: number, hourly: number) =>
-    (decideVolumeSize({ capacity: capacity * GIB, used: used * GIB, hourlyGrowth: hourly * GIB }) ??
+  const size = (capacity: number, used: number, hourly: number, logs = 0, spare = 0) =>
+    (decideVolumeSize({
+      capacity: capacity * GIB,
+      used: used * GIB,
+      hourlyGrowth: hourly * GIB,
+      logs: logs * GIB,
+      spareLogs: spare * GIB,
+    }) ??
       0) / GIB;
   t.equal(size(100, 79, 0), 0);
   t.equal(size(100, 81, 0), 150, "less than a fifth is free");
@@ -305,6 +311,11 @@ t.test("decideVolumeSize() expands a volume by its usage and growth rate", (t) =
   t.equal(size(100, 50, 40), 300, "at most three times the size");
   t.equal(size(1, 0.76, 0), 2, "before needed binary logs are purged");
   t.equal(size(100, 50, -10), 0);
+  t.equal(size(100, 90, 0, 85, 84), 0, "logs that are kept for applications");
+  t.equal(size(100, 90, 3, 85, Infinity), 0, "or may be, after the agent's start");
+  t.equal(size(100, 90, 0, 85, 5), 150, "logs that the archive needs");
+  t.equal(size(100, 81, 0, 25, 25), 150, "the logs' share counts");
+  t.equal(size(100, 98, 0, 85, 84), 150, "spare logs that cannot be purged");
   t.end();
 });
 
