@@ -13,7 +13,7 @@ import {
   parseBackupCatalogEntry,
 } from "../api/backup/log-archive.ts";
 import { GtidSet } from "../mysql/replication/gtid.ts";
-import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { ifUnreadable, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText } from "../objectstore/records.ts";
 import {
   type ArchivedLogWithChunks,
@@ -79,7 +79,8 @@ export async function readStoredState(
     const entry = parseBackupCatalogEntry(await getObjectText(store, key, signal));
     if (entry?.epoch !== epoch) continue;
     const folder = backupFolderOfCatalogKey(key);
-    const base = await readBaseFolder(store, folder, signal);
+    const base = await readBaseFolder(store, folder, signal).catch(ifUnreadable(null));
+    if (base === null) continue;
     // The operator may not know the base's mark, so the check reports the differential.
     const isBaseRejected = base !== undefined && await isRejected(store, base, signal);
     if (!isBaseRejected && await isRejected(store, folder, signal)) continue;

@@ -12,7 +12,7 @@ import {
 } from "../api/backup/distrust.ts";
 import { TerminalError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
-import type { ObjectStore } from "../objectstore/object-store.ts";
+import { hasObject, isUnreadable, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText } from "../objectstore/records.ts";
 import { readBaseFolder } from "./bases.ts";
 
@@ -33,7 +33,11 @@ async function findMark(
   const base = isDumpPath(location) ? undefined : await readBaseFolder(store, location, signal);
   for (const level of DISTRUST_LEVELS) {
     for (const markedLocation of base ? [location, base] : [location]) {
-      const text = await getObjectText(store, distrustMarkKey(markedLocation, level), signal);
+      const key = distrustMarkKey(markedLocation, level);
+      const text = await getObjectText(store, key, signal).catch(async (error) => {
+        if (isUnreadable(error) && await hasObject(store, key, signal)) return "";
+        throw error;
+      });
       if (text === undefined) continue;
       const given = markSchema.safeParse(parseJson(text)).data?.cause ||
         "the storage has that mark";

@@ -14,8 +14,13 @@ import {
   storageRootOfBackup,
 } from "../api/backup/log-archive.ts";
 import { hasManifest } from "../archive/check.ts";
-import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
-import { getObjectText, putJsonObject } from "../objectstore/records.ts";
+import {
+  hasObject,
+  ifUnreadable,
+  listObjectKeys,
+  type ObjectStore,
+} from "../objectstore/object-store.ts";
+import { putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../base/seal.ts";
 import { decodeManifest, findManifestEncryptionKey, type Manifest, sumBytes } from "./manifest.ts";
 
@@ -27,7 +32,7 @@ export type BackupCatalogLocation = {
 
 export type BackupCatalog = {
   readonly entries: readonly BackupCatalogEntry[];
-  /** The folders of backups that have neither a catalog entry nor a readable manifest. */
+  /** The folders of backups that have no readable catalog entry, and cannot get one. */
   readonly unknown: readonly string[];
 };
 
@@ -47,7 +52,8 @@ export async function addBackupToCatalog(
   const archive = binlogArchiveFolder(root, manifest.epoch);
   // Without an archive nothing reads the file, and a bucket's retention policy refuses an overwrite.
   if (
-    await store.get(`${archive}/backup`, signal) && !await store.get(`${archive}/alive`, signal)
+    await hasObject(store, `${archive}/backup`, signal) &&
+    !await hasObject(store, `${archive}/alive`, signal)
   ) return;
   const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
   await putJsonObject(
@@ -72,18 +78,19 @@ export async function syncBackupCatalog(
   const stale = new Set(await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal));
   const entries: BackupCatalogEntry[] = [];
   const unknown: string[] = [];
+  const read = (key: string) => store.get(key, signal).catch(ifUnreadable(null));
   for (const folder of await store.folders(`${root}/backups/`, signal)) {
     if (!await hasManifest(store, folder, signal)) continue;
     stale.delete(backupCatalogKey(folder));
-    const listed = parseBackupCatalogEntry(
-      await getObjectText(store, backupCatalogKey(folder), signal),
-    );
+    const text = await read(backupCatalogKey(folder));
+    const listed = parseBackupCatalogEntry(text?.toString());
     if (listed !== undefined) {
       entries.push(listed);
       continue;
     }
-    const data = await store.get(manifestObjectKey(folder), signal);
-    if (data === undefined) continue;
+    const data = text === null ? null : await read(manifestObjectKey(folder));
+    if (data === null) unknown.push(folder);
+    if (!data) continue;
     const manifest = await decodeManifest(data, key).catch(() => void unknown.push(folder));
     if (manifest?.epoch === undefined) continue;
     const record = {
@@ -98,7 +105,7 @@ export async function syncBackupCatalog(
     entries.push(record);
   }
   for (const entry of stale) {
-    const { until = "" } = parseBackupCatalogEntry(await getObjectText(store, entry, signal)) ?? {};
+    const { until = "" } = parseBackupCatalogEntry((await read(entry))?.toString()) ?? {};
     if (!entries.some((one) => Date.parse(one.until) <= Date.parse(until))) {
       await store.delete(entry, signal);
     }

@@ -5,12 +5,19 @@ import { storageRootOfBackup } from "../api/backup/log-archive.ts";
 import { readBaseFolder } from "../archive/bases.ts";
 import { hasManifest } from "../archive/check.ts";
 import { readDistrust } from "../archive/distrust.ts";
-import { type ObjectStore, requestEach } from "../objectstore/object-store.ts";
+import {
+  hasObject,
+  ifUnreadable,
+  isUnreadable,
+  type ObjectStore,
+  requestEach,
+} from "../objectstore/object-store.ts";
+import { chunkName } from "./manifest.ts";
 
 /**
  * Returns their folders, oldest first. `path` is the full backup's folder, or the prefix that all
  * its attempts share.
- * @throws StoreError
+ * @throws StoreError, also if the base of a newer differential cannot be determined
  */
 export async function listDifferentials(
   store: ObjectStore,
@@ -19,11 +26,34 @@ export async function listDifferentials(
 ): Promise<string[]> {
   const folders = (await store.folders(`${storageRootOfBackup(path)}/backups/`, signal)).toSorted();
   const isDependent = await requestEach(folders, async (folder) => {
-    const base = await readBaseFolder(store, folder, signal) ?? "";
+    const base = await readBaseFolder(store, folder, signal).catch(async (error) => {
+      // The names start with the time, and a differential is newer than its base.
+      const mayDepend = folder > path && await hasManifest(store, folder, signal);
+      if (mayDepend || !isUnreadable(error)) throw error;
+    }) ?? "";
     return (base === path || base.startsWith(`${path}-`)) &&
       await hasManifest(store, folder, signal);
   });
   return folders.filter((_, index) => isDependent[index]);
+}
+
+/**
+ * `backup find-lost`: returns the positions of the bases without a manifest or a first chunk.
+ * @throws StoreError
+ */
+export async function findLostBases(
+  store: ObjectStore,
+  bases: readonly string[],
+  signal: AbortSignal,
+): Promise<number[]> {
+  // An expiry rule removes the oldest objects first, and may spare small ones.
+  const isStored = await requestEach(
+    bases,
+    async (base) =>
+      await hasManifest(store, base, signal) &&
+      await hasObject(store, `${base}/${chunkName(0)}`, signal),
+  );
+  return [...bases.keys()].filter((index) => !isStored[index]);
 }
 
 /**
@@ -46,7 +76,9 @@ export async function findUnusableSuccessor(
   // The names start with the time, and all attempts of `path` sort after it.
   for (const folder of folders.filter((one) => one > path).toSorted().reverse()) {
     if (!await hasManifest(store, folder, signal)) continue;
-    if (await isTrusted(folder)) return folder.startsWith(`${path}-`) ? unusable : undefined;
+    const isOwn = folder.startsWith(`${path}-`);
+    // An unreadable backup may be the last good one, but cannot replace another.
+    if (await isTrusted(folder).catch(ifUnreadable(isOwn))) return isOwn ? unusable : undefined;
     unusable ??= folder;
   }
   return undefined;

@@ -6,7 +6,12 @@ import { isClusterFolder, storageRootOfBackup } from "../api/backup/log-archive.
 import { formatTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
-import { ignoreStoreError, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import {
+  ignoreStoreError,
+  isUnreadable,
+  listObjectKeys,
+  type ObjectStore,
+} from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import { openBackupStore, type StorageOptions } from "./storage.ts";
 
@@ -75,8 +80,12 @@ export async function assertNotHeld(
 ): Promise<void> {
   if (!isClusterFolder(storageRootOfBackup(path))) return;
   for (const key of await listObjectKeys(store, holdsFolder(path), signal)) {
-    const hold =
-      holdSchema.safeParse(parseJson(await getObjectText(store, key, signal) ?? "")).data;
+    const text = await getObjectText(store, key, signal).catch((error) => {
+      // The key ends in the time at which the hold was written.
+      const hasExpired = Number(key.split("-").at(-1)) + LIFETIME_MS < clock.now();
+      if (!hasExpired || !isUnreadable(error)) throw error;
+    });
+    const hold = holdSchema.safeParse(parseJson(text ?? "")).data;
     if (hold === undefined || Date.parse(hold.until) < clock.now()) {
       await store.delete(key, signal).catch(ignoreStoreError);
     } else if (isClusterFolder(hold.path) || nameOf(hold.path).startsWith(`${nameOf(path)}-`)) {

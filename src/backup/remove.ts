@@ -7,7 +7,12 @@ import { backupCatalogKey, storageRootOfBackup } from "../api/backup/log-archive
 import type { Recreation } from "../api/backup/record.ts";
 import { TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
-import { deleteObjects, listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import {
+  deleteObjects,
+  isUnreadable,
+  listObjectKeys,
+  type ObjectStore,
+} from "../objectstore/object-store.ts";
 import { findUnusableSuccessor, listDifferentials } from "./dependents.ts";
 import { assertNotHeld } from "./holds.ts";
 import { findSignOfOriginal } from "./original.ts";
@@ -70,7 +75,16 @@ async function assertNotNeeded(
   path: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const [differential] = await listDifferentials(store, path, signal);
+  const [differential] = await listDifferentials(store, path, signal).catch(async (cause) => {
+    if (!isUnreadable(cause)) throw cause;
+    // Only a backup with page hashes can have become a base.
+    const keys = await listObjectKeys(store, `${path}-`, signal);
+    if (!keys.some((key) => key.includes("/hashes/", path.length))) return [];
+    throw new TerminalError(
+      "nothing was removed, because a newer differential may need this backup",
+      { cause },
+    );
+  });
   if (differential !== undefined) {
     throw new TerminalError(
       `nothing was removed, because the differential backup ${differential} needs this backup. ` +
@@ -81,7 +95,7 @@ async function assertNotNeeded(
   if (unusable !== undefined) {
     throw new TerminalError(
       `nothing was removed, because all newer backups, such as ${unusable}, are rejected or ` +
-        "doubtful, or have lost their base. Take a new backup",
+        "doubtful, are unreadable, or have lost their base. Take a new backup",
     );
   }
 }

@@ -24,6 +24,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   InvalidAuthenticationInfo: "correct the credentials",
   AuthorizationFailure: "correct the credentials, and check the account's firewall",
   AuthorizationPermissionMismatch: "give the identity the role Storage Blob Data Contributor",
+  BlobArchived: "the blob is in the Archive tier: rehydrate it to an online tier, and try again",
   BlobImmutableDueToPolicy:
     "wait until the retention period ends; an archive needs a container without one",
 };

@@ -62,7 +62,19 @@ const PARALLEL_REQUESTS = 8;
 export class StoreError extends Error {
   override readonly name = "StoreError";
   readonly code = "OBJECT_STORE";
+  /** True if the retries ran out, as in an outage. Otherwise the storage has refused the request. */
+  isTransient = false;
 }
+
+/** For a read: true if it will keep failing, as for an object in an offline tier. */
+export const isUnreadable = (error: unknown): error is StoreError =>
+  error instanceof StoreError && !error.isTransient;
+
+/** Makes a handler for a failed read. It returns `fallback` if the object is unreadable. */
+export const ifUnreadable = <T>(fallback: T) => (error: unknown): T => {
+  if (!isUnreadable(error)) throw error;
+  return fallback;
+};
 
 /** For a cleanup that a retention policy may refuse. @throws any error but a StoreError */
 export function ignoreStoreError(error: unknown): void {
@@ -117,6 +129,15 @@ export function listObjectKeys(
   signal: AbortSignal,
 ): Promise<string[]> {
   return parseListing(store.list(prefix, signal), (key) => key);
+}
+
+/** Also finds an object that cannot be read. @throws StoreError */
+export async function hasObject(
+  store: ObjectStore,
+  key: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await listObjectKeys(store, key, signal)).includes(key);
 }
 
 /**

@@ -78,8 +78,10 @@ export function classifyThrown(
 
 export function toStoreError(
   what: string,
-  failure: Pick<S3Failure, "cause" | "remedy" | "seen">,
+  failure: Pick<S3Failure, "cause" | "remedy" | "seen"> & Partial<S3Failure>,
 ): StoreError {
   const { cause, remedy = "check the storage's documentation for this error", seen } = failure;
-  return new StoreError(`cannot ${what}: ${seen}; ${remedy}`, { cause });
+  const error = new StoreError(`cannot ${what}: ${seen}; ${remedy}`, { cause });
+  error.isTransient = failure.isTransient ?? false;
+  return error;
 }

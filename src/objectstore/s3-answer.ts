@@ -85,6 +85,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: "correct accessKey in the credentials' Secret",
   SignatureDoesNotMatch: "correct secretKey in the credentials' Secret",
   AccessDenied: "allow these credentials to get, put, delete and list objects in the bucket",
+  InvalidObjectState: "the object is in an offline storage class: restore it there, and try again",
   ExpiredToken: "renew the credentials' Secret",
   RequestTimeTooSkewed: "synchronise the node's clock",
   AuthorizationHeaderMalformed: "set the field region to the bucket's region",

@@ -4,6 +4,8 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { NEW_BASE } from "../../src/api/backup/backup.ts";
+import { FolderStore } from "../../src/objectstore/folder.ts";
+import { listObjectKeys, StoreError } from "../../src/objectstore/object-store.ts";
 import { describeError } from "../../src/base/errors.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { Chance } from "../model/random.ts";
@@ -107,6 +109,29 @@ t.test("differential backups", async (t) => {
       t.strictSame(await contentsOf(server), contents, location);
       await server.destroy();
     }
+  });
+
+  await t.test("backups in an offline tier stop no new backup", async (t) => {
+    const { get } = FolderStore.prototype;
+    const stored = await listObjectKeys(
+      new FolderStore(`${folder}/store`),
+      "",
+      AbortSignal.timeout(60_000),
+    );
+    let offline = stored.filter((key) => key.startsWith(first.location));
+    t.intercept(FolderStore.prototype, "get", {
+      value(this: FolderStore, ...args: Parameters<typeof get>) {
+        return offline.includes(args[0])
+          ? Promise.reject(new StoreError("409 BlobArchived"))
+          : get.apply(this, args);
+      },
+    });
+    t.match(await recovery.createBackup(primary, { base: full.location }), { base: full.location });
+    offline = stored;
+    t.match(await recovery.createBackup(primary, { base: full.location }), {
+      base: undefined,
+      full: { because: /cannot be checked: 409 BlobArchived/, isBaseDamaged: undefined },
+    });
   });
 
   await t.test(safety("release 0.5.0 restores the base, and refuses a differential"), async (t) => {

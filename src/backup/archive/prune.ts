@@ -6,7 +6,12 @@ import { listArchiveFolders, readArchivedLogMetadata } from "../../archive/archi
 import { type Clock, formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
-import { deleteObjects, listObjectKeys, type ObjectStore } from "../../objectstore/object-store.ts";
+import {
+  deleteObjects,
+  isUnreadable,
+  listObjectKeys,
+  type ObjectStore,
+} from "../../objectstore/object-store.ts";
 import { putJsonObject } from "../../objectstore/records.ts";
 import { type BackupCatalogLocation, syncBackupCatalog } from "../catalog.ts";
 
@@ -50,7 +55,7 @@ export async function pruneArchivedLogs(
   const { entries, unknown } = await syncBackupCatalog(location, signal);
   if (unknown.length > 0) {
     log.warn(
-      "no archived logs are removed, because some manifests are damaged or need another encryption key",
+      "no archived logs are removed, because some backups are unreadable or damaged, or need another encryption key",
       { backups: unknown },
     );
     return 0;
@@ -71,7 +76,12 @@ export async function pruneArchivedLogs(
       count += logs.length;
       continue;
     }
-    const candidates = (await readArchivedLogMetadata(store, logs, signal)).map((one) => ({
+    const described = await readArchivedLogMetadata(store, logs, signal).catch((err: unknown) => {
+      if (!isUnreadable(err)) throw err;
+      log.warn("the archived logs of a transaction history are kept", { epoch, err });
+      return [];
+    });
+    const candidates = described.map((one) => ({
       ...one,
       isContained: backups.every((set) => one.end && set.contains(new GtidSet(one.end.after))),
     }));

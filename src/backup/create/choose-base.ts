@@ -6,7 +6,7 @@ import { readDistrust } from "../../archive/distrust.ts";
 import { describeError } from "../../base/errors.ts";
 import { sha256 } from "../../base/hash.ts";
 import { runInParallel } from "../../base/parallel.ts";
-import { StoreError } from "../../objectstore/object-store.ts";
+import { isUnreadable, StoreError } from "../../objectstore/object-store.ts";
 import {
   type BackupLocation,
   DEFAULT_TRANSFERS,
@@ -98,6 +98,12 @@ async function findUnreadableHashes(
     if (error instanceof StoreError || signal.aborted) throw error;
     return { because: `the last full backup's page hashes are unusable: ${describeError(error)}` };
   }
+}
+
+/** Handles an error of `openBase` or `findDoubtAboutBase`. @throws unless an object is unreadable */
+export function fullIfUnreadable(error: unknown): FullBackupCause {
+  if (!isUnreadable(error)) throw error;
+  return { because: `the last full backup cannot be checked: ${error.message}` };
 }
 
 function damaged(loss: string): FullBackupCause {

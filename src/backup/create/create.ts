@@ -9,7 +9,7 @@
 import { basename } from "node:path";
 import { manifestObjectKey, siblingFolder } from "../../api/backup/log-archive.ts";
 import { type BackupResult, isBaseLocation } from "../../api/backup/backup.ts";
-import { basePointerKey } from "../../archive/bases.ts";
+import { baseNameKey, basePointerKey } from "../../archive/bases.ts";
 import { formatTime } from "../../base/clock.ts";
 import {
   deleteObjects,
@@ -21,7 +21,7 @@ import {
 import { addBackupToCatalog } from "../catalog.ts";
 import { type BackupLocation, describeLostData, type StoredBackup } from "../chunks.ts";
 import { PageChecker } from "./check-pages.ts";
-import { type Base, findDoubtAboutBase, openBase } from "./choose-base.ts";
+import { type Base, findDoubtAboutBase, fullIfUnreadable, openBase } from "./choose-base.ts";
 import { cloneMember, type CloneOptions, type CloneResult } from "./clone.ts";
 import { decodeManifest, encodeManifest, type Manifest, sumBytes } from "../manifest.ts";
 import { uploadDataDirectory, type UploadedFileIndex } from "../pack.ts";
@@ -135,6 +135,7 @@ async function copyAndStore(
     described.base = { name: basename(base.folder), sha256: base.manifestSha256 };
     const data = Buffer.from(JSON.stringify({ name: described.base.name }));
     await putAndReadBack(store, { key: basePointerKey(folder), data }, signal);
+    await putAndReadBack(store, { key: baseNameKey(folder, described.base.name), data }, signal);
   }
   log.info("storing", { folder, base: base?.folder, fullBecause: full?.because });
   const pages = await PageChecker.open(dataDirectory, copy);
@@ -164,13 +165,15 @@ async function cloneAndChooseBase(
   signal: AbortSignal,
 ): Promise<{ copy: CloneResult; base?: Base; full?: Manifest["full"] }> {
   const { base: proposed = "" } = options;
-  const base = isBaseLocation(proposed) ? await openBase(proposed, location, signal) : undefined;
+  const base = isBaseLocation(proposed)
+    ? await openBase(proposed, location, signal).catch(fullIfUnreadable)
+    : undefined;
   if (base === undefined || "because" in base) {
     return { copy: await cloneMember(options, signal), full: base };
   }
   const copy = await cloneMember({ ...options, preferredDonor: base.manifest.instance }, signal);
   const subject = { ...location, copy: describeCopy(options, copy) };
-  const full = await findDoubtAboutBase(base, subject, signal);
+  const full = await findDoubtAboutBase(base, subject, signal).catch(fullIfUnreadable);
   return full === undefined ? { copy, base } : { copy, full };
 }
 

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { manifestObjectKey } from "../../../src/api/backup/log-archive.ts";
-import { basePointerKey } from "../../../src/archive/bases.ts";
+import { baseNameKey, basePointerKey } from "../../../src/archive/bases.ts";
 import type { Base } from "../../../src/backup/create/choose-base.ts";
 import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
@@ -73,6 +73,7 @@ export class BackupFixture {
       const record = { name: basename(base.folder) };
       Object.assign(manifest, { format: 2, base: { ...record, sha256: base.manifestSha256 } });
       await putJsonObject(store, { key: basePointerKey(folder), record }, signal);
+      await putJsonObject(store, { key: baseNameKey(folder, record.name), record }, signal);
     }
     const body = toUploadBody(await encodeManifest(manifest, key));
     await store.put(manifestObjectKey(folder), body, signal);
