@@ -62,9 +62,9 @@ spec:
               type: object
               description: What to back up, when, and how long to keep it.
               x-kubernetes-validations:
-                - rule: "!has(self.drill) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
+                - rule: "!has(self.drill) || self.drill == 'never' || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
                   message: a restore test (drill) needs a physical backup; remove drill or backupTemplate.executor.mysqldump
-                - rule: "!has(self.fullEvery) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
+                - rule: "!has(self.fullEvery) || self.fullEvery == 'never' || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
                   message: a differential backup (fullEvery) needs a physical backup; remove fullEvery or backupTemplate.executor.mysqldump
               required:
                 - schedule
@@ -352,7 +352,7 @@ spec:
                   nullable: true
                 drill:
                   type: string
-                  description: 'When to run restore tests, in the same syntax as "schedule". Default: never.'
+                  description: 'When to run restore tests, in the same syntax as "schedule", or "never". Default: weekly, for physical backups.'
                   minLength: 1
                   maxLength: 256
             status:
@@ -423,6 +423,10 @@ spec:
                   type: string
                   description: Scheduled time of the last restore test.
                   format: date-time
+                nextDrill:
+                  type: string
+                  description: When the weekly restore test is due; absent with spec.drill.
+                  format: date-time
                 lastVerified:
                   type: string
                   description: When a restore test last passed.
@@ -436,6 +440,26 @@ spec:
                   enum:
                     - Newest
                     - Oldest
+                nextBaseCheck:
+                  type: string
+                  description: When a Job next looks for the differentials' bases.
+                  format: date-time
+                lostBases:
+                  type: object
+                  description: The bases that such a Job last found missing.
+                  required:
+                    - at
+                    - locations
+                  properties:
+                    at:
+                      type: string
+                      description: When the Job finished.
+                      format: date-time
+                    locations:
+                      type: array
+                      description: The bases' paths in the storage.
+                      items:
+                        type: string
                 outOfTurnFor:
                   type: string
                   description: The transaction history for which the archive got an extra Backup. No other is taken until the history changes or Archiving is True.

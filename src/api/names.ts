@@ -152,6 +152,10 @@ export const scheduledBackupName = (schedule: string, time: string): string =>
   `${schedule}-${digitsOf(time)}`;
 export const restoreTestJobName = (schedule: Named, time: string): string =>
   jobName(schedule, `-drill-${digitsOf(time)}`);
+/** The Job that looks for the bases of a schedule's differentials. */
+export const baseCheckJobName = (schedule: Named, time: string): string =>
+  jobName(schedule, `-bases-${digitsOf(time)}`);
+export const isBaseCheckJobName = (job: string): boolean => /-bases-\d+$/.test(job);
 /** The Job that compares a Cluster's data. `id` tells one comparison from the next. */
 export const verificationJobName = (cluster: Named, id: string): string =>
   jobName(cluster, `-verify-${id}`);

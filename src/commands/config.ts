@@ -69,6 +69,7 @@ export type ParsedCommand =
       | "remove"
       | "mark"
       | "inspect"
+      | "find-lost"
       | "dump"
       | "load";
     readonly config: BackupCommandConfig;
@@ -104,6 +105,7 @@ export const USAGE_TEXT = `Usage:
   backup remove        delete a Backup's data from the storage
   backup mark          mark a stored backup as rejected or doubtful
   backup inspect       check that the storage has a recreated Backup's data
+  backup find-lost     check that the storage has the bases in --path, a comma-separated list
   verify               compare a Cluster's data; kubectl mysql verify starts it
   version              print the version
 Run a command with --help to list its flags.`;
@@ -220,6 +222,7 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCo
     remove: "remove",
     mark: "mark",
     inspect: "inspect",
+    "find-lost": "find-lost",
     dump: "dump",
     load: "load",
   } as const;

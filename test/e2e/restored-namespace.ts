@@ -126,7 +126,7 @@ export async function populate(t: Test, database: Database, server: S3Server): P
   await waitUntilComplete(database, ["mysqlrestores", "finished"], LIMIT_MS);
   await waitUntilRight(database, 1, LIMIT_MS);
   const { spec, ...schedule } = often(database, { storageProvider, retention: { keepLast: 1 } });
-  await apply({ ...schedule, spec: { ...spec, schedule: "@every 24h", drill: undefined } });
+  await apply({ ...schedule, spec: { ...spec, schedule: "@every 24h", drill: "never" } });
   await failRestore(t, database, server);
   await waitFor("the schedule's Backup", LIMIT_MS, async () => {
     const complete = (await listBackups(database)).filter(({ status }) => status?.outcome);

@@ -16,6 +16,9 @@ import { type ValidationRule, withValidationRules } from "../rule.ts";
 
 const cron = (description: string) => z.string().min(1).max(256).describe(description);
 
+/** The value of `spec.drill` that turns restore tests off. */
+export const NEVER = "never";
+
 type MethodAndOptions = {
   drill?: unknown;
   fullEvery?: unknown;
@@ -27,9 +30,9 @@ const needsPhysical = (
   subject: string,
 ): ValidationRule<MethodAndOptions> => ({
   cel:
-    `!has(self.${field}) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)`,
+    `!has(self.${field}) || self.${field} == '${NEVER}' || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)`,
   check: (value) =>
-    value[field] === undefined || value.backupTemplate.executor?.mysqldump === undefined,
+    (value[field] ?? NEVER) === NEVER || value.backupTemplate.executor?.mysqldump === undefined,
   message: `${subject} (${field}) needs a physical backup`,
   remedy: `remove ${field} or backupTemplate.executor.mysqldump`,
 });
@@ -68,7 +71,7 @@ const schedule = z.object({
       "transaction history stay for 30 days. Default: keep all.",
   ).optional(),
   drill: cron(
-    'When to run restore tests, in the same syntax as "schedule". Default: never.',
+    'When to run restore tests, in the same syntax as "schedule", or "never". Default: weekly, for physical backups.',
   ).optional(),
 });
 
@@ -85,6 +88,8 @@ export const scheduleStatusSchema = z.object({
   nextBackup: timestampSchema("When the next Backup is due; absent while suspended.").optional(),
   lastComplete: timestampSchema("When the newest complete Backup finished.").optional(),
   lastDrill: timestampSchema("Scheduled time of the last restore test.").optional(),
+  nextDrill: timestampSchema("When the weekly restore test is due; absent with spec.drill.")
+    .optional(),
   lastVerified: timestampSchema("When a restore test last passed.").optional(),
   lastVerifiedBackup: z.string().describe("The Backup that this test restored.").optional(),
   lastVerifiedFrom: z.enum(["Newest", "Oldest"])
@@ -92,6 +97,11 @@ export const scheduleStatusSchema = z.object({
       "The backup that the last successful restore test used.",
     )
     .optional(),
+  nextBaseCheck: timestampSchema("When a Job next looks for the differentials' bases.").optional(),
+  lostBases: z.object({
+    at: timestampSchema("When the Job finished."),
+    locations: z.array(z.string()).describe("The bases' paths in the storage."),
+  }).describe("The bases that such a Job last found missing.").optional(),
   outOfTurnFor: z.string().describe(
     "The transaction history for which the archive got an extra Backup. No other is taken " +
       "until the history changes or Archiving is True.",

@@ -20,6 +20,7 @@ import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recove
 import { renderUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
 import { DamagedCopyError } from "../../backup/create/check-pages.ts";
 import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
+import { findLostBases } from "../../backup/dependents.ts";
 import { storeDump } from "../../backup/dump/dump.ts";
 import { withHold } from "../../backup/holds.ts";
 import { loadDump } from "../../backup/dump/load-dump.ts";
@@ -76,6 +77,7 @@ const SUBCOMMANDS = {
   remove,
   mark,
   inspect,
+  "find-lost": findLost,
   dump,
   load,
 };
@@ -263,6 +265,12 @@ async function inspect(options: BackupOptions & Deps, signal: AbortSignal): Prom
   return JSON.stringify(
     await inspectBackup(store, { ...options, keys }, signal).finally(() => store.close()),
   );
+}
+
+async function findLost(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const bases = options.path.split(",");
+  return JSON.stringify(await findLostBases(store, bases, signal).finally(() => store.close()));
 }
 
 async function readGroupAccess(

@@ -1,6 +1,6 @@
 // Derives whether a complete Backup has lost stored objects. Pure. The operator does not read the
-// storage, so it learns this from the archive's check, from restores and restore tests, and from a
-// backup that checks its base. What a differential's base has lost, the differential has lost too.
+// storage, so it learns this from the archive's check, from restores and restore tests, and from the
+// checks of bases. What a differential's base has lost, the differential has lost too.
 
 import type { Backup, BackupStatus } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
@@ -74,6 +74,15 @@ function listFailedReads(
     // The condition Verified may have been False long before the test.
     ...schedules.flatMap(({ status }) =>
       failedOn("a restore test", status, { reason: "DrillFailed", notBefore: status?.lastDrill })
+    ),
+    ...schedules.flatMap(({ status: { lostBases } = {} }) =>
+      (lostBases?.locations ?? []).map((location) => ({
+        location,
+        message: describeDamage(
+          `the schedule's check failed at ${lostBases?.at}, because ${location} has lost objects, perhaps to an expiry rule of the bucket`,
+          "a successful Restore or restore test of this Backup clears this",
+        ),
+      }))
     ),
     // spec.initFrom.location may name the right path in a wrong storage.
     ...clusters.filter(({ spec }) => spec?.initFrom && !spec.initFrom.location).flatMap((one) =>

@@ -9,6 +9,7 @@ import {
   JOB_PROGRESS_ANNOTATION,
   JOB_RESULT_ANNOTATION,
 } from "../../api/labels.ts";
+import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseTime } from "../../base/clock.ts";
 import { parseProgress } from "../../base/progress.ts";
 import { latestWarningEventByObject } from "../cluster/observe/pod-warnings.ts";
@@ -111,7 +112,8 @@ function planRetention(job: Job): KubeWrite["body"] {
   // The expiry of these Jobs starts their next attempt.
   const [, verb = ""] = job.spec.template.spec?.containers[0]?.args ?? [];
   const isRetried = ["mark", "inspect"].includes(verb);
-  return isShort && !isRetried && isRunningOrFailed(job)
+  // A restore test that no one asked for must not hold the volume that the next backup needs.
+  return isShort && !isRetried && !isRestoreTestJobName(job.metadata.name) && isRunningOrFailed(job)
     ? { spec: { ttlSecondsAfterFinished: JOB_TTL_SECONDS } }
     : undefined;
 }

@@ -19,7 +19,6 @@ import { isRestoreTestJobName, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
-import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
@@ -36,11 +35,12 @@ import { WebhookMutationCache } from "../write/overruled.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { isRunningOrFailed, listPodsOfJobs } from "../jobs/storage-job.ts";
+import { latestBaseCheckJob } from "./base-check.ts";
 import { planCredentialUpdates } from "./credentials.ts";
 import { deriveBackupsDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsForConditionChanges } from "./events.ts";
-import { lastScheduledTimesFromStatus, planSchedule } from "./plan.ts";
+import { planSchedule, withFailedWrite } from "./plan.ts";
 import { compareByCreationTime } from "./removals.ts";
 import { findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
@@ -134,17 +134,13 @@ async function reconcileSchedule(
 ): Promise<ReconcileResult> {
   const now = reconciler.clock.now();
   const snapshot = await observe(reconciler, schedule, signal);
-  const planned = planSchedule(snapshot, now);
-  const { failure } = await performWrites(planned.actions, reconciler, signal);
-  // If a write failed, do not advance `lastBackup` and `lastDrill` in the status. The backup and
-  // the restore test then still count as due, so the next reconcile tries them again.
-  const plan = failure === undefined ? planned : {
-    ...planned,
-    handled: lastScheduledTimesFromStatus(schedule),
-    late: describeError(failure.error),
-  };
+  let plan = planSchedule(snapshot, now);
+  for (const action of plan.actions) {
+    const { failure } = await performWrites([action], reconciler, signal);
+    if (failure !== undefined) plan = withFailedWrite(plan, schedule, failure);
+  }
   await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
-  if (failure !== undefined) throw failure.error;
+  if (plan.error !== undefined) throw plan.error;
   // This comes last, so that a refused update holds up no backup. Pruned reports a missing Secret.
   if (snapshot.parsed.ok) {
     const all = listBackupsOf(schedule, snapshot.allBackups);
@@ -195,9 +191,9 @@ async function observe(
     ...own.filter((job) => !isRestoreTestJobName(job.metadata.name) && isRunningOrFailed(job))
       .toSorted(compareByCreationTime).slice(-MAX_INSPECTED_REMOVAL_JOBS),
     ...finished === undefined || isTestResultInStatus(finished, schedule.status) ? [] : [finished],
-    ...running === undefined ? [] : [running],
+    ...[running, latestBaseCheckJob(own)].filter((job) => job !== undefined),
   ];
-  const pods = await listPodsOfJobs(client, reported, signal);
+  const pods = await listPodsOfJobs(client, [...new Set(reported)], signal);
   const labelled = listBackupsOf(schedule, allBackups);
   const usable = labelled.filter((one) =>
     !hasForeignData(one) && (isFinishedOrDeleting(one) || !isRecreated(one))

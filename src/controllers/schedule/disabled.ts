@@ -15,7 +15,7 @@ export function deriveBackupsDisabledStatus(
   message: string,
   now: number,
 ): ScheduleStatus {
-  const { conditions = [], nextBackup: _never, ...kept } = status ?? {};
+  const { conditions = [], nextBackup: _never, nextDrill: _off, ...kept } = status ?? {};
   const observed = generation === undefined ? {} : { observedGeneration: generation };
   const why = {
     reason: "BackupsDisabled",

@@ -1,24 +1,27 @@
-// Restore tests (`spec.drill`): picks the backup to test, and derives the condition Verified. Pure.
+// Restore tests (`spec.drill`): plans the next one, and derives the condition Verified. Pure.
 //
 // Tests alternate between the newest and the oldest backup that point-in-time recovery can use.
 // Testing only the newest would leave the older binary logs untested. The choice alternates only
 // after a test has passed. Otherwise a success with one backup could hide a failure with the other.
 
-import type { Backup } from "../../api/backup/backup.ts";
-import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
+import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
+import { NEVER, type ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import { describeDistrust } from "../../api/backup/distrust.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
-import { parseTime } from "../../base/clock.ts";
+import { formatTime, parseTime } from "../../base/clock.ts";
 import { isSameStorage } from "../../api/backup/storage-provider.ts";
 import { isBackupOfCluster } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { completionTimeOf, describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { isAfterLastBootstrapOrRecovery } from "./history.ts";
+import { planPeriodicJob } from "./periodic.ts";
 import {
+  renderRestoreTestJob,
   RESTORE_TEST_ANNOTATIONS,
   type RestoreTest,
   restoreTestContainerName,
@@ -27,8 +30,38 @@ import { backupCompletionTime } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
+const WEEK_MS = 7 * 86_400_000;
+
+const isOff = ({ schedule: { spec } }: ScheduleReconcileInput): boolean =>
+  spec?.drill === NEVER || isLogicalDump(spec?.backupTemplate ?? {});
+
+/** `slot` is the last due time of `spec.drill`. A test that cannot start yet stays due. */
+export function planRestoreTest(
+  snapshot: ScheduleReconcileInput,
+  removing: readonly Backup[],
+  { now, slot }: { readonly now: number; readonly slot: number | undefined },
+): Pick<ScheduleStatus, "lastDrill" | "nextDrill"> & { readonly job?: Job } {
+  const { backups, schedule, statefulSet } = snapshot;
+  const { lastDrill, nextDrill } = schedule.status ?? {};
+  const render = (at: string): Job | undefined => {
+    const test = chooseRestoreTest(snapshot, removing);
+    return test && statefulSet && renderRestoreTestJob(snapshot, { ...test, statefulSet, at });
+  };
+  if (isOff(snapshot)) return {};
+  if (schedule.spec?.drill !== undefined) {
+    if (slot === undefined || slot <= (parseTime(lastDrill) ?? 0)) return {};
+    const job = render(formatTime(slot));
+    return job ? { job, lastDrill: formatTime(slot) } : {};
+  }
+  // A quota may have room for only one temporary volume.
+  const isIdle = backups.every(isFinishedOrDeleting);
+  const times = { due: nextDrill, now, periodMs: WEEK_MS };
+  const { job, next } = planPeriodicJob(schedule, times, (at) => isIdle ? render(at) : undefined);
+  return { nextDrill: next, ...(job && { job, lastDrill: nextDrill }) };
+}
+
 /** Picks the next restore test. Undefined if no backup is complete or a test is running. */
-export function chooseRestoreTest(
+function chooseRestoreTest(
   snapshot: ScheduleReconcileInput,
   removing: readonly Backup[],
 ): RestoreTest | undefined {
@@ -63,6 +96,7 @@ export function chooseRestoreTest(
 function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   const archive = cluster?.spec?.archive;
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
+  if (cluster.status?.disabledFeatures?.includes("archive")) return false;
   return isSameStorage(backup.spec.storageProvider, archive.storageProvider) &&
     isBackupOfCluster(backup, cluster) &&
     isAfterLastBootstrapOrRecovery(backup, cluster);
@@ -96,11 +130,11 @@ export type RestoreTestResult = LastPassedTest & {
  * Pod has a problem.
  */
 export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): RestoreTestResult {
-  const { jobs, pods, schedule: { spec, status } } = snapshot;
+  const { jobs, pods, schedule: { status } } = snapshot;
   const { finished, running } = latestRestoreTestJobs(jobs);
-  // Without `drill`, the time of the last test would keep the alert about its age firing.
-  const passed = spec?.drill === undefined ? {} : deriveLastPassedTest(finished, status);
-  const stored = spec?.drill === undefined ? undefined : storedVerdict(snapshot);
+  // Without tests, the time of the last test would keep the alert about its age firing.
+  const passed = isOff(snapshot) ? {} : deriveLastPassedTest(finished, status);
+  const stored = isOff(snapshot) ? undefined : storedVerdict(snapshot);
   const result = finished === undefined ? stored : deriveFinishedTestCondition(snapshot, finished);
   const outcome = running && jobOutcome(running, pods, restoreTestContainerName(running));
   if (
@@ -114,7 +148,9 @@ export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): Resto
   const none: ScheduleCondition = {
     status: "False",
     reason: "NoDrill",
-    message: "No recent restore test",
+    message: isOff(snapshot)
+      ? "Restore tests are off, because spec.drill is never or the backups are logical"
+      : "No restore test has finished yet. One starts when it is due, if the schedule is not suspended, the Cluster exists, a backup is complete and no other is running",
   };
   return { ...passed, verdict: result ?? none };
 }

@@ -2,24 +2,27 @@
 // deterministic, so a repeated reconcile creates nothing twice.
 
 import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
-import type {
-  BackupSchedule,
-  ScheduleSpec,
-  ScheduleStatus,
+import {
+  type BackupSchedule,
+  NEVER,
+  type ScheduleSpec,
+  type ScheduleStatus,
 } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { backups as backupType } from "../../api/group.ts";
-import { jobs as jobType } from "../../api/kinds.ts";
+import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { transactionHistoryId } from "../../api/backup/log-archive.ts";
 import { mayBeSameStorage } from "../../api/backup/storage-provider.ts";
-import { scheduledBackupName } from "../../api/names.ts";
+import { isBaseCheckJobName, isRestoreTestJobName, scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import type { KubeWrite } from "../write/apply.ts";
+import { describeError } from "../../base/errors.ts";
+import type { KubeWrite, KubeWriteResults } from "../write/apply.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
+import { planBaseCheck } from "./base-check.ts";
 import { planBase } from "./differentials.ts";
-import { chooseRestoreTest } from "./drills.ts";
+import { planRestoreTest } from "./drills.ts";
 import {
   DATA_HISTORY_START_ANNOTATION,
   isAfterLastBootstrapOrRecovery,
@@ -27,7 +30,6 @@ import {
   UNSCHEDULED_BACKUP_ANNOTATION,
 } from "./history.ts";
 import { planBackupRemovals } from "./removals.ts";
-import { renderRestoreTestJob } from "./render-jobs.ts";
 import { backupCompletionTime } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { parseSchedule, type ScheduleDueTimes } from "../jobs/times.ts";
@@ -39,12 +41,20 @@ export type SchedulePlan = {
    * When the last backup and the last restore test were due, counting only those that were started
    * or skipped. The status stores these times, so that nothing runs twice for the same due time.
    */
-  readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
+  readonly handled: Pick<
+    ScheduleStatus,
+    "lastBackup" | "lastDrill" | "nextDrill" | "nextBaseCheck" | "outOfTurnFor"
+  >;
   readonly nextBackup?: number | undefined;
   /** Why the name or a cron expression is invalid. */
   readonly refusal?: string;
   /** Why a due backup has not started or was skipped. */
   readonly late?: string;
+  /** Why the API server has refused the Job of a restore test, or of the check of bases. */
+  readonly refusedTest?: string;
+  readonly refusedCheck?: string;
+  /** The error of any other write. It fails the reconcile. */
+  readonly error?: unknown;
   /** The condition Pruned; absent if the spec is invalid. */
   readonly pruned?: ScheduleCondition;
 };
@@ -58,7 +68,7 @@ export function newestCompleteBackup(backups: readonly Backup[]): Backup | undef
 }
 
 /** Returns when the last backup and the last restore test were due, as the status records it. */
-export function lastScheduledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
+function lastScheduledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
   const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
     ...(lastBackup !== undefined && { lastBackup }),
@@ -89,7 +99,7 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   let drills: ScheduleDueTimes | undefined;
   try {
     times = parseSchedule(spec.schedule, { timeZone: spec.timeZone, since });
-    drills = spec.drill === undefined
+    drills = spec.drill === undefined || spec.drill === NEVER
       ? undefined
       : parseSchedule(spec.drill, { timeZone: spec.timeZone, since });
   } catch (error) {
@@ -100,16 +110,53 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
     };
   }
   const removals = planBackupRemovals(snapshot, spec, now);
-  if (spec.suspend) return { actions: removals.actions, handled, pruned: removals.verdict };
+  const check = planBaseCheck(snapshot, spec, now);
+  if (check.next !== undefined) handled.nextBaseCheck = check.next;
+  const upkeep = [...removals.actions, ...createJob(check.job)];
+  if (spec.suspend) return { actions: upkeep, handled, pruned: removals.verdict };
   const due = dueBackup(snapshot, { spec, times, since, now });
-  const drill = dueDrill(snapshot, drills?.lastDue(now), removals.removing);
+  const { job, ...drillTimes } = planRestoreTest(snapshot, removals.removing, {
+    slot: drills?.lastDue(now),
+    now,
+  });
   return {
-    actions: [...due.actions, ...drill.actions, ...removals.actions],
+    actions: [...due.actions, ...createJob(job), ...upkeep],
     pruned: removals.verdict,
-    handled: { ...handled, ...due.handled, ...drill.handled },
+    handled: { ...handled, ...due.handled, ...drillTimes },
     nextBackup: times.nextAfter(now),
     ...(due.late !== undefined && { late: due.late }),
   };
+}
+
+function createJob(object: Job | undefined): KubeWrite[] {
+  return object
+    ? [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }]
+    : [];
+}
+
+/**
+ * Corrects the plan after one of its writes has failed. What that write was for stays due, so the
+ * next reconcile tries it again. A refused restore test or check does not make the backups late.
+ */
+export function withFailedWrite(
+  plan: SchedulePlan,
+  { status = {} }: BackupSchedule,
+  { action: { object }, error }: NonNullable<KubeWriteResults["failure"]>,
+): SchedulePlan {
+  const { lastBackup, lastDrill, nextBaseCheck, nextDrill, outOfTurnFor } = status;
+  const { name } = object.metadata;
+  const cause = describeError(error);
+  const revert = (times: SchedulePlan["handled"]) => ({
+    ...plan,
+    handled: { ...plan.handled, ...times },
+  });
+  if (object.kind === jobType.kind && isRestoreTestJobName(name)) {
+    return { ...revert({ lastDrill, nextDrill }), refusedTest: cause };
+  }
+  if (object.kind === jobType.kind && isBaseCheckJobName(name)) {
+    return { ...revert({ nextBaseCheck }), refusedCheck: cause };
+  }
+  return { ...revert({ lastBackup, outOfTurnFor }), late: cause, error };
 }
 
 type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
@@ -237,22 +284,4 @@ function createBackup(
     ? "a scheduled backup is due"
     : "the archive has no usable backup";
   return { type: "create", resource: backupType, object, reason, mayExist: true };
-}
-
-function dueDrill(
-  snapshot: ScheduleReconcileInput,
-  slot: number | undefined,
-  removing: readonly Backup[],
-): Due {
-  const { schedule: { status }, statefulSet } = snapshot;
-  if (slot === undefined || slot <= (parseTime(status?.lastDrill) ?? 0)) return NOTHING;
-  const drill = chooseRestoreTest(snapshot, removing);
-  // The restore test cannot start yet. Leave it due, so that a later reconcile starts it.
-  if (drill === undefined || statefulSet === undefined) return NOTHING;
-  const at = formatTime(slot);
-  const object = renderRestoreTestJob(snapshot, { ...drill, statefulSet, at });
-  return {
-    actions: [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }],
-    handled: { lastDrill: at },
-  };
 }

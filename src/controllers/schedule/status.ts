@@ -16,6 +16,7 @@ import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
 import { findBackupArchiveMismatches } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { deriveBaseCheck } from "./base-check.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
 import { lacksBackupForLogReplay, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
 import { isDamagedBackup } from "./retention.ts";
@@ -44,7 +45,8 @@ export function deriveScheduleStatus(
     deriveRestoreTestResult(snapshot);
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
-  const backedUp = deriveBackupHealth(snapshot, plan);
+  const { lostBases, problem } = deriveBaseCheck(snapshot);
+  const backedUp = deriveBackupHealth(snapshot, plan, plan.refusedCheck ?? problem);
   // Either of these problems makes the condition Healthy False, even if the backups succeed:
   //   - Expired backups cannot be deleted.
   //   - Point-in-time recovery has no backup to start from, because the backups are not in the same
@@ -58,7 +60,12 @@ export function deriveScheduleStatus(
     : undefined;
   const verdicts: Record<ScheduleConditionType, ScheduleCondition> = {
     Healthy: backedUp.status === "True" ? trouble ?? backedUp : backedUp,
-    Verified: verified,
+    Verified: plan.refusedTest === undefined ? verified : {
+      status: "False",
+      reason: "DrillFailed",
+      message:
+        `The restore test could not start: ${plan.refusedTest}. It is retried: allow its Job, or set spec.drill to never`,
+    },
     Pruned: pruned,
     MatchesArchive: matches,
     Stalled: backedUp.reason === "InvalidSpec" || backedUp.reason === "BackupsDisabled"
@@ -79,6 +86,7 @@ export function deriveScheduleStatus(
       status.conditions ?? [],
     ),
     ...plan.handled,
+    ...(lostBases !== undefined && { lostBases }),
     ...(plan.nextBackup !== undefined && { nextBackup: formatTime(plan.nextBackup) }),
     ...(newest !== undefined && { lastComplete: newest }),
     ...(lastVerified !== undefined && { lastVerified }),
@@ -90,6 +98,7 @@ export function deriveScheduleStatus(
 function deriveBackupHealth(
   { backups, cluster, parsed }: ScheduleReconcileInput,
   plan: SchedulePlan,
+  checkProblem: string | undefined,
 ): ScheduleCondition {
   const no = (reason: ScheduleConditionReason, message: string): ScheduleCondition => (
     { status: "False", reason, message }
@@ -125,6 +134,9 @@ function deriveBackupHealth(
     : messageOf(newest);
   if (why !== undefined) {
     return no("BackupLate", `Backup ${newest?.metadata.name} is waiting: ${why}`);
+  }
+  if (checkProblem !== undefined) {
+    return no("BackupFailed", `The differentials' bases cannot be checked: ${checkProblem}`);
   }
   if (last === undefined) return no("Running", "No backup is complete yet");
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };

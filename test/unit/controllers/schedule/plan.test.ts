@@ -209,7 +209,7 @@ t.test("planSchedule() creates due backups, restore tests and removals, and repo
 });
 
 t.test("the first backup starts at once, and is named after the schedule's creation time", async (t) => {
-  const schedule = aSchedule({});
+  const schedule = aSchedule({ drill: "never" });
   const { actions, handled } = pass({ schedule }).plan;
   t.match(actions, [{ object: { metadata: { name: "nightly-20260101100000" } } }]);
   t.strictSame(handled, { lastBackup: "2026-01-01T10:00:00Z" });
@@ -258,11 +258,14 @@ t.test("a name that cannot be a label is refused", async (t) => {
   t.strictSame([withName(63), withName(64)], [[1, "False"], [0, "True"]]);
 });
 
-t.test("the last restore test names its Backup, and is forgotten without drill", async (t) => {
+t.test("the last restore test names its Backup, and is forgotten with drill: never", async (t) => {
   const job = aJob("nightly-drill-20260110040000", "complete");
   job.metadata.annotations = { "mysql.oracle.com/drill-backup": "b" };
   const tested = pass({ spec: { drill: "@daily" }, jobs: [job] }).status;
   t.equal(tested.lastVerifiedBackup, "b");
-  const { status } = pass({ status: { ...tested, lastVerified: "2026-01-10T04:02:00Z" } });
+  const { status } = pass({
+    spec: { drill: "never" },
+    status: { ...tested, lastVerified: "2026-01-10T04:02:00Z" },
+  });
   t.strictSame([status.lastVerified, status.lastVerifiedBackup], [undefined, undefined]);
 });
