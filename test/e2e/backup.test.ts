@@ -161,6 +161,11 @@ t.test("a new Cluster is restored from another Cluster's backup and archive", as
     ["nightly\tENABLED", /^resting\t.*DISABLED$/],
     safety("events keep their status"),
   );
+  t.strictSame(
+    await sql(restored, "again-0", "SELECT @@event_scheduler"),
+    ["OFF"],
+    safety("the copy runs no event"),
+  );
   await everyRowIsEverywhere(t, database, await writer.stop());
   // Each on a Cluster of its own, so they run side by side.
   const small = { namespace: database.namespace, name: "small" };
