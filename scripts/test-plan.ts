@@ -278,6 +278,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
         DEADLINE_ROUNDS: "15",
         DEADLINE_STATES: "200",
       }),
+      extended("integration/agent-events", { EVENT_ROUNDS: "20" }),
       extended("integration/agent-lag", { LAG_ELECTIONS: "10" }),
       extended("contract/application-sql", { SQL_SEEDS: "300", SQL_REFERENCE: "8.4" }),
       extended("contract/{application-sql*,zoned-columns}", {
