@@ -105,7 +105,8 @@ export async function applyRetention(
     const { items } = await read<{ items: Backup[] }>(pathOf(history, "mysqlbackups"));
     history.backups = before.filter((one) => items.some((item) => item.metadata.name === one.name));
     const removals = jobs.items.filter((job) =>
-      job.metadata.ownerReferences?.[0]?.uid === metadata.uid
+      job.metadata.ownerReferences?.[0]?.uid === metadata.uid &&
+      !job.metadata.name.includes("-bases-")
     );
     const pruned = findCondition(status?.conditions, "Pruned");
     if (pruned === undefined || removals.length > before.length - history.backups.length) {
