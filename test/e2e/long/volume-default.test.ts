@@ -27,7 +27,7 @@ t.test("a Cluster without volumeClaimTemplate", LIMIT, async (t) => {
   t.teardown(() => setDefaultClass(true));
   await setDefaultClass(false);
   await apply(
-    { ...manifest(database), spec: {} },
+    manifest(database, { volumeClaimTemplate: undefined }),
     manifest(named, { members: 1, volumeClaimTemplate: undefined }),
   );
   await waitFor("the remedy", STEP_MS, async () => {

@@ -38,7 +38,7 @@ async function addField(t: Test, database: Database, members: number): Promise<v
   t.match(await warningsOf(database), /EphemeralStorage/);
   t.match(await move(), { status: 1, stderr: /add\s+spec.volumeClaimTemplate/ });
   await patchSpec(database, volumes("1Gi"));
-  t.match(await move(), { status: 1, stdout: /delete the Pod main-0/, stderr: /add --yes/ });
+  t.match(await move(), { status: 1, stdout: /delete the Pod main-0/i, stderr: /add --yes/ });
   const budget = "-o=jsonpath={.items[0].status.disruptionsAllowed}";
   t.equal(await inNamespace(database, "get", "pdb", budget), members === 1 ? "0" : "1");
   t.equal(await inNamespace(database, "get", "pvc", "-o=name"), "");
