@@ -775,7 +775,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$
-                      description: Its size.
+                      description: The size of the volume.
                       minimum: 0
                       maximum: 9007199254740991
                       anyOf:

@@ -157,7 +157,7 @@ const holdsServer: ValidationRule<{ size?: string | number | undefined }> = {
 
 export const jobVolumeSchema = withValidationRules(
   z.object({
-    size: quantitySchema.describe("Its size.").optional(),
+    size: quantitySchema.describe("The size of the volume.").optional(),
     storageClassName: classNameSchema.describe("Its StorageClass.").optional(),
     volumeAttributesClassName: classNameSchema.describe(
       "Its VolumeAttributesClass; empty for none. Default: the members', if the StorageClass is theirs.",
