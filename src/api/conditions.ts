@@ -251,7 +251,9 @@ export type RestoreConditionReason = keyof typeof RESTORE_CONDITION_REASONS;
 export const SCHEDULE_CONDITION_REASONS = {
   Stored: information("the last backup is complete"),
   Running: information("the first backup or a restore test is in progress"),
-  BackupFailed: act("the last backup failed, or is damaged or doubtful"),
+  BackupFailed: act(
+    "the last backup failed, or is damaged or doubtful, or a base cannot be checked",
+  ),
   BackupLate: act("a backup cannot start, or missed its starting deadline"),
   BackupsDisabled: act(
     "the operator is installed without its Backup CRD, or the backups are dumps and that feature is off",
@@ -259,8 +261,8 @@ export const SCHEDULE_CONDITION_REASONS = {
   Suspended: information("spec.suspend is set"),
   InvalidSpec: act("the spec is invalid"),
   DrillPassed: information("the restore test passed; the message gives any point in time reached"),
-  DrillFailed: act("the restore test or its binary log replay failed"),
-  NoDrill: information("spec.drill is not set, or no restore test has been due yet"),
+  DrillFailed: act("the restore test could not start, or it or its binary log replay failed"),
+  NoDrill: information("restore tests are off, or none has finished yet"),
   AsExpected: information("nothing to report"),
   HistoryKept: information(
     "expired backups of an earlier transaction history are kept for 30 days",

@@ -20,11 +20,14 @@ t.test("status shows the role, source, lag and cut-over", async (t) => {
   const rows: [object, RegExp][] = [
     [
       { lagSeconds: 0 },
-      /Role: +Standby\nSource: +old:3306\nState: +Following: m\nLag: +0 s \(delaySeconds: 60\)\n$/,
+      /Role: +Standby\nSource: +old:3306\nState: +Following: m\nLag: +0 s \(delaySeconds: 60\)\n\nInformation.*\n +NoBackups .*\n$/,
     ],
     [{ state: "Unknown" }, /Standby \(last reported\).*Lag: +unknown/s],
-    [{ cutover: "the source is writable" }, /Cut-over: +the source is writable\n$/],
-    [{ role: "Active", state: "Active" }, /State: +Active: m\n$/],
+    [
+      { cutover: "the source is writable" },
+      /Cut-over: +the source is writable\n\nInformation.*\n +NoBackups .*\n$/,
+    ],
+    [{ role: "Active", state: "Active" }, /State: +Active: m\n\nInformation.*\n +NoBackups .*\n$/],
   ];
   const spec = { replica: { delaySeconds: 60 } };
   for (const [changes, expected] of rows) {
