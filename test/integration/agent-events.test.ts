@@ -64,6 +64,12 @@ async function untilRun(primary: Instance, names: readonly string[]): Promise<vo
   });
 }
 
+/** Without running Pods, the operator does not withdraw a request. */
+async function requestPrimary(pod: string | null): Promise<void> {
+  const body = { metadata: { annotations: { [SET_PRIMARY_ANNOTATION]: pod } } };
+  await world.client.of(clusters).patch({ namespace, name: "main" }, { body }, LIMIT);
+}
+
 async function changePrimary(change: typeof CHANGES[number], old: Instance): Promise<void> {
   if (change === "outage") {
     const before = await groupStart(old);
@@ -71,15 +77,11 @@ async function changePrimary(change: typeof CHANGES[number], old: Instance): Pro
     return await untilRestarted(world, { namespace, instances, before }, FORM_MS);
   }
   const next = instances[(instances.indexOf(old) + 1) % 3] as Instance;
-  const annotations = { [SET_PRIMARY_ANNOTATION]: next.pod };
-  if (change === "crash") await old.killServer();
-  else {
-    const ref = { namespace, name: "main" };
-    await world.client.of(clusters).patch(ref, { body: { metadata: { annotations } } }, LIMIT);
-  }
+  await (change === "crash" ? old.killServer() : requestPrimary(next.pod));
   await waitFor("another primary", FORM_MS, async () => {
     return await untilHealthy(world, namespace, FORM_MS) !== old.pod || "the same";
   });
+  await requestPrimary(null);
 }
 
 let primary = await settle(FORM_MS);
