@@ -4,6 +4,9 @@
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
 
+/** The limit for `skipped` and for `repaired`. */
+export const MAX_LISTED_ROWS = 10_000;
+
 const conflictSchema = z.object({
   table: z.string(),
   /** Such as `id = 7`. */

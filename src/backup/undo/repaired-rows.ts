@@ -1,9 +1,12 @@
 // The rows that --accept-repaired counts as undone. The plan lists them, so the user can object. A
 // row that reaches its old value only later is a conflict.
 
-import type { UndoConflict, UndoReport } from "../../api/backup/undo-report.ts";
+import {
+  MAX_LISTED_ROWS,
+  type UndoConflict,
+  type UndoReport,
+} from "../../api/backup/undo-report.ts";
 import type { PlannedRow } from "./plan.ts";
-import { MAX_LISTED_ROWS } from "./skipped-rows.ts";
 
 export class RepairedRows {
   /** False once the plan has its list. */

@@ -2,6 +2,7 @@
 
 import {
   compareConflicts,
+  MAX_LISTED_ROWS,
   type UndoConflict,
   type UndoReport,
 } from "../../api/backup/undo-report.ts";
@@ -23,8 +24,6 @@ type SkippedRow = {
   readonly key: Key;
   readonly conflict: UndoConflict;
 };
-
-export const MAX_LISTED_ROWS = 10_000;
 
 /** Every value is text, because a JSON number would round a BIGINT or a DECIMAL. */
 function textSql({ collation, sql, type }: Part): string {
