@@ -16,6 +16,8 @@ export const SETUP: readonly string[] = [
   `CREATE DATABASE ${SCHEMA}`,
   `CREATE USER ${LOGIN.user} IDENTIFIED BY '${LOGIN.password}'`,
   `GRANT ALL ON *.* TO ${LOGIN.user} WITH GRANT OPTION`,
+  // The members would keep their logs for this account, and the test waits for purges.
+  `REVOKE REPLICATION SLAVE ON *.* FROM ${LOGIN.user}`,
 ];
 
 const PRIMARY_TIMEOUT_MS = 420_000;
