@@ -39,6 +39,7 @@ unpackReleasedSource("0.6.0", released);
 const world = await World.start(t);
 world.operator(t);
 const instances = await startInstances(t, world, { namespace, members: 3, port: 15_411 });
+for (const instance of instances) instance.restartContainerAfterKills();
 
 async function settle(limitMs = HEAL_MS): Promise<Instance> {
   await untilHealthy(world, namespace, limitMs);
