@@ -15,7 +15,7 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { Chance, ModelClock } from "../model/random.ts";
-import { login, withSession } from "./mysql-session.ts";
+import { login } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { resumeEvents } from "./resume-events.ts";
 
