@@ -28,6 +28,7 @@ export { MemoryAndVolumeLimitsObserver } from "./tasks/limits/granted-resources.
 export { KilledShutdownObserver } from "./tasks/limits/killed-shutdown.ts";
 export { BinaryLogPurger } from "./tasks/limits/log-purger.ts";
 export { OutOfMemoryObserver } from "./tasks/limits/out-of-memory.ts";
+export { PreviousLogPurger } from "./tasks/limits/previous-logs.ts";
 export { VolumeGrowthObserver } from "./tasks/limits/volume-growth.ts";
 export { MemberLagObserver } from "./tasks/member-lag.ts";
 export { ApiAccessChecker } from "./tasks/network/api-check.ts";

@@ -335,7 +335,7 @@ async function findOldestNeededLogs(
 const AUTO_PURGE_VARIABLE = "binlog_expire_logs_auto_purge";
 
 /** Returns the name of a binary log expiry variable that the user has set, if there is one. */
-async function readUserRetentionSetting(
+export async function readUserRetentionSetting(
   session: Session,
   myCnf: string,
 ): Promise<string | undefined> {

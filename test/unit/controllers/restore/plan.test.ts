@@ -187,7 +187,8 @@ t.test("the notes of a load are in the message, and a warning sets its condition
       snapshot({ jobs: [aJob("back-load", "complete")], pods: [aTry("load", 1, [0, notes])] }),
       0,
     );
-  t.strictSame(plan("Kept a."), { reason: "Loaded", message: "The dump is fully loaded. Kept a" });
+  const { records: _, ...loaded } = plan("Kept a.");
+  t.strictSame(loaded, { reason: "Loaded", message: "The dump is fully loaded. Kept a" });
   t.match(plan(renderJobResult({ data: "changed", hasWarning: true }, "Warning: b.\nKept a.")), {
     hasWarning: true,
     message: /Warning: b\. Kept a$/,
