@@ -14,6 +14,7 @@ import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
 import { describeUnmarkedBackups } from "../backup/distrust.ts";
+import { fetchFirstClaim } from "../cluster/observe/claims.ts";
 import { fetchRestartObstacle } from "../cluster/observe/replacement.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import {
@@ -32,7 +33,7 @@ import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { performWrites } from "../write/apply.ts";
 import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
-import { fetchFirstClaim, planCompletionRecord } from "./repeats.ts";
+import { planCompletionRecord } from "./repeats.ts";
 
 const RECORD_CHECK_INTERVAL_MS = 3_600_000;
 

@@ -6,14 +6,8 @@
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
-import {
-  type PersistentVolumeClaim,
-  persistentVolumeClaims,
-  type StatefulSet,
-} from "../../api/kinds.ts";
+import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../api/kinds.ts";
 import { COMPLETED_RESTORES_ANNOTATION } from "../../api/labels.ts";
-import { dataClaimName, podName } from "../../api/names.ts";
-import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { fingerprint } from "../write/fingerprint.ts";
@@ -25,18 +19,6 @@ type RecordHolders = {
   readonly cluster?: Cluster | undefined;
   readonly firstClaim?: PersistentVolumeClaim | undefined;
 };
-
-export async function fetchFirstClaim(
-  client: KubeClient,
-  statefulSet: StatefulSet | undefined,
-  signal: AbortSignal,
-): Promise<PersistentVolumeClaim | undefined> {
-  const volume = statefulSet?.spec.volumeClaimTemplates?.[0]?.metadata?.name;
-  if (statefulSet === undefined || volume === undefined) return undefined;
-  const { name, namespace } = statefulSet.metadata;
-  const ref = { namespace, name: dataClaimName(volume, podName(name, 0)) };
-  return await client.of(persistentVolumeClaims).get(ref, signal);
-}
 
 /** True if a Restore with this name and spec has been completed on the Cluster's data. */
 export function hasCompletedBefore({ cluster, firstClaim, restore }: RecordHolders): boolean {

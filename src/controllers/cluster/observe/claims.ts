@@ -66,6 +66,18 @@ export async function fetchMemberClaims(
   };
 }
 
+export async function fetchFirstClaim(
+  client: KubeClient,
+  statefulSet: StatefulSet | undefined,
+  signal: AbortSignal,
+): Promise<PersistentVolumeClaim | undefined> {
+  const volume = statefulSet?.spec.volumeClaimTemplates?.[0]?.metadata?.name;
+  if (statefulSet === undefined || volume === undefined) return undefined;
+  const { name, namespace } = statefulSet.metadata;
+  const ref = { namespace, name: dataClaimName(volume, podName(name, 0)) };
+  return await client.of(persistentVolumeClaims).get(ref, signal);
+}
+
 export async function fetchNamedClaims(
   client: KubeClient,
   { namespace, names }: { namespace: string | undefined; names: readonly string[] },

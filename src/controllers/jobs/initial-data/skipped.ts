@@ -1,9 +1,8 @@
 // Reports a Cluster that asked for another Cluster's current data, but has started on the volumes of
 // an earlier Cluster of its name. Only the user knows whether that data is wanted.
 
-import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
+import type { PersistentVolumeClaim } from "../../../api/kinds.ts";
 import { RESTORED_TO_ANNOTATION } from "../../../api/labels.ts";
-import { dataClaimName, podName } from "../../../api/names.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { KubeClient } from "../../../kube/client.ts";
@@ -13,6 +12,7 @@ import {
   type FeatureFacts,
   ownedStatefulSet,
 } from "../../cluster/model/snapshot.ts";
+import { fetchFirstClaim } from "../../cluster/observe/claims.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -22,11 +22,8 @@ export async function observeSkippedRestore(
   signal: AbortSignal,
 ): Promise<FeatureFacts> {
   const { cluster } = snapshot;
-  const volume = ownedStatefulSet(snapshot)?.spec.volumeClaimTemplates?.[0]?.metadata?.name;
-  if (volume === undefined || cluster.status?.restoredTo !== undefined) return {};
-  const { name, namespace } = cluster.metadata;
-  const ref = { namespace, name: dataClaimName(volume, podName(name, 0)) };
-  const claim = await client.of(persistentVolumeClaims).get(ref, signal);
+  if (cluster.status?.restoredTo !== undefined) return {};
+  const claim = await fetchFirstClaim(client, ownedStatefulSet(snapshot), signal);
   if (claim === undefined || !isOlderThanCluster(claim, cluster)) return {};
   return { skippedRestore: describeSkippedRestore(cluster, claim) };
 }
