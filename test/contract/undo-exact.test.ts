@@ -114,9 +114,9 @@ await test("the skipped rows come sorted, with their old, damaged and current va
     at: "2020-01-01 00:00:00.5",
     u: "a\u2028b",
   };
-  t.strictSame(rows[2].old, { ...values, n: "18446744073709551615" });
+  t.strictSame(rows[2].old, { n: "18446744073709551615" });
   t.strictSame(rows[2].current, { ...values, n: "1" });
-  t.equal(rows[0].old.s, null);
+  t.equal(rows[0].current.s, null);
 });
 
 const mirror = (shadow: string) => [

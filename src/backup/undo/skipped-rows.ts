@@ -18,6 +18,7 @@ import type { GroupCheck } from "./conflicts.ts";
 import { type PlannedRow, skipRows } from "./plan.ts";
 import { ignoreMissingTable, type Part, SEQ, type TrackedTable } from "./tables.ts";
 
+type Values = Readonly<Record<string, unknown>>;
 type SkippedRow = {
   readonly table: TrackedTable;
   readonly row: PlannedRow;
@@ -30,6 +31,12 @@ function textSql({ collation, sql, type }: Part): string {
   const isText = collation !== "" || type === "json" || isNumberOrTimeType(type);
   if (isText) return `CONVERT(${sql} USING utf8mb4)`;
   return isFloatingPointType(type) ? exactValueSql(sql, type) : `CONCAT('0x', HEX(${sql}))`;
+}
+
+/** The columns that an update left alone may have later values in both images (merge.ts). */
+function withoutEqualColumns(row: Values | null, other: Values | null): Values | null {
+  if (row === null || other === null) return row;
+  return Object.fromEntries(Object.entries(row).filter(([name, value]) => value !== other[name]));
 }
 
 export class SkippedRows {
@@ -67,17 +74,19 @@ export class SkippedRows {
     );
     for (const { conflict, key, row, table } of sorted) {
       const { columns, id, images } = table;
-      const read = async (session: Session, from: string): Promise<object | null> => {
+      const read = async (session: Session, from: string): Promise<Values | null> => {
         const select = columns.map((column, at) => `${textSql(column)} \`undo ${at}\``);
         const [found] = await session.query(`SELECT ${select} FROM ${from}`)
           .catch(ignoreMissingTable) ?? [];
         if (found === undefined) return null;
         return Object.fromEntries(columns.map(({ name }, at) => [name, found[`undo ${at}`]]));
       };
+      const old = await read(this.#scratch, `${images} WHERE ${SEQ} = ${row.old}`);
+      const damaged = await read(this.#scratch, `${images} WHERE ${SEQ} = ${row.new}`);
       const line = JSON.stringify({
         ...conflict,
-        old: await read(this.#scratch, `${images} WHERE ${SEQ} = ${row.old}`),
-        damaged: await read(this.#scratch, `${images} WHERE ${SEQ} = ${row.new}`),
+        old: withoutEqualColumns(old, damaged),
+        damaged: withoutEqualColumns(damaged, old),
         current: await read(live, `${id} WHERE ${equalsSql(table, key)}`),
       });
       // Some readers of lines, such as the plugin's, also split at these characters.
