@@ -13,7 +13,8 @@ import {
   secrets,
   type StatefulSet,
 } from "../../../api/kinds.ts";
-import { PASSWORD_KEY } from "../../../api/names.ts";
+import { CLUSTER_LABEL } from "../../../api/labels.ts";
+import { dataClaimName, DEFAULT_DATA_VOLUME, PASSWORD_KEY, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import {
   backupStorageReferences,
@@ -34,11 +35,12 @@ export type SecretReferenceCheckContext = ReferenceCheckContext & {
 
 export async function checkReferencedObjects(
   client: KubeClient,
-  { metadata: { namespace } }: Cluster,
+  cluster: Cluster,
   { spec, getSecret, running, signal }: SecretReferenceCheckContext & {
     readonly running: StatefulSet | undefined;
   },
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
+  const { namespace } = cluster.metadata;
   let userText: string | undefined;
   let unsharedClaimMessage: string | undefined;
   const seen = ({ field, type }: SpecObjectReference, object: Partial<ConfigMap>) => {
@@ -52,13 +54,32 @@ export async function checkReferencedObjects(
     if (field === "spec.config") userText = configMapText(object, "my.cnf");
   };
   const asked = { namespace, references: referencesOf(spec), getSecret, seen };
-  const missing = await describeMissingReferences(client, asked, signal);
-  return {
-    missingReferences: unsharedClaimMessage === undefined
-      ? missing
-      : [...missing, unsharedClaimMessage],
-    userText,
-  };
+  const missingReferences = [
+    ...await describeMissingReferences(client, asked, signal),
+    ...unsharedClaimMessage === undefined ? [] : [unsharedClaimMessage],
+    ...running ? [] : await describeBypassedClaim(client, cluster, { spec, signal }),
+  ];
+  return { missingReferences, userText };
+}
+
+/** With another name for its claims, a recreated Cluster would start empty beside its earlier data. */
+async function describeBypassedClaim(
+  client: KubeClient,
+  { metadata: { name, namespace } }: Cluster,
+  { signal, spec }: ReferenceCheckContext,
+): Promise<string[]> {
+  const volume = spec.volumeClaimTemplate.metadata.name;
+  if (volume === DEFAULT_DATA_VOLUME || spec.initFrom !== undefined) return [];
+  const [earlier, wanted] = await Promise.all([DEFAULT_DATA_VOLUME, volume].map((one) => {
+    const ref = { namespace, name: dataClaimName(one, podName(name, 0)) };
+    return client.of(persistentVolumeClaims).get(ref, signal);
+  }));
+  if (earlier?.metadata.labels?.[CLUSTER_LABEL] !== name || wanted !== undefined) return [];
+  return [
+    `The claim ${earlier.metadata.name} has the data of an earlier Cluster of this name, but ` +
+    `spec.volumeClaimTemplate.metadata.name is ${volume}. To use that data, create the Cluster ` +
+    "again without this name. To start empty, delete the earlier claims",
+  ];
 }
 
 /** Nothing may renew the certificate of an earlier spec.sslSecret. An unreadable one counts as expired. */

@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import t from "tap";
 import { readOptionalFile } from "../../../../../src/agent/init/files.ts";
+import { CLUSTER_LABEL } from "../../../../../src/api/labels.ts";
 import { checkReferencedObjects } from "../../../../../src/controllers/cluster/observe/references.ts";
 import type { KubeClient } from "../../../../../src/kube/client.ts";
 import { aCluster, aSnapshot } from "../builders.ts";
@@ -34,3 +35,37 @@ for (const [name, bytes] of Object.entries(FILES)) {
     t.strictSame([userText, await readOptionalFile(mounted)], [TEXT, TEXT]);
   });
 }
+
+t.test("a recreated Cluster does not start empty beside its default claims", async (t) => {
+  const rows = [
+    ["another claim name", "mysql", ["data-main-0"], true],
+    ["the same claim name", "data", ["data-main-0"], false],
+    ["no earlier claim", "mysql", [], false],
+    ["claims of its own", "mysql", ["data-main-0", "mysql-main-0"], false],
+  ] as const;
+  for (const [title, name, claims, isRefused] of rows) {
+    const spec = { resources: { requests: { storage: "1Gi" } } };
+    const cluster = aCluster({ volumeClaimTemplate: { metadata: { name }, spec } });
+    const { parsed } = aSnapshot({ cluster });
+    if (!parsed.ok) throw new Error("invalid spec");
+    const get = async ({ name }: { name: never }) =>
+      claims.includes(name)
+        ? { metadata: { name, labels: { [CLUSTER_LABEL]: "main" } } }
+        : undefined;
+    const { missingReferences } = await checkReferencedObjects(
+      { of: () => ({ get }) } as never,
+      cluster,
+      {
+        spec: parsed.spec,
+        getSecret: async () => undefined,
+        running: undefined,
+        signal: new AbortController().signal,
+      },
+    );
+    t.equal(
+      missingReferences.join().includes("The claim data-main-0 has the data"),
+      isRefused,
+      title,
+    );
+  }
+});
