@@ -1,11 +1,19 @@
-// Pure: finds a Cluster without any backup. Only the user can name a storage, so that is the default.
+// Pure: what a Cluster's Backups add to its status.
 
-import type { Backup } from "../api/backup/backup.ts";
+import { type Backup, isLogicalDump } from "../api/backup/backup.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { isConditionTrue } from "../api/conditions.ts";
-import { information } from "../api/reason.ts";
+import { information, type Level } from "../api/reason.ts";
 
-export const NO_BACKUPS = {
+type Problem = {
+  readonly reason: string;
+  readonly level: Level;
+  readonly meaning: string;
+  readonly message: string;
+};
+
+/** Only the user can name a storage, so a Cluster has no backups by default. */
+const NO_BACKUPS: Problem = {
   ...information("the Cluster has no backups, so lost data cannot be restored"),
   reason: "NoBackups",
   message: "The Cluster has no complete Backup, so lost data cannot be restored. Create a " +
@@ -13,10 +21,22 @@ export const NO_BACKUPS = {
 };
 
 /** `backups` is undefined if they could not be read. */
-export function hasNoBackups(cluster: Cluster, backups: readonly Backup[] | undefined): boolean {
-  const { name, namespace } = cluster.metadata;
-  const isUsable = ({ metadata, spec, status }: Backup): boolean =>
-    metadata.namespace === namespace && spec?.cluster.name === name &&
-    isConditionTrue(status?.conditions, "Complete");
-  return backups !== undefined && !backups.some(isUsable);
+export function withBackups(
+  problems: readonly Problem[],
+  { metadata: { name, namespace } }: Cluster,
+  backups: readonly Backup[] | undefined,
+): readonly Problem[] {
+  if (backups === undefined) return problems;
+  const listOwn = (type: "Complete" | "Running"): Backup[] =>
+    backups.filter(({ metadata, spec, status }) =>
+      metadata.namespace === namespace && spec?.cluster.name === name &&
+      isConditionTrue(status?.conditions, type)
+    );
+  const running = listOwn("Running").find(({ spec }) => !isLogicalDump(spec ?? {}));
+  const judged = problems.map((problem): Problem => {
+    if (problem.reason !== "NoBackup" || running === undefined) return problem;
+    const message = `The archive has no backup yet, and Backup ${running.metadata.name} is running`;
+    return { ...problem, level: "wait", message };
+  });
+  return listOwn("Complete").length > 0 ? judged : [...judged, NO_BACKUPS];
 }

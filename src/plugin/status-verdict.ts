@@ -25,7 +25,7 @@ import {
 } from "../api/reason.ts";
 import { parseTime } from "../base/clock.ts";
 import type { KubeObject, Lease } from "../kube/object.ts";
-import { hasNoBackups, NO_BACKUPS } from "./status-backups.ts";
+import { withBackups } from "./status-backups.ts";
 import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
 
 /** The lists may cover other Clusters too. A list that could not be read is undefined. */
@@ -107,15 +107,15 @@ export function assessCluster(cluster: Cluster, evidence: Evidence): Assessment 
   const ownPods = pods?.filter((pod) => isInNamespaceOf(cluster, pod));
   const contradicted = ownPods ? listContradictedMembers(cluster, ownPods, now) : [];
   const operatorDown = isOperatorDown(leases ?? [], now);
-  const problems = [
+  const found = [
     ...operatorDown ? [OPERATOR_DOWN] : [],
     ...findOutdatedStatus(cluster, contradicted),
     ...listMemberProblems(cluster, now),
     ...listWarnings(cluster, evidence),
     ...listConditionProblems(cluster, now),
     ...listScheduleProblems(cluster, evidence),
-    ...hasNoBackups(cluster, evidence.backups) ? [NO_BACKUPS] : [],
   ];
+  const problems = withBackups(found, cluster, evidence.backups);
   const isUnverified = contradicted.length > 0 || operatorDown && pods === undefined;
   const writes = isUnverified ? "Unknown" : classifyWrites(cluster.status, problems);
   const reasonsAt = (level: Level): string[] =>

@@ -1,5 +1,5 @@
 import t from "tap";
-import { hasNoBackups } from "../../../src/plugin/status-backups.ts";
+import { withBackups } from "../../../src/plugin/status-backups.ts";
 import { aBackup, cluster, holds } from "../controllers/restore/builders.ts";
 
 t.test("only a complete Backup of this Cluster counts", async (t) => {
@@ -12,6 +12,20 @@ t.test("only a complete Backup of this Cluster counts", async (t) => {
     ["they cannot be read", undefined, false],
   ] as const;
   for (const [title, backups, expected] of rows) {
-    t.equal(hasNoBackups(cluster, backups), expected, title);
+    const reasons = withBackups([], cluster, backups).map(({ reason }) => reason);
+    t.strictSame(reasons, expected ? ["NoBackups"] : [], title);
+  }
+});
+
+t.test("an archive without a backup needs no action while a physical Backup runs", async (t) => {
+  const problem = { reason: "NoBackup", level: "act", meaning: "", message: "" } as const;
+  const physical = { executor: undefined };
+  const rows = [
+    [aBackup(holds("Running"), physical), "wait"],
+    [aBackup(holds("Failed"), physical), "act"],
+    [aBackup(holds("Running")), "act"],
+  ] as const;
+  for (const [backup, expected] of rows) {
+    t.equal(withBackups([problem], cluster, [backup])[0]?.level, expected);
   }
 });
