@@ -92,9 +92,7 @@ await t.test("each run of the recipe gives the latest data", LIMIT, async (t) =>
 
 await t.test("a copy that finds earlier volumes says to act", LIMIT, async (t) => {
   const { restoredTo } = await getClusterStatus(staging);
-  await patchSpec(staging, { deletionPolicy: "Retain" });
-  await type("kubectl wait mysqlcluster/staging --for=jsonpath='{.status.observedGeneration}'=2");
-  await type(recipe.replace("deletionPolicy: Delete", "").replace(/kubectl wait.*/, ""));
+  await type(recipe.replace(/kubectl (delete pvc|wait) .*/g, ""));
   await untilUnready(staging, "RestoreSkipped", RegExp(`data of ${restoredTo?.time}, .* hours`));
   t.match(await type("kubectl mysql status staging"), /Action needed: RestoreSkipped/);
   await patchSpec(staging, { initFrom: null });

@@ -38,5 +38,5 @@ export function describeSkippedRestore(cluster: Cluster, claim: PersistentVolume
   return `spec.initFrom was skipped, because the volumes of an earlier Cluster ${name} exist. ` +
     `They have the original's data of ${time}, ${age} before this Cluster was created, and their ` +
     "own later writes. To keep this data, remove spec.initFrom. To discard it for a new copy, " +
-    "set spec.deletionPolicy to Delete, delete the Cluster, and create it again";
+    "delete the Cluster and its volume claims, and create it again";
 }
