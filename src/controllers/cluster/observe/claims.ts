@@ -2,6 +2,7 @@
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { createsEmptyDirs } from "../../../api/cluster/volume-move.ts";
+import { MIN_MEMBERS_FOR_CLONE } from "../../../api/cluster/volume-move.ts";
 import { isConditionTrue } from "../../../api/conditions.ts";
 import {
   type PersistentVolumeClaim,
@@ -54,8 +55,10 @@ export async function fetchMemberClaims(
   const isApplied = isComplete && status?.observedGeneration === generation &&
     isConditionTrue(status?.conditions, "Applied");
   const unrecorded = isRecorded ? [] : namesOfDataClaims(cluster, spec, undefined);
+  // With so few members, a deleted claim may be the last copy of the data.
+  const isSmall = spec.members < MIN_MEMBERS_FOR_CLONE;
   const changing = [
-    ...isApplied ? [] : namesOfDataClaims(cluster, spec, statefulSet),
+    ...isApplied && !isSmall ? [] : namesOfDataClaims(cluster, spec, statefulSet),
     ...statefulSet ? namesOfClaimsToExpand(cluster, spec, statefulSet) : [],
   ];
   const names = [...new Set([...changing, ...unrecorded])];

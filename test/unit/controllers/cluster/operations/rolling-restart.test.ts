@@ -72,6 +72,7 @@ type Row = {
   readonly restartedAt?: string;
   readonly seen?: boolean;
   readonly userText?: string;
+  readonly claims?: readonly object[];
   /** Whose Pod is evicted, and why. */
   readonly next?: RegExp;
   readonly hold?: RegExp;
@@ -240,6 +241,13 @@ const rows: Row[] = [
     hold: /^Rolling restart blocked: without a volume/,
   },
   {
+    name: "a single member whose claim is deleted is not restarted",
+    spec: { ...LARGER, members: 1 },
+    pods: [made(anOnlinePod(0, 1))],
+    claims: [{ metadata: { name: "data-main-0", deletionTimestamp: "now" }, spec: {} }],
+    hold: /^Rolling restart blocked: .* with a deleted claim/,
+  },
+  {
     name: "a member without a volume is restarted if two others have the data",
     spec: { priorityClassName: "high" },
     pods: three.map(onEmptyDir),
@@ -286,7 +294,13 @@ for (const { name, asks, next, hold, ...row } of rows) {
         status: { observedGeneration: seen ? 2 : 1, updateRevision: "new", replicas: 3 },
       };
     });
-    const snapshot = aSnapshot({ cluster, live, pods, userText });
+    const snapshot = aSnapshot({
+      cluster,
+      live,
+      pods,
+      userText,
+      claims: (row.claims ?? []) as never,
+    });
     const first = planCluster(snapshot, OPTIONS);
     // The preflight check (preflight.test.ts) runs first, and passes.
     const trial = first.trial && { ...first.trial, state: "Passed" as const };
