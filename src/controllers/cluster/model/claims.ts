@@ -13,6 +13,11 @@ export function hasEphemeralData(snapshot: ClusterSnapshot): boolean {
   return createsEmptyDirs(ownedStatefulSet(snapshot)) || snapshot.pods.some(isOnEmptyDir);
 }
 
+/** A deleted claim keeps its data only until its Pod is gone. */
+export function hasDeletedClaim(snapshot: ClusterSnapshot): boolean {
+  return listDataClaims(snapshot).some(({ metadata }) => metadata.deletionTimestamp !== undefined);
+}
+
 /** Also covers the members of a stopped Cluster, and those that a scale-down has yet to remove. */
 export function namesOfDataClaims(
   { metadata: { name } }: Cluster,

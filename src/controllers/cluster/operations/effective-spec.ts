@@ -21,7 +21,7 @@ import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { hasCertificateAuthority } from "../model/certificate-authority.ts";
-import { hasEphemeralData } from "../model/claims.ts";
+import { hasDeletedClaim, hasEphemeralData } from "../model/claims.ts";
 import { decideMaintenanceGate, type MaintenanceGate } from "../model/maintenance.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
 import { chooseServerImageRepository } from "../model/repository.ts";
@@ -115,7 +115,8 @@ export function computeEffectiveSpec(
     hasAuthority: hasCertificateAuthority(cluster, spec, running),
     usesEmptyDir: createsEmptyDirs(running),
     hasEphemeralData: isEphemeral,
-    forbidsEviction: isEphemeral && Math.min(members, replicas) < MIN_MEMBERS_FOR_CLONE,
+    forbidsEviction: (isEphemeral || hasDeletedClaim(snapshot)) &&
+      Math.min(members, replicas) < MIN_MEMBERS_FOR_CLONE,
     // Keep the members' cluster domain, because their host names contain it.
     settings: {
       ...settings,

@@ -15,7 +15,7 @@ import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import { WARM_UP_MINUTES } from "../../../mysql/config/sizing.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { isCopying } from "../model/catch-up.ts";
-import { listDataClaims } from "../model/claims.ts";
+import { hasDeletedClaim } from "../model/claims.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { isRestartRequested, mayTakeSettingsLive } from "../model/live-settings.ts";
 import { describePodProblem } from "../../pod-problem.ts";
@@ -210,8 +210,8 @@ function findRestartRefusal(
   instances: readonly Instance[],
   first: Pod | undefined,
 ): string | undefined {
-  const hasDeletedClaim = listDataClaims(snapshot).some((one) => one.metadata.deletionTimestamp);
-  if ((isOnEmptyDir(first) || hasDeletedClaim) && instances.length < MIN_MEMBERS_FOR_CLONE) {
+  const losesData = isOnEmptyDir(first) || hasDeletedClaim(snapshot);
+  if (losesData && instances.length < MIN_MEMBERS_FOR_CLONE) {
     return "Rolling restart blocked: without a volume, or with a deleted claim, a restarted " +
       "member loses its data. With fewer than 3 members, too few copies of the data would remain";
   }

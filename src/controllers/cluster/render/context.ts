@@ -46,7 +46,7 @@ export type RenderContext = {
   readonly usesEmptyDir?: boolean;
   /** True if that is so, or if a Pod still lacks a volume. */
   readonly hasEphemeralData?: boolean;
-  /** True if, in addition, too few copies of the data would remain after an eviction. */
+  /** True if an eviction would lose a copy of the data, and too few would remain. */
   readonly forbidsEviction?: boolean;
   readonly acceptedSettings?: AcceptedSettings | undefined;
 };

@@ -308,6 +308,7 @@ for (const { name, asks, next, hold, ...row } of rows) {
     const plan = planCluster({ ...snapshot, cluster: { ...cluster, status } }, OPTIONS);
     const evicted = plan.actions.filter(({ type }) => type === "evict");
     t.equal(evicted.length, next === undefined ? 0 : 1, "one at a time");
+    if (row.claims) t.ok(plan.effective?.context.forbidsEviction, "a drain is held too");
     if (next !== undefined) t.match(evicted[0]?.reason, next);
     if (hold !== undefined) t.match(plan.rollout?.blocker?.message, hold);
     else t.equal(plan.rollout?.blocker?.message, undefined);
