@@ -197,7 +197,9 @@ function planUnscheduledBackup(
   if (!lacksBackupForLogReplay(cluster) || epoch === undefined) return NOTHING;
   const last = parseTime(status?.lastBackup) ?? now;
   const gapAt = parseTime(cluster?.status?.recoveryWindow?.gap?.at) ?? -Infinity;
-  if (epoch === status?.outOfTurnFor && gapAt <= last) return NOTHING;
+  // A Cluster that is recreated on its volumes keeps its epoch, but archives to a new folder.
+  const startedAt = lastBootstrapOrRecoveryTime(cluster) ?? 0;
+  if (epoch === status?.outOfTurnFor && Math.max(gapAt, startedAt) <= last) return NOTHING;
   if (archive === undefined || isLogicalDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
   // The agent's report "NoBackup" may be out of date, because the agent needs some time to notice a
@@ -210,7 +212,7 @@ function planUnscheduledBackup(
     now - time <= UNSCHEDULED_BACKUP_DELAY_MS && time >= seenUntil;
   // Also use the time of the last backup from the schedule's status, because the watch cache may
   // not have that Backup yet.
-  const mayHelpYet = isRecent(last) && last >= (lastBootstrapOrRecoveryTime(cluster) ?? 0) ||
+  const mayHelpYet = isRecent(last) && last >= startedAt ||
     backups.some((backup) =>
       !isFinishedOrDeleting(backup) ||
       isAfterLastBootstrapOrRecovery(backup, cluster) && isRecent(backupCompletionTime(backup))

@@ -34,6 +34,8 @@ t.test("each cause of NoBackup triggers only one unscheduled backup", async (t) 
     ["a gap from during that backup", gapAt("2026-01-10T13:41:00Z"), 1],
     ["the same gap", gapAt("2026-01-10T13:41:00Z"), 0],
     ["a new epoch", archiving("NoBackup", restoredAt("2026-01-10T14:50:00Z")), 1],
+    ["the Cluster is recreated", archiving("NoBackup", restoredAt("2026-01-10T15:10:00Z")), 1],
+    ["and still lacks one", archiving("NoBackup", restoredAt("2026-01-10T15:10:00Z")), 0],
   ];
   for (const [name, cluster, count] of steps) {
     now += 20 * MINUTE;
