@@ -13,17 +13,18 @@ import { waitFor } from "./wait.ts";
 const TIMEOUT_MS = 300_000;
 /** A real MySQL Shell rejects the option file of 0.1.0. */
 const RELEASE = process.env["REAL_MYSQLSH"] ? "0.2.0" : "0.1.0";
+const WRITES = [
+  "CREATE DATABASE app",
+  "CREATE TABLE app.t (id INT PRIMARY KEY)",
+  "INSERT INTO app.t VALUES (1), (2)",
+];
 
 t.test(`the volumes of ${RELEASE} open with every row`, async (t) => {
   const database = { namespace: await restrictedNamespace(t, "upgrade-stored"), name: "old" };
   await withVersion(RELEASE, async () => {
     await apply(manifest(database));
     await waitUntilRight(database, 3, TIMEOUT_MS);
-    await sql(
-      database,
-      await primaryOf(database),
-      "CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY); INSERT INTO app.t VALUES (1), (2)",
-    );
+    for (const statement of WRITES) await sql(database, await primaryOf(database), statement);
     await patchSpec(database, { paused: true });
     const paused = "--for=jsonpath={.status.observedGeneration}=2";
     await kubectl(["-n", database.namespace, "wait", "mysqlcluster/old", paused]);
