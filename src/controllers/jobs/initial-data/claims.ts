@@ -10,9 +10,9 @@ import {
   HOLDS_EVENTS_ANNOTATION,
   INIT_FROM_ANNOTATION,
   RESTORED_TO_ANNOTATION,
-  selectorLabels,
 } from "../../../api/labels.ts";
-import { dataClaimName, podName } from "../../../api/names.ts";
+import { podName } from "../../../api/names.ts";
+import { renderMemberClaims } from "../../member-template.ts";
 import type { RestoreDestination } from "../restore-job.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { hashOfInitFrom, isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
@@ -58,21 +58,10 @@ export function classifyVolumeClaimsForRestore(
 
 /** The first member's claim, as the StatefulSet would create it. */
 export function renderFirstMemberVolumeClaim(
-  { context, statefulSet }: EffectiveSpec,
+  { statefulSet }: EffectiveSpec,
 ): PersistentVolumeClaim {
-  const { name, namespace } = context.cluster.metadata;
-  const [template] = statefulSet.spec.volumeClaimTemplates ?? [];
-  return {
-    ...template,
-    apiVersion: "v1",
-    kind: "PersistentVolumeClaim",
-    metadata: {
-      ...template?.metadata,
-      ...(namespace !== undefined && { namespace }),
-      name: dataClaimName(template?.metadata?.name, podName(name, 0)),
-      labels: { ...template?.metadata?.labels, ...selectorLabels(name) },
-    },
-  } as PersistentVolumeClaim;
+  const [data] = renderMemberClaims(statefulSet, podName(statefulSet.metadata.name, 0));
+  return data as PersistentVolumeClaim;
 }
 
 /** Where a Job puts the data that the first member starts on. */
