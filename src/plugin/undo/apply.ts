@@ -92,7 +92,7 @@ async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<Plu
     let { pod = "", report } = await collectReport(io, request, job, { acceptsPlan: true, ending });
     let plan: UndoReport | undefined;
     if (report.outcome === "Planned") {
-      // If nobody reads the plan first, the result lists all skipped rows together.
+      // With --yes, the user does not read the plan first, so the result lists all skipped rows.
       const isUnread = request.flags.yes && !request.flags["dry-run"];
       plan = isUnread ? { ...report, skipped: undefined } : report;
       io.print(renderUndoPlan(plan));
