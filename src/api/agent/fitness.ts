@@ -61,6 +61,8 @@ export type TrustEvidence = {
   readonly errantMembers?: readonly string[];
   /** Set while schemas differ: the Pods that differed from the primary, as far as they are known. */
   readonly schemaOutliers?: readonly string[] | undefined;
+  /** True while secondaries can compute wrong values for a generated column. */
+  readonly hasUnsafeColumns?: boolean;
   /** The first primary. Without one, the side that had the primary at the comparison counts. */
   readonly primary?: string | undefined;
 };
@@ -88,6 +90,8 @@ export function trustEvidenceOf(status: Status): TrustEvidence {
     schemaOutliers: schemas && (schemas.members ?? []),
     ...(status?.warnings?.some(({ reason }) => reason === "SourceUnverified") &&
       { isSourceUnverified: true }),
+    ...(warnings.some(({ reason }) => reason === "GeneratedColumnsUnsafe") &&
+      { hasUnsafeColumns: true }),
     primary: status?.primary?.split(",")[0],
   };
 }
