@@ -57,7 +57,8 @@ export async function verifyCluster(
     if (state !== "Online") progress(`${name} cannot be compared now: ${waiting ?? state}\n`);
   }
   const before = verificationOf(status);
-  const isRunning = before?.state === "Running";
+  // An automatic comparison covers less, so the request waits for its end.
+  const isRunning = before?.state === "Running" && before.scope === undefined;
   if (isRunning) {
     const note = load === undefined ? "" : "; --load is ignored";
     progress(`Following the comparison that started at ${before.startedAt}${note}\n`);

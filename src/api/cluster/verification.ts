@@ -10,10 +10,14 @@ export const SOURCE_SERVER = "source";
 /** The share of the time in which a comparison may keep one connection per server busy. */
 export const DEFAULT_LOAD_PERCENT = 20;
 
+/** What an automatic comparison is limited to: all tables of the members, or only some tables. */
+const scopeSchema = z.enum(["members", "generated", "cascades"]);
+
 export const verificationRequestSchema = z.object({
   /** The Job reports only while `status.verification.job` has this name. */
   job: z.string(),
   members: z.int().min(1),
+  scope: scopeSchema.optional(),
   loadPercent: z.int().min(1).max(100),
   /** The members for which the Job does not wait, each with the reason. */
   absent: z.record(z.string(), z.string()).optional(),
@@ -27,8 +31,10 @@ const differenceSchema = z.object({
   server: z.string(),
   /** The majority, or else the primary's side. */
   differFrom: z.array(z.string()),
-  /** The key range of the differing rows, or how the definition differs. */
+  /** That rows differ, or how the definition differs. */
   detail: z.string(),
+  /** The key range of the differing rows, which only root on `member` can decrypt. */
+  keys: z.object({ member: z.string(), sealed: z.string() }).optional(),
   /** The differing lines of a definition, on `server` and on one of the others. */
   excerpts: z.record(z.string(), z.array(z.string())).optional(),
   /** The table's rows on each server, counted while applications write. */
@@ -85,6 +91,7 @@ const verificationSchema = z.object({
   /** The last value of the annotation that a comparison has answered. */
   request: z.string().optional(),
   job: z.string().optional(),
+  scope: scopeSchema.optional(),
   startedAt: z.string().optional(),
   completedAt: z.string().optional(),
   /** When a comparison last found everything equal. */
@@ -103,6 +110,12 @@ const noticesSchema = z.object({
   isWarningUndecided: z.boolean().optional(),
   /** Why the last choice of a member to keep was refused. */
   keepRefusal: z.string().optional(),
+  /** When each automatic comparison is due next. */
+  membersDueAt: z.string().optional(),
+  generatedDueAt: z.string().optional(),
+  cascadesDueAt: z.string().optional(),
+  /** True once the comparison that follows the change to one applier worker has started. */
+  hasComparedCascades: z.boolean().optional(),
 });
 
 /** The field in the CRD. It leaves out the properties, so readers must parse the value. */
@@ -111,6 +124,7 @@ export const verificationFieldSchema = z.looseObject({}).describe(
 );
 
 export type VerificationRequest = z.output<typeof verificationRequestSchema>;
+export type Scope = z.infer<typeof scopeSchema>;
 export type Difference = z.infer<typeof differenceSchema>;
 export type VerificationReport = z.infer<typeof reportSchema>;
 export type DifferingServer = z.infer<typeof differingServerSchema>;
@@ -123,6 +137,14 @@ type Status = { readonly verification?: unknown } | undefined;
 
 export function verificationOf(status: Status): Verification | undefined {
   return verificationSchema.safeParse(status?.verification).data;
+}
+
+/** Stored data up to 0.6.0: `detail` has the key range in clear text. */
+export function withoutStoredKeys(result: Verification | undefined): Verification | undefined {
+  if (result?.report === undefined) return result;
+  const differences = result.report.differences
+    .map((one) => one.detail.startsWith("rows differ: ") ? { ...one, detail: "rows differ" } : one);
+  return { ...result, report: { ...result.report, differences } };
 }
 
 export function differingServersOf(status: Status): readonly DifferingServer[] {
