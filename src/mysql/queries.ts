@@ -89,6 +89,7 @@ export type DataFacts = {
   /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
   readonly starting: "no" | "atBoot" | "autoRejoin";
   readonly userSchemas: number;
+  readonly hasApplicationTable?: boolean;
   /** The fourth number of the server's version. Servers before 8.4.13 and 9.7.4 have none. */
   readonly serverUpdate?: number;
   /** The applier's error, if it comes from the data, such as a duplicate key. Otherwise "". */
@@ -191,6 +192,8 @@ function toViewMember(row: Row): ViewMember {
 export const METADATA_SCHEMA = "mysql_innodb_cluster_metadata";
 export const CREATE_CLUSTER_MARKER_CHANNEL = "__mysql_innodb_cluster_creating_cluster__";
 
+const SYSTEM_SCHEMAS_SQL =
+  `('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')`;
 const DATA_SQL = `
   SELECT @@global.gtid_executed executed, @@global.gtid_purged purged,
     (SELECT GROUP_CONCAT(RECEIVED_TRANSACTION_SET)
@@ -205,8 +208,10 @@ const DATA_SQL = `
     (SELECT GROUP_CONCAT(NAME) FROM performance_schema.threads
       WHERE NAME IN ('thread/group_rpl/THD_delayed_initialization', 'thread/group_rpl/THD_autorejoin')
     ) threads,
-    (SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN
-      ('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')) userSchemas,
+    (SELECT COUNT(*) FROM information_schema.SCHEMATA
+      WHERE SCHEMA_NAME NOT IN ${SYSTEM_SCHEMAS_SQL}) userSchemas,
+    (SELECT 1 FROM information_schema.TABLES
+      WHERE TABLE_SCHEMA NOT IN ${SYSTEM_SCHEMAS_SQL} LIMIT 1) hasApplicationTable,
     (${RELAY_LOG_ERROR_SQL}) relayLogError, (${APPLIER_ERROR_SQL}) applierError,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
     ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
@@ -235,6 +240,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
       ? "autoRejoin"
       : "no",
     userSchemas: Number(row.userSchemas),
+    ...Number(row.hasApplicationTable) > 0 && { hasApplicationTable: true },
     ...update !== undefined && { serverUpdate: Number(update) },
     conflict: withoutStatementBody(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},

@@ -24,8 +24,6 @@ export type ClusterFacts = TrustEvidence & {
   /** The whole spec, for background tasks. While it is invalid, the last valid one. */
   readonly spec?: ClusterSpec | undefined;
   readonly groupReplication?: ClusterSpec["groupReplication"] | undefined;
-  /** True if an empty member must not be built from binary logs, which lack unlogged changes. */
-  readonly alwaysClones?: boolean;
   /** Hash of the recovery plan that the user approved. */
   readonly approvedPlan?: string | undefined;
   /** Hash of the last recovery plan that was completed. */

@@ -23,8 +23,6 @@ import { listUnfitDonors, waitForRepairOf } from "./recovery/repair.ts";
 
 /** A server that lacks more transactions catches up first. It is low, as a transaction can be large. */
 const CATCH_UP_THRESHOLD = 100;
-/** An empty server that lacks more is cloned, because the logs are at least as large as the data. */
-const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** After a failed catch-up, a server that lacks at most this many recovers inside the group. */
 const FALLBACK_THRESHOLD = 10_000;
 /** How long after a catch-up the server may join, whatever it lacks by then. */
@@ -70,13 +68,13 @@ export function decideCopy(
       ? cloneWithApproval(facts, local, group)
       : cloneOrWait(facts, local, group);
   }
-  const missing = countTransactions(relation.missing);
-  const prefersClone = facts.cluster?.alwaysClones || missing > EMPTY_SERVER_CLONE_THRESHOLD;
-  if (!hasData(local.data) && prefersClone) {
+  // The binary logs lack rows that were written with sql_log_bin off.
+  if (!hasData(local.data) && group.online.some(({ data }) => data.hasApplicationTable)) {
     const clone = cloneOrWait(facts, local, group);
     // The logs can replace a donor of another release series, but a busy donor is worth the wait.
     if (clone.type !== "wait" || clone.reason !== "IncompatibleServer") return clone;
   }
+  const missing = countTransactions(relation.missing);
   const threshold = failures["catch-up"] ? FALLBACK_THRESHOLD : CATCH_UP_THRESHOLD;
   // MySQL Shell checks this server's own tables, so their correction must arrive before the retry.
   const isBehind = missing > threshold || unsupportedTables !== undefined;

@@ -13,7 +13,6 @@ import { clusters } from "../../api/group.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
   AGENT_REPORT_ANNOTATION,
-  ALWAYS_CLONE_ANNOTATION,
   APPLICATIONS_REVISION_ANNOTATION,
   APPROVE_PLAN_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
@@ -206,7 +205,6 @@ export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts 
     spec,
     invalidSpec,
     groupReplication: spec.groupReplication,
-    ...(metadata.annotations?.[ALWAYS_CLONE_ANNOTATION] === "true" && { alwaysClones: true }),
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],
     upgradeCandidate: metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION],

@@ -9,7 +9,7 @@ import {
   MIN_MEMBERS_FOR_CLONE,
 } from "../../api/cluster/volume-move.ts";
 import type { Job } from "../../api/kinds.ts";
-import { ALWAYS_CLONE_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
+import { SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import { systemClock } from "../../base/clock.ts";
 import { sameJson } from "../../base/json.ts";
 import {
@@ -210,9 +210,6 @@ function act(
 ): Progress | undefined {
   const { cluster, members } = facts;
   const [member] = step.remaining;
-  if (cluster.metadata.annotations?.[ALWAYS_CLONE_ANNOTATION] !== "true") {
-    annotate(io.kubectl, cluster.metadata.name, `${ALWAYS_CLONE_ANNOTATION}=true`);
-  }
   if (step.action === "scaleUp") {
     scale(io, cluster, MIN_MEMBERS_FOR_CLONE, members.length);
     return undefined;

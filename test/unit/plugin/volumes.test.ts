@@ -89,15 +89,12 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
       items: [{ status: { containerStatuses: [{ name: "mysql", state: { terminated } }] } }],
     }),
   };
-  let asksForClone = false;
   const run = (args: string[], input = ""): string => {
     const line = args.join(" ");
     if (args.includes("storageclass")) return world.storageClass;
     if (args[0] === "get") {
       return JSON.stringify({ items: [world.statefulSet, ...world.pods, ...world.claims] });
     }
-    if (line.endsWith("always-clone=true")) return String(asksForClone = true);
-    if (line.includes("persistentvolumeclaims/") && !asksForClone) throw new Error("no clone");
     if (line.includes("du -sk")) return world.contents;
     if (input.includes("WAIT_FOR")) {
       world.afterQuery();

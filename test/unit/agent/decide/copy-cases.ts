@@ -29,6 +29,7 @@ const peersWith = (...changes: (Partial<DataFacts> & { version?: string })[]) =>
   changes.map(({ version = a.member(0).version, ...data }, n) =>
     a.peer(n, { member: a.member(n, { members: TWO, version }), data: a.data(data) })
   );
+const WITH_TABLE = { hasApplicationTable: true };
 const cloning = (ordinal: number, cloneDonor: string) =>
   a.peer(ordinal, { member: a.outside(ordinal), data: { ...MARKED, cloneDonor } });
 const outageWith = (data: DataFacts): Facts =>
@@ -53,13 +54,18 @@ export const COPY: readonly Row[] = [
     expect: { type: "catch-up", source: VIA },
   },
   {
-    name: "an empty member is cloned on request, although the logs are complete",
-    facts: newcomer({ cluster: { ...newcomer().cluster!, alwaysClones: true } }),
+    name: "an empty member is cloned if the group has a table, although the logs are complete",
+    facts: newcomer({ peers: peersWith(WITH_TABLE, {}) }),
     expect: { type: "clone", donor: DONOR },
   },
   {
-    name: "that request does not clone a member that has data",
-    facts: behind(101, { cluster: { ...out().cluster!, alwaysClones: true } }),
+    name: "an empty member of a group without tables is not cloned, whatever it lacks",
+    facts: newcomer({ relation: lacking(10_001) }),
+    expect: { type: "catch-up", source: VIA },
+  },
+  {
+    name: "a member that has data is not cloned for the group's tables",
+    facts: behind(101, { peers: peersWith(WITH_TABLE, WITH_TABLE) }),
     expect: { type: "catch-up", source: VIA },
   },
   {

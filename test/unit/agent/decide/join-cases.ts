@@ -36,11 +36,6 @@ export const JOIN: readonly Row[] = [ // joining
     expect: { type: "clone", donor: DONOR },
   },
   {
-    name: "never added, empty, far behind",
-    facts: newcomer({ relation: { ...a.SAME, missing: `${a.uuidOf(9)}:1-10001` } }),
-    expect: { type: "clone", donor: DONOR },
-  },
-  {
     name: "an add by clone that was interrupted: the donor's data, not in the metadata",
     facts: newcomer({ local: offline(a.data({ metadata: a.metadata(0, 1) })), relation: a.SAME }),
     expect: { type: "add-instance", via: VIA },
