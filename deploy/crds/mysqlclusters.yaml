@@ -2034,6 +2034,9 @@ spec:
                 nativeForeignKeys:
                   type: boolean
                   description: Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in spec.mysqld or spec.config takes precedence.
+                requiresTls:
+                  type: boolean
+                  description: Whether require_secure_transport is ON by default. False for data from before 0.7.0.
                 holdsEvents:
                   type: boolean
                   description: True if event_scheduler is OFF by default, because the Cluster began as a copy.

@@ -24,6 +24,8 @@ const settingsSchema = z.object({
   mysqld: mysqldVariablesSchema.default({}),
   /** True if innodb_native_foreign_keys is ON unless the user sets it. */
   nativeForeignKeys: z.boolean().optional(),
+  /** True if require_secure_transport is ON unless the user sets it. */
+  requiresTls: z.boolean().optional(),
   /** True if event_scheduler is OFF unless the user sets it. */
   holdsEvents: z.boolean().optional(),
   /** The name of the volume claim template; null if the data is in an emptyDir. */

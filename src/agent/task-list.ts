@@ -41,6 +41,7 @@ export { PrimaryServiceReadinessTask } from "./tasks/primary-endpoint.ts";
 export { ReadEndpointTask } from "./tasks/read-endpoints.ts";
 export { ScheduledEventEnabler } from "./tasks/scheduled-events.ts";
 export { ArchitectureObserver } from "./tasks/settings/architectures.ts";
+export { ClearTextObserver } from "./tasks/settings/clear-text.ts";
 export { ForeignKeyObserver } from "./tasks/settings/foreign-keys.ts";
 export { PendingRestartChecker } from "./tasks/settings/pending.ts";
 export { SettingsSaver } from "./tasks/settings/settings-saver.ts";

@@ -90,8 +90,6 @@ export const POWERED_OFF_ANNOTATION = "mysql.oracle.com/powered-off";
 export const GROUP_ANNOTATION = "mysql.oracle.com/group";
 /** On a Cluster, set by the user to "true": a member may restart although it outgrows its node. */
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
-/** On a Cluster, set by the user or the plugin to "true": every empty member is cloned. */
-export const ALWAYS_CLONE_ANNOTATION = "mysql.oracle.com/always-clone";
 /** On a Cluster: the `spec.members` to which `kubectl mysql move-volumes` returns at its end. */
 export const MEMBERS_BEFORE_MOVE_ANNOTATION = "mysql.oracle.com/members-before-move";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */
@@ -106,6 +104,8 @@ export const TIE_ANNOTATION = "mysql.oracle.com/tie";
 export const DIFFERING_ANNOTATION = "mysql.oracle.com/differing";
 /** On a data volume claim, set by the operator: a copy of `status.nativeForeignKeys`. */
 export const NATIVE_FOREIGN_KEYS_ANNOTATION = "mysql.oracle.com/native-foreign-keys";
+/** On a data volume claim, set by the operator: "true" if `status.requiresTls` is. */
+export const REQUIRES_TLS_ANNOTATION = "mysql.oracle.com/requires-tls";
 /** On a data volume claim, set by the operator: "true" if `status.holdsEvents` is. */
 export const HOLDS_EVENTS_ANNOTATION = "mysql.oracle.com/holds-events";
 /** On a data volume claim, set by the operator: the image tag of the last server that ran on it. */

@@ -207,6 +207,7 @@ function instanceConfigOf(options: ServerFileOptions): InstanceConfig {
   return {
     series: version === undefined ? "" : seriesOf(version),
     nativeForeignKeys: settings.nativeForeignKeys,
+    requiresTls: settings.requiresTls,
     holdsEvents: settings.holdsEvents,
     serverId: settings.baseServerId + identity.ordinal,
     reportHost: ownEndpoint(identity).host,

@@ -7,8 +7,7 @@
 // This task logs in as root, because the agents' account cannot see events.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import { canonicalVariableName } from "../../mysql/config/enforced-settings.ts";
-import { parseUserSettings } from "../../mysql/config/my-cnf.ts";
+import { isSetByUser } from "../../mysql/config/my-cnf.ts";
 import { type EventState, idOf, type Runs } from "../../mysql/event-decision.ts";
 import { type EventLogReader, resumeScheduledEvents } from "../../mysql/event-failover.ts";
 import { isMysqlAccessError } from "../../mysql/session.ts";
@@ -88,8 +87,7 @@ export class ScheduledEventEnabler implements Task {
     const { holdsEvents, pending } = this.#options;
     const user = pending?.current?.user;
     if (!holdsEvents || user === undefined) return false;
-    const { used } = parseUserSettings(user, "");
-    return !used.some(({ name }) => canonicalVariableName(name) === "event_scheduler");
+    return !isSetByUser(user, "event_scheduler");
   }
 }
 

@@ -77,6 +77,7 @@ export const FINDING_REASONS = {
   GeneratedColumnsUnsafe: act(
     "a stored generated column depends on the session's time zone, so MySQL can replicate it wrongly",
   ),
+  TlsNotRequired: act("the Cluster admits clients without TLS, and its spec has not chosen that"),
   MixedArchitectures: act("members run on different processor architectures, so clones can fail"),
   RootAccountUnusable: act(
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
@@ -143,6 +144,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   GroupRestartNeeded: "unapplied",
   ForeignKeysUnsafe: "warning",
   GeneratedColumnsUnsafe: "warning",
+  TlsNotRequired: "warning",
   MixedArchitectures: "warning",
   RootAccountUnusable: "warning",
   MemberLagging: "warning",

@@ -162,6 +162,9 @@ export const clusterStatusSchema = z.object({
     "Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in " +
       "spec.mysqld or spec.config takes precedence.",
   ).optional(),
+  requiresTls: z.boolean().describe(
+    "Whether require_secure_transport is ON by default. False for data from before 0.7.0.",
+  ).optional(),
   holdsEvents: z.boolean().describe(
     "True if event_scheduler is OFF by default, because the Cluster began as a copy.",
   ).optional(),

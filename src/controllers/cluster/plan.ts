@@ -14,7 +14,7 @@ import { type NewPasswords, planSupportingObjectWrites } from "./operations/appl
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
 import { computeEffectiveSpec, isSettled } from "./operations/effective-spec.ts";
-import { planForeignKeyRecords } from "./operations/foreign-keys.ts";
+import { planDefaultRecords } from "./operations/lasting-defaults.ts";
 import { planRecreationWrites } from "./operations/recreation.ts";
 import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/release-claim.ts";
 import { planVersionRecords } from "./operations/version-in-use.ts";
@@ -37,9 +37,7 @@ export const POLL_INTERVAL_MS = 5_000;
 export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {
   const plan = planObjects(snapshot, options);
   const mayRecord = ["free", "waiting"].includes(plan.verdict.state);
-  const records = mayRecord
-    ? planForeignKeyRecords(snapshot, plan.effective?.context.nativeForeignKeys === true)
-    : [];
+  const records = mayRecord ? planDefaultRecords(snapshot, plan.effective?.context) : [];
   if (plan.verdict.state === "free" && records.length === 0) {
     records.push(...planVersionRecords(snapshot));
   }

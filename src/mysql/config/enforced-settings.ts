@@ -22,6 +22,8 @@ export type InstanceConfig = {
   readonly series: string;
   /** True if innodb_native_foreign_keys is ON unless the user sets it. */
   readonly nativeForeignKeys?: boolean | undefined;
+  /** True if require_secure_transport is ON unless the user sets it. */
+  readonly requiresTls?: boolean | undefined;
   /** True if event_scheduler is OFF unless the user sets it. */
   readonly holdsEvents?: boolean | undefined;
 };

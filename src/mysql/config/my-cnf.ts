@@ -114,16 +114,16 @@ const USER_SETTINGS_OMITTED_AT_INIT = new Set(["plugin_load_add", "default_time_
 export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
   const { place, initialize = false } = options;
   const { used, ignored } = parseUserSettings(options, place.series);
-  const isSetByUser = (variable: string) =>
-    used.some(({ name }) => canonicalVariableName(name) === variable);
-  const nativeForeignKeys = place.nativeForeignKeys === true && !isSetByUser(NATIVE_FOREIGN_KEYS);
+  const nativeForeignKeys = place.nativeForeignKeys === true &&
+    !setsVariable(used, NATIVE_FOREIGN_KEYS);
   const defaults = Object.entries({
     ...defaultMysqldSettings,
     ...(place.series === "8.0" && MYSQL_8_0_DEFAULTS),
     ...(nativeForeignKeys && !enablesCascadeTriggers(used) && FOREIGN_KEY_DEFAULTS),
+    ...(place.requiresTls && { require_secure_transport: "ON" }),
     ...(place.holdsEvents && { event_scheduler: "OFF" }),
   }).filter(([name]) =>
-    !isSetByUser(name) && !(initialize && OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name))
+    !setsVariable(used, name) && !(initialize && OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name))
   );
   const isDeferred = ({ name }: OptionLine) =>
     initialize && USER_SETTINGS_OMITTED_AT_INIT.has(canonicalVariableName(name));
@@ -197,6 +197,14 @@ export function parseUserSettings(
     used: used.map(({ name, value }) => ({ name: normalizeSpelling(name), value })),
     ignored,
   };
+}
+
+export function isSetByUser(settings: UserMysqldSettings, variable: string): boolean {
+  return setsVariable(parseUserSettings(settings, "").used, variable);
+}
+
+function setsVariable(lines: readonly OptionLine[], variable: string): boolean {
+  return lines.some(({ name }) => canonicalVariableName(name) === variable);
 }
 
 function enforcedLines(place: InstanceConfig, initialize: boolean): string[] {

@@ -50,7 +50,7 @@ export async function fetchMemberClaims(
 ): Promise<Pick<ClusterSnapshot, "claims" | "dataClaims">> {
   const { metadata: { generation, namespace }, status } = cluster;
   const isComplete = status?.onlineMembers === status?.members;
-  const isRecorded = isComplete && status?.nativeForeignKeys !== undefined;
+  const isRecorded = isComplete && status?.requiresTls !== undefined;
   // Applied stays False while a claim differs from the spec, so the reads continue until then.
   const isApplied = isComplete && status?.observedGeneration === generation &&
     isConditionTrue(status?.conditions, "Applied");

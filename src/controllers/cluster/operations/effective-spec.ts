@@ -15,6 +15,7 @@ import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { keepClaimTemplates } from "./claim-templates.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
 import { decideHeldEvents } from "./held-events.ts";
+import { decideRequiredTls } from "./lasting-defaults.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { findMemberBlockingScaleUp } from "./scale-up.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
@@ -110,6 +111,7 @@ export function computeEffectiveSpec(
     serverImage: kept?.image ?? serverImage(repository, spec.version),
     acceptedSettings: deriveAcceptedSettings(snapshot),
     nativeForeignKeys: decideNativeForeignKeys(snapshot, spec),
+    requiresTls: decideRequiredTls(snapshot),
     holdsEvents: decideHeldEvents(snapshot, spec),
     hasReadLabel: selectsByReadLabel(snapshot),
     hasAuthority: hasCertificateAuthority(cluster, spec, running),

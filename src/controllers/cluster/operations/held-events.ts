@@ -6,8 +6,8 @@
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { HOLDS_EVENTS_ANNOTATION, INIT_FROM_ANNOTATION } from "../../../api/labels.ts";
-import { isBeingDeleted } from "../model/claims.ts";
 import { awaitsInitialData, type ClusterSnapshot } from "../model/snapshot.ts";
+import { findClaimRecord } from "./lasting-defaults.ts";
 
 /** A standby is no such copy, because it takes over its source's events at the cut-over. */
 export function isIndependentCopy({ initFrom, replica }: ClusterSpec): boolean {
@@ -15,10 +15,8 @@ export function isIndependentCopy({ initFrom, replica }: ClusterSpec): boolean {
 }
 
 export function decideHeldEvents(snapshot: ClusterSnapshot, spec: ClusterSpec): boolean {
-  const { cluster, dataClaims = [] } = snapshot;
-  const claims = dataClaims.filter((claim) => !isBeingDeleted(claim, cluster));
   const isMarked = (annotation: string): boolean =>
-    claims.some(({ metadata }) => metadata.annotations?.[annotation] !== undefined);
-  if (cluster.status?.holdsEvents || isMarked(HOLDS_EVENTS_ANNOTATION)) return true;
+    findClaimRecord(snapshot, annotation) !== undefined;
+  if (snapshot.cluster.status?.holdsEvents || isMarked(HOLDS_EVENTS_ANNOTATION)) return true;
   return awaitsInitialData(snapshot) && isIndependentCopy(spec) && !isMarked(INIT_FROM_ANNOTATION);
 }

@@ -38,6 +38,8 @@ export type RenderContext = {
   readonly hasAuthority?: boolean;
   /** True if innodb_native_foreign_keys is ON by default (operations/foreign-keys.ts). */
   readonly nativeForeignKeys?: boolean;
+  /** True if require_secure_transport is ON by default (operations/lasting-defaults.ts). */
+  readonly requiresTls?: boolean;
   /** True if event_scheduler is OFF by default (operations/held-events.ts). */
   readonly holdsEvents?: boolean;
   /** True if the agents choose the members of the read Services (model/read-label.ts). */

@@ -179,6 +179,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     ...(spec.archive !== undefined && { archive: spec.archive }),
     ...(context.nativeForeignKeys && hasSqlLayerForeignKeys(spec.version) &&
       { nativeForeignKeys: true }),
+    ...(context.requiresTls && { requiresTls: true }),
     ...(context.holdsEvents && { holdsEvents: true }),
   };
   return {

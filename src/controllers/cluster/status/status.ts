@@ -64,10 +64,10 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const image = plan.effective?.context.serverImage ?? cluster.status?.image;
   const hasAuthority = plan.effective?.context.hasAuthority ?? !!cluster.status?.caSecret;
   // Until the StatefulSet exists, the user may still delete the volumes of an earlier Cluster.
-  const nativeForeignKeys = cluster.status?.nativeForeignKeys ??
-    (ownedStatefulSet(snapshot) && plan.effective?.context.nativeForeignKeys);
-  const holdsEvents = cluster.status?.holdsEvents ??
-    (ownedStatefulSet(snapshot) && plan.effective?.context.holdsEvents);
+  const chosen = ownedStatefulSet(snapshot) && plan.effective?.context;
+  const nativeForeignKeys = cluster.status?.nativeForeignKeys ?? chosen?.nativeForeignKeys;
+  const requiresTls = cluster.status?.requiresTls ?? chosen?.requiresTls;
+  const holdsEvents = cluster.status?.holdsEvents ?? chosen?.holdsEvents;
   const volumeSize = deriveGrownVolumeSize(snapshot);
   const volumeClass = deriveVolumeClass(snapshot);
   const instanceStatuses = instances.map((one) =>
@@ -135,6 +135,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(image !== undefined && { image }),
     ...(hasAuthority && { caSecret: caSecretName(name) }),
     ...(nativeForeignKeys !== undefined && { nativeForeignKeys }),
+    ...(requiresTls !== undefined && { requiresTls }),
     ...(holdsEvents && { holdsEvents }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(volumeClass !== undefined && { volumeClass }),

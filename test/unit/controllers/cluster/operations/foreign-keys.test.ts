@@ -44,7 +44,10 @@ function reconcile({ claims = [], rendered, status, version = "9.7.4" }: Given) 
   cluster.metadata.creationTimestamp = CREATED;
   const live = rendered
     ? liveObjects(
-      aCluster({ ...DATA_VOLUME, version: rendered[0] }, { nativeForeignKeys: rendered[1] }),
+      aCluster({ ...DATA_VOLUME, version: rendered[0] }, {
+        nativeForeignKeys: rendered[1],
+        requiresTls: false,
+      }),
     )
     : [];
   const snapshot = aSnapshot({ cluster, live, dataClaims: claims });
