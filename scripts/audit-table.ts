@@ -49,6 +49,7 @@ const ACTION_EFFECTS: Record<
   "start-group-replication": ["joins the group", "perform.ts"],
   "rejoin-instance": ["joins the group; recovery accounts", "perform.ts"],
   "leave-group": ["disconnects clients and leaves the group", "perform.ts"],
+  "leave-to-rejoin": ["disconnects clients and leaves the group", "perform.ts"],
   "apply-received": ["applies the relay log", "apply-received.ts"],
   "reboot-cluster": [
     "reboots the group; under a plan **discards transactions** and marks excluded members",

@@ -9,6 +9,7 @@ export { RootPasswordRotation } from "./tasks/accounts/password-rotation.ts";
 export { ApplicationSync } from "./tasks/applications/application-sync.ts";
 export { OrphanedAccountObserver } from "./tasks/applications/orphaned-accounts.ts";
 export { RevokedConnectionCloser } from "./tasks/applications/revoked-connections.ts";
+export { ApplierWorkerLimiter } from "./tasks/applier-workers.ts";
 export { ApplierGapRecorder } from "./tasks/archive/applier-gap.ts";
 export { ArchiveChecker } from "./tasks/archive/archive-checker.ts";
 export { BinlogArchiver } from "./tasks/archive/archive.ts";

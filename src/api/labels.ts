@@ -139,6 +139,8 @@ export const START_MAINTENANCE_ANNOTATION = "mysql.oracle.com/start-maintenance"
  * switchover is possible.
  */
 export const NEXT_POD_TO_RESTART_ANNOTATION = "mysql.oracle.com/restart-next";
+/** On a Cluster, set by the operator: "POD VIEW_ID" of the member that must rejoin its group. */
+export const REJOIN_ANNOTATION = "mysql.oracle.com/rejoin";
 /**
  * On a Cluster, set by the operator: identifies the Restore that is replacing the Cluster's data.
  * The members are stopped for that Restore.

@@ -38,7 +38,11 @@ export const COPY_STATEMENTS: readonly [RegExp, Statement][] = [
   }],
   [/^SET GLOBAL clone_valid_donor_list/, (_, answer) => answer([])],
   [/^SELECT 1 FROM mysql.global_grants/, (_, answer) => answer([{}])],
-  [/^SELECT @@global.replica_parallel_workers/, (_, answer) => answer([])],
+  [/^SELECT @@global.replica_parallel_workers/, (_, answer) => {
+    answer([{ next: 4, running: 4, isUsers: 0 }]);
+  }],
+  [/^SELECT CONSTRAINT_SCHEMA db/, (_, answer) => answer([])],
+  [/^SET GLOBAL replica_parallel_workers/, (_, answer) => answer([])],
   [/^CLONE INSTANCE/, clone],
   [/^SELECT STATE state, PID connection/, ({ server: { clone } }, answer) => {
     answer(clone ? [{ state: "In Progress", connection: 7, donor: clone.donor.address }] : []);

@@ -51,6 +51,9 @@ export type ActionDependencies =
     readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
     /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
     readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
+    /** Closes the clients' connections between their transactions, and refuses new ones. */
+    readonly prepareToLeave: (signal: AbortSignal) => Promise<void>;
+    readonly serverFiles: () => Promise<{ readonly written: { readonly text: string } }>;
     /** Removes a standby's state where it would make MySQL Shell fail. Precedes every action. */
     readonly prepareForGroupAction: (
       action: AgentAction,

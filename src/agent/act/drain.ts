@@ -120,9 +120,15 @@ export class SwitchoverAndShutdownHandler {
     return result;
   }
 
+  /** For a requested rejoin, which has taken the member out of the read Services. */
+  async prepareToLeave(signal: AbortSignal): Promise<void> {
+    await this.#moveClientsAway(this.#options.clock.monotonic(), signal, true);
+    this.#fencedAt = this.#options.clock.monotonic();
+  }
+
   // Waits until the Services have dropped this Pod, then closes connections between transactions.
-  // That applies only to a Pod that is being deleted, because the others stay in the Services.
-  async #moveClientsAway(startedAt: number, signal: AbortSignal): Promise<void> {
+  // That applies only to a Pod that rejoins or is being deleted, because the others stay in them.
+  async #moveClientsAway(startedAt: number, signal: AbortSignal, isRejoin = false): Promise<void> {
     const { clock, closerOf, multiPrimary, observe } = this.#options;
     const local = await observe(signal);
     if (local.server !== "up" || !isOnline(local.member)) return;
@@ -131,7 +137,7 @@ export class SwitchoverAndShutdownHandler {
     const hasSubstitute = switchoverCandidates(local).length > 0 &&
       (multiPrimary || !isPrimary(local.member));
     if (own === undefined || !hasSubstitute) return;
-    if (await this.#readDeletionState(signal) !== "longGrace") return;
+    if (!isRejoin && await this.#readDeletionState(signal) !== "longGrace") return;
     const closer = closerOf(own);
     try {
       if (!await closer.prepare()) return;

@@ -19,7 +19,7 @@ import { type ActionDependencies, requireServerUp } from "./call.ts";
 
 type Dependencies = PeerConnectionOptions & Pick<ActionDependencies, "local" | "log">;
 
-const STARTING_ACTIONS: ReadonlySet<AgentAction["type"]> = new Set([
+export const STARTING_ACTIONS: ReadonlySet<AgentAction["type"]> = new Set([
   "create-cluster",
   "reboot-cluster",
   "add-instance",

@@ -25,6 +25,7 @@ import type { Facts } from "../decide/facts.ts";
 import { findRunningGroup } from "../decide/group.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
+import { alignWorkers } from "./applier-workers.ts";
 import { applyReceivedTransactions } from "./apply-received.ts";
 import {
   type ActionContext,
@@ -60,6 +61,7 @@ export async function perform(
   const target = ownEndpoint(options.identity);
   await options.prepareForGroupAction(action, facts, options.local);
   await alignGarbageCollection(action, facts, options);
+  await alignWorkers(action, facts, options);
   switch (action.type) {
     case "steady":
     case "idle":
@@ -107,6 +109,10 @@ export async function perform(
     case "leave-group":
       if (action.plan !== undefined) await recordStart(action.plan, context);
       if (mustStopBeforeRejoin(requireServerUp(facts))) return await stopIfInError(facts, context);
+      return await leaveGroup(options.local);
+    case "leave-to-rejoin":
+      await options.prepareToLeave(permit.signal);
+      assertLeaseHeld(permit);
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;

@@ -47,6 +47,8 @@ export type AgentAction =
    *    started first.
    */
   | { readonly type: "leave-group"; readonly diskFailover?: true; readonly plan?: RecoveryPlan }
+  /** Leave at the operator's request, so that the next join starts the applier with one worker. */
+  | { readonly type: "leave-to-rejoin" }
   | { readonly type: "rejoin-instance"; readonly via: string }
   /** Apply the relay log on the seed, the member from which the group is about to be rebooted. */
   | { readonly type: "apply-received" }
@@ -109,14 +111,15 @@ export function hasSideEffects(action: AgentAction): boolean {
 const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
   "remove-member",
   "set-primary",
+  "leave-to-rejoin",
   "set-label",
   "keep-account",
   "record-recovery",
 ]);
 
 /**
- * Whether the action is a maintenance action: a scale-down, a switchover, changing the member's
- * label in the metadata, disabling password expiry, or recording a finished plan. Only healthy
+ * Whether the action is a maintenance action: a scale-down, a switchover, a rejoin, changing
+ * the label in the metadata, disabling password expiry, or recording a finished plan. Only healthy
  * members take these actions, and the member is still reported as healthy if one of them waits or
  * fails. act/guard.ts keeps enforcing super_read_only while they run.
  */

@@ -31,6 +31,7 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "reclone-instance": JOIN_REMEDY,
   "mark-excluded": JOIN_REMEDY,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
+  "leave-to-rejoin": "Deleting the Pod restarts mysqld with one applier worker",
   "set-primary": "To cancel a switchover that you requested, remove the set-primary annotation",
   "remove-member": "To cancel the scale-down, set spec.members back to its previous value",
   "set-label": "This failure affects only the name that MySQL Shell shows for the member",

@@ -6,11 +6,13 @@
 // implement it in act/perform.ts.
 
 import { findRefusal } from "../../api/agent/fitness.ts";
+import { isRejoinRequested } from "../../api/agent/switchover.ts";
 import { losesSide } from "../../api/cluster/verification.ts";
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "./actions.ts";
 import {
   addressOf,
+  allMembersOnline,
   type Facts,
   isCoordinatingPrimary,
   isPrimary,
@@ -39,6 +41,7 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
     unlessBlocked(repair.action, facts) ??
+    unlessBlocked(requestedRejoin(facts, local), facts) ??
     relabelMember(facts, local) ??
     disablePasswordExpiry(local) ??
     { type: "steady", ...repair.offer };
@@ -76,6 +79,7 @@ export function switchoverTarget(facts: Facts, local: RunningServer): string | u
     scaleDown(facts, local),
     requestedSwitchover(facts, local),
     decideRepair(facts, local).action,
+    requestedRejoin(facts, local),
   ]
     .flatMap((action) => action?.type === "set-primary" ? action.to : []);
   return wanted.find((to) => isSwitchoverForced(facts, to)) ?? wanted[0];
@@ -141,17 +145,33 @@ function scaleDown(facts: Facts, local: RunningServer): AgentAction | undefined 
   if (remaining.every(differs) && !differs(address)) return undefined;
   const staying = remaining.map((one) => podNameOf(facts, one));
   if (losesSide(cluster.tie, staying)) return undefined;
-  const rank = (one: string): number =>
-    isKnownUnfit(facts, one)
-      ? 2
-      : cluster.switchover?.lagging?.includes(podNameOf(facts, one))
-      ? 1
-      : 0;
-  const [to = ""] = remaining.filter((candidate) => isOnlineAt(local, candidate))
-    .toSorted((a, b) => rank(a) - rank(b));
+  const to = chooseSuccessor(facts, local, remaining);
   const isSelf = address === self.address;
   if (isSelf && !self.multiPrimary) return { type: "set-primary", to };
   return { type: "remove-member", address, via: isSelf ? to : self.address, online };
+}
+
+function chooseSuccessor(facts: Facts, local: RunningServer, addresses: readonly string[]): string {
+  const rank = (one: string): number =>
+    isKnownUnfit(facts, one)
+      ? 2
+      : facts.cluster?.switchover?.lagging?.includes(podNameOf(facts, one))
+      ? 1
+      : 0;
+  const [to = ""] = addresses.filter((candidate) => isOnlineAt(local, candidate))
+    .toSorted((a, b) => rank(a) - rank(b));
+  return to;
+}
+
+// The request holds in one view only, so it ends when this or any other member leaves.
+function requestedRejoin(facts: Facts, local: RunningServer): AgentAction | undefined {
+  const { cluster, self } = facts;
+  const { member } = local;
+  if (!isRejoinRequested(cluster?.switchover, self.pod, member.viewId)) return undefined;
+  if (member.members.length < 2 || !allMembersOnline(local)) return undefined;
+  if (self.multiPrimary || !isPrimary(member)) return { type: "leave-to-rejoin" };
+  const others = self.addresses.filter((address) => address !== self.address);
+  return { type: "set-primary", to: chooseSuccessor(facts, local, others) };
 }
 
 function requestedSwitchover(facts: Facts, local: RunningServer): AgentAction | undefined {

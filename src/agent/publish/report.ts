@@ -48,6 +48,10 @@ export type InstanceReportTaskFields = {
   readonly answersReadiness?: boolean;
   readonly unreachable?: InstanceReport["unreachable"];
   readonly schemasEqual?: boolean;
+  readonly generatedColumnsSafe?: boolean;
+  readonly mayUseNativeKeys?: boolean;
+  readonly applier?: InstanceReport["applier"];
+  readonly busyWith?: InstanceReport["busyWith"];
   readonly applications?: InstanceReport["applications"];
   readonly replica?: InstanceReport["replica"];
   readonly replicaBy?: string;
@@ -131,6 +135,10 @@ function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> 
     ...(input.caHash ? { caHash: input.caHash } : {}),
     ...(input.writeLimit && { writeLimit: input.writeLimit }),
     ...(warmingUp && { warmingUp }),
+    ...(input.generatedColumnsSafe && { generatedColumnsSafe: true }),
+    ...(input.mayUseNativeKeys && { mayUseNativeKeys: true }),
+    ...(input.applier && { applier: input.applier }),
+    ...(input.busyWith && { busyWith: input.busyWith }),
     ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
   };
 }

@@ -112,6 +112,14 @@ const instanceReportSchema = z.object({
   // True if the primary compared all members' schemas and found them equal. The operator then
   // removes the warning SchemasDiffer from the Cluster's status.
   schemasEqual: z.boolean().optional(),
+  // True if the primary found no unsafe generated column, which ends GeneratedColumnsUnsafe.
+  generatedColumnsSafe: z.boolean().optional(),
+  // True if innodb_native_foreign_keys is OFF here, and no application account may read the log.
+  mayUseNativeKeys: z.boolean().optional(),
+  // "parallel" without a cascading foreign key. With one, the applier has a "single" worker, is
+  // "outdated" until the member rejoins, or has the workers that the "user" has set.
+  applier: z.enum(["parallel", "outdated", "single", "user"]).optional(),
+  busyWith: z.enum(["dump", "ddl"]).optional(), // what a rejoin would interrupt
   // "clear" means that nothing blocks a switchover away from this primary. The agent checks this
   // only when a rolling restart is about to restart its Pod. In all other cases the value is
   // "unchecked".

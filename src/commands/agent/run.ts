@@ -263,6 +263,8 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     cluster,
     saveErrant,
     switchOver,
+    prepareToLeave: (signal: AbortSignal) => drainer.prepareToLeave(signal),
+    serverFiles: io.serverFiles,
     prepareForGroupAction,
     writeFirstSiteRecord,
   };

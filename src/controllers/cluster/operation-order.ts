@@ -36,6 +36,7 @@ import {
 } from "./operations/replace-stuck-pods.ts";
 import { pendingResizes, planNextPodResize } from "./operations/in-place/resize-resources.ts";
 import { awaitsProtection, planMemberProtection } from "./operations/protect-members.ts";
+import { planRejoinRequest } from "./operations/rejoin.ts";
 import { planRestoreAnnotationRemoval } from "./operations/restore-hold.ts";
 import { planNextMemberRestart, type Rollout } from "./operations/rolling-restart.ts";
 import { pendingScaleUp } from "./operations/scale-up.ts";
@@ -150,6 +151,13 @@ const OPERATIONS: readonly Operation[] = [
     }),
   },
   {
+    name: "make a member rejoin with one applier worker",
+    plan: ({ snapshot, rollout }) => {
+      const actions = planRejoinRequest(snapshot, rollout);
+      return { actions, isInProgress: actions.length > 0 };
+    },
+  },
+  {
     name: "change server variables without a restart",
     isDisruptive: true,
     plan: ({ awaitsWindow, instances, needed, rollout, snapshot }) => {
@@ -164,7 +172,7 @@ const OPERATIONS: readonly Operation[] = [
       actions: planNextMemberRestart(rollout, snapshot.platformRefusals?.preflight),
       // The rolling restart also counts as in progress while a Pod lacks the Pod spec hash
       // annotation. Without that hash, the operator cannot tell whether the Pod needs a restart.
-      isInProgress: rollout !== undefined || hashBackfill.length > 0,
+      isInProgress: isRestart(rollout) || hashBackfill.length > 0,
     }),
   },
   {
@@ -244,6 +252,11 @@ function stepForAppliedObjects(actions: readonly KubeWrite[]): OperationStep {
   return { actions, isInProgress: actions.length > 0, needsPolling };
 }
 
+/** A rejoin that waits for a lagging member must not hold up the resize that would help it. */
+function isRestart(rollout: Rollout | undefined): boolean {
+  return rollout !== undefined && rollout.rejoin === undefined;
+}
+
 function planSteps(input: OperationInput): OperationStep[] {
   const steps: OperationStep[] = [];
   for (const { isDisruptive, plan } of OPERATIONS) {
@@ -269,7 +282,7 @@ export function planClusterOperations(
   const { cluster, members } = effective.context;
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);
   const { needed, preflightActions, rollout, trial } = planRollout(snapshot, effective, instances);
-  const refusedResize = rollout === undefined ? snapshot.platformRefusals?.replacement : undefined;
+  const refusedResize = isRestart(rollout) ? undefined : snapshot.platformRefusals?.replacement;
   const outdated = findStuckOutdatedPods(snapshot);
   const steps = planSteps({
     snapshot,

@@ -38,6 +38,7 @@ export type KubeWrite = {
     | "PodReplaced"
     | "MemberRestarted"
     | "AgentReplaced"
+    | "Rejoining"
     | "VolumeExpanding"
     | "RestoreFailed";
   /**

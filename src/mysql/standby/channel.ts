@@ -75,8 +75,8 @@ const RESOLVES_JOIN_DEADLOCK_SQL =
 async function startApplier(session: Session): Promise<void> {
   const start = `START REPLICA SQL_THREAD ${FOR_CHANNEL}`;
   const isParallelSafe = (await session.query(RESOLVES_JOIN_DEADLOCK_SQL)).length > 0;
-  if (isParallelSafe) return void await session.query(start);
-  await startWithWorkers(session, () => 1, () => session.query(start));
+  const choose = (configured: number): number => isParallelSafe ? configured : 1;
+  await startWithWorkers(session, choose, () => session.query(start));
 }
 
 /**

@@ -11,6 +11,7 @@ export const ACTION_TYPES = [
   "add-instance",
   "start-group-replication",
   "leave-group",
+  "leave-to-rejoin",
   "rejoin-instance",
   "remove-instance",
   "apply-received",

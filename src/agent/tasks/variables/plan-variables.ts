@@ -18,12 +18,9 @@ import {
   parsePreemptiveCollection,
 } from "../../../mysql/config/garbage-collection.ts";
 import {
-  CATCH_UP_WORKERS,
   decideTransactionSizeLimit,
   DEFAULT_TRANSACTION_SIZE_LIMIT,
-  DEFAULT_WORKERS,
 } from "../../../mysql/config/sizing.ts";
-import { WORKERS_VARIABLE } from "../../../mysql/replication/workers.ts";
 import {
   deriveLastingQuota,
   planRequestedQuota,
@@ -88,7 +85,6 @@ export function planVariables(facts: VariableFacts): VariablePlan {
     ...group.changes.filter(({ name }) => name !== QUOTA_VARIABLE || !limit.replacesQuota),
     ...slowLog.changes,
     ...targetsOf("sizing", [...facts.sizes]),
-    ...planWorkers(facts),
   ];
   const findings = [limit, group, slowLog].flatMap((plan) => plan.findings);
   return { changes: targets.filter(differs), findings };
@@ -111,14 +107,6 @@ function planWriteLimit(facts: VariableFacts): VariablePlan & { readonly replace
     findings: isPrimary ? findings : [],
     replacesQuota: value !== undefined,
   };
-}
-
-/** Resets the number of workers if an agent has died while it started a catch-up. */
-function planWorkers({ group, options, variables }: VariableFacts): VariableTarget[] {
-  const { persisted, setBy, value } = variables.get(WORKERS_VARIABLE) ?? {};
-  if (!group || setBy !== AGENT_USER || Number(value) !== CATCH_UP_WORKERS) return [];
-  const configured = Number(persisted ?? options.get(WORKERS_VARIABLE) ?? DEFAULT_WORKERS);
-  return targetsOf("catch-up", [[WORKERS_VARIABLE, configured]]);
 }
 
 function targetsOf(

@@ -34,7 +34,7 @@ export function planMaintenance(
   if (gate === undefined) return { actions: removal };
   let begunFor = isDone ? undefined : cluster.status?.maintenance?.begunFor;
   const disrupts = actions.some(({ event }) =>
-    event === "MemberRestarted" || event === "AgentReplaced"
+    event === "MemberRestarted" || event === "AgentReplaced" || event === "Rejoining"
   );
   if (disrupts && gate.mayChangeVersion) begunFor = context.spec.version;
   const waiting = listWaitingWork(input);
@@ -62,7 +62,9 @@ function listWaitingWork({ effective, instances, needed, rollout, snapshot }: In
   if (needed !== undefined && rollout === undefined) {
     const names = needed.members.map(({ pod }) => pod.metadata.name).sort().join(", ");
     const causes = new Set(needed.members.map(({ why }) => why));
-    waiting.push(`the restart of ${names} (${[...causes].join("; ")})`);
+    waiting.push(
+      `the ${needed.rejoin ? "rejoin" : "restart"} of ${names} (${[...causes].join("; ")})`,
+    );
   }
   if (hasOutdatedAgents(snapshot, instances)) waiting.push("the upgrade of the agents");
   return waiting;

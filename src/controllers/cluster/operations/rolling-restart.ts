@@ -46,6 +46,8 @@ export type Rollout = {
   readonly blocker?: RestartBlocker;
   /** True if the members take the change in this order without a restart (apply-settings.ts). */
   readonly isLive?: boolean;
+  /** Set if the members only rejoin their group: the request for the next one (rejoin.ts). */
+  readonly rejoin?: string;
   /**
    * The name of the primary's Pod, if the primary is the next member to restart. Before that
    * restart, the primary's agent must check that a switchover is possible.
@@ -63,7 +65,9 @@ export function planNextMemberRestart(
   refusedPreflight?: PlatformRefusal,
 ): KubeWrite[] {
   const next = rollout?.members[0];
-  if (rollout?.blocker !== undefined || rollout?.isLive || next === undefined) return [];
+  if (rollout?.blocker !== undefined || rollout?.isLive || rollout?.rejoin || next === undefined) {
+    return [];
+  }
   const caution = refusedPreflight === undefined
     ? ""
     : `. The change is untested, because Kubernetes refuses the preflight Pod: ${refusedPreflight.words}`;
@@ -122,8 +126,7 @@ export function planRollingRestart(
   }
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
   const first = outdated[0]?.instance;
-  const delay = findReasonToWait(statefulSet, staying, first) ??
-    describeRestartRisk(snapshot, instances, first);
+  const delay = findReasonToDelayRestart(snapshot, statefulSet, instances, first);
   if (delay !== undefined) return { members, blocker: waitingRestartBlocker(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
@@ -137,6 +140,18 @@ export function planRollingRestart(
     ? `Waiting for ${checking} to check that a switchover is possible`
     : `Waiting until the switchover from ${checking} is no longer blocked`;
   return { members, checking, blocker: waitingRestartBlocker(message) };
+}
+
+/** Returns a message if the group cannot spare the member `first` now. */
+export function findReasonToDelayRestart(
+  snapshot: ClusterSnapshot,
+  statefulSet: StatefulSet,
+  instances: readonly Instance[],
+  first: Instance | undefined,
+): string | undefined {
+  const staying = instances.filter(({ ordinal }) => ordinal < (statefulSet.spec.replicas ?? 0));
+  return findReasonToWait(statefulSet, staying, first) ??
+    describeRestartRisk(snapshot, instances, first);
 }
 
 /**

@@ -8,6 +8,7 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { EffectiveSpec } from "./effective-spec.ts";
 import { applyPlatformRefusals } from "./platform-refusals.ts";
 import { planRestartPreflightCheck } from "./preflight.ts";
+import { planRejoins } from "./rejoin.ts";
 import { planRollingRestart, type Rollout } from "./rolling-restart.ts";
 import { pauseRolloutIfSidecarUnready } from "./unready-sidecars.ts";
 
@@ -31,6 +32,14 @@ export function planRollout(
     return pauseRolloutIfSidecarUnready(rollout, instances);
   };
   const needed = plan(false);
+  const rejoins = needed === undefined && stopping === undefined &&
+    planRejoins(snapshot, instances);
+  if (rejoins) {
+    // No Pod is replaced, so there is nothing to test.
+    const { actions } = planRestartPreflightCheck(snapshot, undefined);
+    const rollout = gate?.isOpen === false ? undefined : rejoins;
+    return { needed: rejoins, rollout, preflightActions: actions, trial: undefined };
+  }
   const due = gate?.isOpen === false ? plan(true) : needed;
   // A waiting change is tested at once, because a Pod that is recreated meanwhile gets it.
   const checked = due ?? (needed?.checking ? { members: needed.members } : needed);

@@ -53,6 +53,7 @@ export const CLUSTER_EVENT_DEFINITIONS = {
     type: "Normal",
     when: "a member's agent is upgraded in place, without restarting mysqld",
   },
+  Rejoining: { type: "Normal", when: "a member is asked to rejoin with one applier worker" },
   VolumeExpanding: { type: "Normal", when: "spec.volumeAutoExpansion expands a volume" },
   SettingIgnored: { type: "Warning", when: "a setting in my.cnf or spec.mysqld is ignored" },
   RestartNeeded: { type: "Normal", when: "a change takes effect only after members restart" },

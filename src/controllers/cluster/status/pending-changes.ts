@@ -120,11 +120,11 @@ function findSettingsThatNeedRestart({ reports }: ClusterSnapshot): string[] {
   return [...new Set(names)].filter(isAppliedByRestart).sort();
 }
 
-export function describeRollout({ blocker, isLive, members }: Rollout): string {
+export function describeRollout({ blocker, isLive, members, rejoin }: Rollout): string {
   const names = members.map(({ pod }) => pod.metadata.name).join(", ");
-  const summary = isLive
-    ? `Changing server variables on ${names}, if possible without a restart`
-    : `Rolling restart of ${names}`;
+  let summary = `Rolling restart of ${names}`;
+  if (isLive) summary = `Changing server variables on ${names}, if possible without a restart`;
+  if (rejoin) summary = `Rejoining ${names}, because ${members[0]?.why}`;
   return blocker === undefined ? summary : `${summary}. ${blocker.message}`;
 }
 
