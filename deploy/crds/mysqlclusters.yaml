@@ -1977,10 +1977,10 @@ spec:
                       maxLength: 64
                 verifySchedule:
                   type: string
-                  description: "When to compare the members' data: a cron expression in UTC, such as \"0 3 * * 0\", or \"@every 24h\". A comparison reads every row. Default: only on request."
+                  description: "When to compare the members' data: a cron expression in UTC, such as \"0 3 * * 0\", or \"@every 24h\". \"never\" turns all automatic comparisons off. A comparison reads every row. Default: weekly with several members, starting in the maintenance window."
                   x-kubernetes-validations:
-                    - rule: (oldSelf.hasValue() && oldSelf.value() == self) || self.matches(r'(?i)^\s*(@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')
-                      message: is not a schedule; give five cron fields, such as "0 3 * * *", or "@daily" or "@every 24h"
+                    - rule: (oldSelf.hasValue() && oldSelf.value() == self) || self.matches(r'(?i)^\s*((?-i:never)|@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')
+                      message: is not a schedule; give five cron fields, such as "0 3 * * *", or "@daily", "@every 24h" or "never"
                       optionalOldSelf: true
               default: {}
             status:
@@ -2033,10 +2033,13 @@ spec:
                   description: The Secret with the generated certificate authority.
                 nativeForeignKeys:
                   type: boolean
-                  description: Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in spec.mysqld or spec.config takes precedence.
+                  description: Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. A value in spec.mysqld or spec.config takes precedence.
                 requiresTls:
                   type: boolean
                   description: Whether require_secure_transport is ON by default. False for data from before 0.7.0.
+                unverifiedSource:
+                  type: string
+                  description: The address of a source from before 0.7.0, which needs no caBundle; empty if there was none.
                 holdsEvents:
                   type: boolean
                   description: True if event_scheduler is OFF by default, because the Cluster began as a copy.

@@ -175,7 +175,7 @@ const OPERATOR_REASONS = {
     "a comparison found that a member's data differs, or a standby's from its source",
   ),
   VerificationUndecided: act(
-    "spec.verifySchedule is invalid, or its comparison cannot start or is undecided",
+    "spec.verifySchedule is invalid, or an automatic comparison cannot start or is undecided",
   ),
   RestartObstacle: act(
     "a join or a reboot of the group through MySQL Shell would fail, or the check for that fails",

@@ -41,8 +41,8 @@ export async function runVerify(options: Options, signal: AbortSignal): Promise<
     return client.of(clusters).patch({ name, namespace }, patch, signal);
   };
   const shared = { findings: new Findings(log), clock, log };
-  const { absent, loadPercent } = request;
-  const limits = { absent, loadPercent, patienceMs: PATIENCE_MS };
+  const { absent, loadPercent, scope } = request;
+  const limits = { absent, loadPercent, scope, patienceMs: PATIENCE_MS };
   const verify = (signal: AbortSignal): Promise<void> =>
     verifyData({ ...shared, ...limits, ...serversOf(options), signal });
   await writeJobResult(options, () => withPublishedReport({ ...shared, publish, signal }, verify))

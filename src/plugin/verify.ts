@@ -4,6 +4,7 @@
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import {
+  coversAll,
   type Difference,
   keptMemberOf,
   noticesOf,
@@ -57,8 +58,8 @@ export async function verifyCluster(
     if (state !== "Online") progress(`${name} cannot be compared now: ${waiting ?? state}\n`);
   }
   const before = verificationOf(status);
-  // An automatic comparison covers less, so the request waits for its end.
-  const isRunning = before?.state === "Running" && before.scope === undefined;
+  // If an automatic comparison covers less, the request waits for its end.
+  const isRunning = before?.state === "Running" && coversAll(before);
   if (isRunning) {
     const note = load === undefined ? "" : "; --load is ignored";
     progress(`Following the comparison that started at ${before.startedAt}${note}\n`);

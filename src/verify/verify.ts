@@ -1,7 +1,7 @@
 // Compares a Cluster's members with each other, and then a standby with its source. Nothing is
 // written to any server. Whatever cannot be proven equal or different is reported as undecided.
 
-import { SOURCE_SERVER } from "../api/cluster/verification.ts";
+import { coversAllTables, type Scope, SOURCE_SERVER } from "../api/cluster/verification.ts";
 import { SOURCE_CHANNEL } from "../mysql/replication/channel.ts";
 import { schemaObjectKey } from "../mysql/schemas.ts";
 import { Comparison, type ComparisonOptions } from "./comparison.ts";
@@ -14,6 +14,7 @@ import { type ListedTable, listTables } from "./tables.ts";
 export type VerifyOptions = ComparisonOptions & {
   /** By the names of their Pods. */
   readonly members: ReadonlyMap<string, ServerAccess>;
+  readonly scope?: Scope | undefined;
   readonly source?: ServerAccess & { readonly isPeer: boolean; readonly isDelayed: boolean };
 };
 
@@ -31,7 +32,7 @@ export async function verifyData(options: VerifyOptions): Promise<void> {
   signal.addEventListener("abort", close);
   try {
     const group = new Comparison(members, options);
-    if (members.length > 1) await compare(group, false);
+    if (members.length > 1) await compare(group, false, options.scope);
     findings.equal.push(...group.equal.map(({ name }) => name));
     if (source?.isDelayed) {
       findings.addUndecided(
@@ -71,7 +72,7 @@ async function compareWithSource(
   if (comparison.equal.includes(source)) findings.equal.push(source.name);
 }
 
-async function compare(comparison: Comparison, isPeer: boolean): Promise<void> {
+async function compare(comparison: Comparison, isPeer: boolean, scope?: Scope): Promise<void> {
   try {
     // From here on, every server has each change that was made before the comparison.
     await comparison.persist(async () => {
@@ -87,6 +88,9 @@ async function compare(comparison: Comparison, isPeer: boolean): Promise<void> {
     const definitions = new DefinitionComparison(comparison, { isPeer, isTable });
     await definitions.checkPrivileges();
     const redefined = await orUndecided(comparison, "Definitions", definitions.run()) ?? new Map();
+    if (!coversAllTables({ scope })) {
+      return await compareTables(comparison, await listTablesOfAll(comparison, scope), redefined);
+    }
     await compareTables(comparison, tables, redefined);
     // A table that was renamed meanwhile has not been read under its old name.
     const added = [...await listTablesOfAll(comparison)].filter(([key]) => !tables.has(key));
@@ -98,9 +102,13 @@ async function compare(comparison: Comparison, isPeer: boolean): Promise<void> {
   }
 }
 
-async function listTablesOfAll(comparison: Comparison): Promise<Map<string, ListedTable>> {
+async function listTablesOfAll(
+  comparison: Comparison,
+  scope?: Scope,
+): Promise<Map<string, ListedTable>> {
+  const list = (server: Server) => server.use((session) => listTables(session, scope));
   const lists = await comparison.persist(() =>
-    comparison.paced(() => onEach(comparison.servers, (server) => server.use(listTables)))
+    comparison.paced(() => onEach(comparison.servers, list))
   );
   const all = [...lists.values()].flat();
   return new Map(all.map((table) => [schemaObjectKey({ ...table, kind: "table" }), table]));

@@ -243,10 +243,22 @@ t.test("initFrom cannot change once the Cluster has data, and can be removed", a
 t.test("a verifySchedule that is no schedule is rejected, unless it is stored already", async (t) => {
   const create = (verifySchedule: string) =>
     send("POST", collection, { ...dryRun, body: object("nightly", { verifySchedule }) });
-  for (const valid of ["", "0 3 * * 0", " */5 1-3 * JAN MON ", "@daily", "@Weekly", "@every 24h"]) {
+  for (
+    const valid of [
+      "",
+      "0 3 * * 0",
+      " */5 1-3 * JAN MON ",
+      "@daily",
+      "@Weekly",
+      "@every 24h",
+      "never",
+    ]
+  ) {
     t.equal(await refusal(create(valid)), undefined, valid);
   }
-  for (const invalid of ["nightly", "@nightly", "24h", "0 3 * *", "0 0 3 * * *", "@every"]) {
+  for (
+    const invalid of ["nightly", "Never", "@nightly", "24h", "0 3 * *", "0 0 3 * * *", "@every"]
+  ) {
     t.match(
       await refusal(create(invalid)),
       /spec.verifySchedule.*is not a schedule; give/,

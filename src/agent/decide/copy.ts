@@ -145,16 +145,19 @@ export function chooseDonor(
   const rank = (peer: ReachablePeer): number =>
     4 * Number(peer.member.version !== version) + 2 * Number(lagging.includes(podOf(peer))) +
     Number(peer.address === primary);
+  // Secondaries can have wrong values in generated columns, and a clone would spread them.
+  const exact = compatible.filter(({ address }) => address === primary);
+  const donors = facts.cluster?.hasUnsafeColumns && exact.length > 0 ? exact : compatible;
   // A donor serves one clone at a time. A backup's clone shows only as a failure.
   const busy = facts.peers.map((peer) => peer.reachable && peer.data.cloneDonor);
-  const idle = compatible.filter(({ address }) => !busy.includes(address)).toSorted((a, b) =>
+  const idle = donors.filter(({ address }) => !busy.includes(address)).toSorted((a, b) =>
     rank(a) - rank(b)
   );
   const { clone = 0, "reclone-instance": reclone = 0 } = facts.history.failures;
   return idle[(clone + reclone) % idle.length]?.address ?? wait(
     "WaitingForPeers",
     `the clone of this member waits for a donor: other members are cloning ${
-      compatible.map(podOf).join(", ")
+      donors.map(podOf).join(", ")
     }`,
   );
 }

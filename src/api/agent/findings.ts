@@ -72,7 +72,7 @@ export const FINDING_REASONS = {
     "a change of spec.groupReplication needs all members stopped and started",
   ),
   ForeignKeysUnsafe: act(
-    "tables have foreign keys, and without innodb_native_foreign_keys REPLACE and IGNORE can damage their rows",
+    "innodb_native_foreign_keys is still OFF by default, so REPLACE and IGNORE can damage rows that have foreign keys",
   ),
   GeneratedColumnsUnsafe: act(
     "a stored generated column depends on the session's time zone, so MySQL can replicate it wrongly",

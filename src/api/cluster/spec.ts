@@ -205,13 +205,14 @@ const fields = {
   verifySchedule: withValidationRules(z.string(), [], [{
     cel: "(oldSelf.hasValue() && oldSelf.value() == self) || self.matches(" +
       String
-        .raw`r'(?i)^\s*(@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')`,
+        .raw`r'(?i)^\s*((?-i:never)|@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')`,
     optionalOldSelf: true,
     message: "is not a schedule",
-    remedy: 'give five cron fields, such as "0 3 * * *", or "@daily" or "@every 24h"',
+    remedy: 'give five cron fields, such as "0 3 * * *", or "@daily", "@every 24h" or "never"',
   }]).describe(
     'When to compare the members\' data: a cron expression in UTC, such as "0 3 * * 0", or ' +
-      '"@every 24h". A comparison reads every row. Default: only on request.',
+      '"@every 24h". "never" turns all automatic comparisons off. A comparison reads every ' +
+      "row. Default: weekly with several members, starting in the maintenance window.",
   ).optional(),
 };
 

@@ -159,11 +159,14 @@ export const clusterStatusSchema = z.object({
   }).describe("Present while the CA is being replaced.").optional(),
   caSecret: z.string().describe("The Secret with the generated certificate authority.").optional(),
   nativeForeignKeys: z.boolean().describe(
-    "Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. Chosen once; a value in " +
+    "Whether innodb_native_foreign_keys is ON by default on MySQL 9.7. A value in " +
       "spec.mysqld or spec.config takes precedence.",
   ).optional(),
   requiresTls: z.boolean().describe(
     "Whether require_secure_transport is ON by default. False for data from before 0.7.0.",
+  ).optional(),
+  unverifiedSource: z.string().describe(
+    "The address of a source from before 0.7.0, which needs no caBundle; empty if there was none.",
   ).optional(),
   holdsEvents: z.boolean().describe(
     "True if event_scheduler is OFF by default, because the Cluster began as a copy.",

@@ -10,8 +10,11 @@ export const SOURCE_SERVER = "source";
 /** The share of the time in which a comparison may keep one connection per server busy. */
 export const DEFAULT_LOAD_PERCENT = 20;
 
-/** What an automatic comparison is limited to: all tables of the members, or only some tables. */
-const scopeSchema = z.enum(["members", "generated", "cascades"]);
+/** The value of `spec.verifySchedule` that turns the automatic comparisons off. */
+export const NO_SCHEDULE = "never";
+
+/** What an automatic comparison covers. "members" is every table, but not a standby's source. */
+const scopeSchema = z.enum(["all", "members", "generated", "cascades"]);
 
 export const verificationRequestSchema = z.object({
   /** The Job reports only while `status.verification.job` has this name. */
@@ -145,6 +148,15 @@ export function withoutStoredKeys(result: Verification | undefined): Verificatio
   const differences = result.report.differences
     .map((one) => one.detail.startsWith("rows differ: ") ? { ...one, detail: "rows differ" } : one);
   return { ...result, report: { ...result.report, differences } };
+}
+
+/** False if the comparison leaves out tables, or a standby's source. */
+export function coversAll({ scope = "all" }: Pick<Verification, "scope">): boolean {
+  return scope === "all";
+}
+
+export function coversAllTables(result: Pick<Verification, "scope">): boolean {
+  return coversAll(result) || result.scope === "members";
 }
 
 export function differingServersOf(status: Status): readonly DifferingServer[] {

@@ -50,7 +50,7 @@ export async function findCaughtUpDonor(
   const numbering = await compareGtidNumbering(options, online);
   const rejected = new Map(numbering.rejected);
   for (const member of online.filter((one) => unfitMembers.includes(podOf(one)))) {
-    rejected.set(member, "has differing data or errant transactions");
+    rejected.set(member, "has differing data, errant transactions or unsafe generated columns");
   }
   for (const busy of options.busyMembers ?? []) {
     const member = findSameServer(online, busy);

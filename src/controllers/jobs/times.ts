@@ -3,6 +3,7 @@
 
 import { Cron } from "croner";
 import { parseDurationMs } from "../../base/duration.ts";
+import { shortHash } from "../../base/hash.ts";
 
 /** The due times of a schedule, in Unix milliseconds. */
 export type ScheduleDueTimes = {
@@ -30,6 +31,12 @@ export function parseSchedule(
     lastDue: (now) => cron.previousRuns(1, new Date(now + 1000))[0]?.getTime(),
     nextAfter: (now) => cron.nextRun(new Date(now))?.getTime(),
   };
+}
+
+/** The first time after `after` at which the object's period begins. Each has its own offset. */
+export function nextSpreadTime(uid: string | undefined, periodMs: number, after: number): number {
+  const offsetMs = 1000 * parseInt(shortHash(`${uid} ${periodMs}`).slice(0, 6), 16);
+  return after - (after + offsetMs) % periodMs + periodMs;
 }
 
 function readEvery(text: string, since: number): ScheduleDueTimes {

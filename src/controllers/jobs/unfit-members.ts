@@ -18,11 +18,14 @@ export function findUnfitMembers(
 ): Map<string, string> {
   const unfit = new Map<string, string>();
   const evidence = trustEvidenceOf(cluster?.status);
-  for (const { name } of cluster?.status?.instances ?? []) {
+  for (const { name, role } of cluster?.status?.instances ?? []) {
     const report = reports?.get(name);
     const found = findRefusal("backup", name, evidence, report) ??
       findRefusal("read", name, evidence, report);
     if (found !== undefined) unfit.set(name, found.message);
+    else if (evidence.hasUnsafeColumns && role !== "primary") {
+      unfit.set(name, `${name} is not the primary, and the Cluster warns GeneratedColumnsUnsafe`);
+    }
   }
   return unfit;
 }

@@ -4,7 +4,7 @@
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import type { Job } from "../../api/kinds.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import { shortHash } from "../../base/hash.ts";
+import { nextSpreadTime } from "../jobs/times.ts";
 
 /** A finished Job counts against a ResourceQuota, and so does its volume. Backups need that room. */
 const TTL_SECONDS = 900;
@@ -25,8 +25,7 @@ export function planPeriodicJob(
   },
   render: (at: string) => Job | undefined,
 ): PeriodicJob {
-  const offsetMs = 1000 * parseInt(shortHash(`${metadata.uid} ${periodMs}`).slice(0, 6), 16);
-  const next = formatTime(now - (now + offsetMs) % periodMs + periodMs);
+  const next = formatTime(nextSpreadTime(metadata.uid, periodMs, now));
   if (due === undefined) return { next };
   const job = (parseTime(due) ?? 0) <= now ? render(due) : undefined;
   if (job === undefined) return { next: due };

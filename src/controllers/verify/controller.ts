@@ -1,10 +1,16 @@
 // The controller that starts the Job which compares a Cluster's data, and turns the Job's report
 // into `status.verification`.
 
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { noticesOf, type Verification, verificationOf } from "../../api/cluster/verification.ts";
+import {
+  noticesOf,
+  type Verification,
+  verificationOf,
+  withoutStoredKeys,
+} from "../../api/cluster/verification.ts";
 import { clusters } from "../../api/group.ts";
-import { jobs } from "../../api/kinds.ts";
+import { jobs, pods } from "../../api/kinds.ts";
 import { VERIFY_ANNOTATION, VERIFY_KEEP_ANNOTATION } from "../../api/labels.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
@@ -29,6 +35,7 @@ import {
   planClaimRecords,
 } from "./claim-record.ts";
 import { finish, planVerification, type VerificationPlan } from "./plan.ts";
+import { listMembers } from "./verdict.ts";
 
 export function createVerificationController(options: ControllerOptions): Controller {
   const { clock, stores } = options;
@@ -41,7 +48,7 @@ export function createVerificationController(options: ControllerOptions): Contro
   return new Controller({
     ...options,
     name: "verification",
-    sources: [{ type: clusters, keys: (cluster) => mayHaveWork(cluster) ? [keyOf(cluster)] : [] }, {
+    sources: [{ type: clusters, keys: (cluster) => [keyOf(cluster)] }, {
       type: jobs,
       keys: (job) =>
         ownerIndexKeysOf(job).flatMap((key) =>
@@ -57,14 +64,6 @@ export function createVerificationController(options: ControllerOptions): Contro
   });
 }
 
-/** A new Cluster may inherit a result from its claims. */
-function mayHaveWork(cluster: Cluster): boolean {
-  const { metadata, spec, status } = cluster;
-  return mayInheritResult(cluster) || status?.verification !== undefined ||
-    spec?.verifySchedule !== undefined ||
-    [VERIFY_ANNOTATION, VERIFY_KEEP_ANNOTATION].some((key) => key in (metadata.annotations ?? {}));
-}
-
 type Context = JobReconcileContext & {
   /** The UIDs of the Clusters with a group whose claims recorded no difference. */
   readonly withoutInheritance: Set<string | undefined>;
@@ -75,7 +74,7 @@ async function reconcile(
   cluster: Cluster,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { client, clock, recorder, withoutInheritance } = context;
+  const { client, clock, recorder, stores, withoutInheritance } = context;
   const { annotations, name, namespace, uid } = cluster.metadata;
   const stored = verificationOf(cluster.status);
   // The cache may not have a new Job yet, which would then count as deleted.
@@ -93,6 +92,8 @@ async function reconcile(
   const planned = inherited ? { next: inherited } : planVerification({
     ...lookUpClusterAndStatefulSet(context, cluster, name),
     cluster,
+    reports: listMembers(cluster)
+      .map((pod) => readInstanceReport(stores.of(pods).get(`${namespace}/${pod}`))),
     jobs: own,
     pods: await listPodsOfJobs(client, own, signal),
   }, clock.now());
@@ -107,7 +108,7 @@ async function reconcile(
     )
     : {};
   const before = { ...stored, ...noticesOf(cluster.status) };
-  const after = { ...next, ...noticesOf(cluster.status), ...notices };
+  const after = { ...withoutStoredKeys(next), ...noticesOf(cluster.status), ...notices };
   if (!sameJson(before, after)) {
     // In a merge patch, null removes a field. The patch fails if the Cluster has changed.
     const fields = Object.entries({ ...before, ...after })
@@ -140,7 +141,8 @@ async function createJob(
     return plan;
   } catch (error) {
     if (!isRefusedWrite(error)) throw error;
-    return finish({ ...next, job: undefined }, describeError(error), context.clock.now());
+    const refused = finish({ ...next, job: undefined }, describeError(error), context.clock.now());
+    return { ...plan, ...refused };
   }
 }
 

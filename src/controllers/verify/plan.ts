@@ -4,17 +4,20 @@
 //   running    the Job's report is complete, or the Job has ended without one, or it still runs
 //   requested  the annotation has a new value, so a Job starts or the request is refused
 //   cloned     a differing server was cloned, so a Job starts once the Cluster is healthy
-//   scheduled  spec.verifySchedule is due, so a Job starts once all members are ONLINE
+//   scheduled  a run of schedule.ts is due, so a Job starts once all members are ONLINE
 
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import {
+  coversAll,
+  coversAllTables,
   DEFAULT_LOAD_PERCENT,
   describeVerdict,
   type DifferingServer,
   keptMemberOf,
   noticesOf,
   parseLoadPercent,
+  type Scope,
   SOURCE_SERVER,
   type Verdict,
   type Verification,
@@ -30,16 +33,21 @@ import {
 import { verificationJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { shortHash } from "../../base/hash.ts";
-import { sameJson } from "../../base/json.ts";
 import { checkClusterReadyForJob, type ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import type { EventContent } from "../write/recorder.ts";
 import { renderVerificationJob, VERIFY_CONTAINER } from "./render-job.ts";
-import { decideScheduleWait } from "./schedule.ts";
-import { decideChoice, deriveOverlookedTie, deriveVerdict, listMembers } from "./verdict.ts";
+import { planSchedule, type Run, type ScheduleInput } from "./schedule.ts";
+import {
+  decideChoice,
+  deriveOverlookedTie,
+  deriveVerdict,
+  isActive,
+  listMembers,
+} from "./verdict.ts";
 
 /** `jobs` holds the running comparison's Job, if it exists. */
-export type VerificationInput = ObservedClusterAndJobs & { readonly cluster: Cluster };
+export type VerificationInput = ObservedClusterAndJobs & ScheduleInput;
 
 export type VerificationPlan = {
   readonly next?: Verification | undefined;
@@ -59,6 +67,12 @@ const MAX_REPEATS = 3;
 const REPEAT_DELAY_MS = 300_000;
 /** Lets a plan go on to its next member. A new result for that member would void the approval. */
 const CLONE_DELAY_MS = 15_000;
+/** A timer cannot wait for a month, and the members' reports are not watched. */
+const MAX_WAIT_MS = 3_600_000;
+const SUBJECTS: Partial<Record<Scope, string>> = {
+  generated: "The tables with unsafe generated columns are",
+  cascades: "The tables with cascading keys are",
+};
 
 export function planVerification(input: VerificationInput, now: number): VerificationPlan {
   const { cluster } = input;
@@ -113,30 +127,49 @@ function planUnscheduled(
   return current === undefined ? {} : planRepeat(input, current, now);
 }
 
-/** Starts a due comparison if `plan` runs none, and says why the schedule yields no result. */
+/** Adds the due times and the schedule's warning, as far as they have changed. */
 function withSchedule(
   input: VerificationInput,
-  plan: VerificationPlan,
+  unscheduled: VerificationPlan,
+  now: number,
+): VerificationPlan {
+  const { dues, run } = planSchedule(input, unscheduled.next, now);
+  const { notices: added, ...plan } = planRun(input, { plan: unscheduled, run }, now);
+  const stored = { ...noticesOf(input.cluster.status), ...scheduleNoticeOf(input.cluster) };
+  const changed = Object.entries({ ...dues, ...added })
+    .filter(([field, value]) => Reflect.get(stored, field) !== value);
+  return changed.length === 0 ? plan : { ...plan, notices: Object.fromEntries(changed) };
+}
+
+/** Starts a due `run` if `plan` runs no comparison, and says why the schedule yields no result. */
+function planRun(
+  input: VerificationInput,
+  { plan, run }: { readonly plan: VerificationPlan; readonly run: Run | string | undefined },
   now: number,
 ): VerificationPlan {
   const { cluster } = input;
   const { next, obstacle } = plan;
-  const shown = scheduleNoticeOf(cluster);
-  const show = (notice: ScheduleNotice, of: VerificationPlan): VerificationPlan =>
-    sameJson(notice, shown) ? of : { ...of, notices: notice };
-  const warn = (scheduleWarning: string | undefined): VerificationPlan =>
-    show(buildScheduleNotice(scheduleWarning, false), plan);
-  if (!cluster.spec?.verifySchedule || cluster.spec.stopped) return warn(undefined);
-  const waitMs = decideScheduleWait(cluster, next, now);
-  if (typeof waitMs === "string") return warn(`Correct spec.verifySchedule: ${waitMs}`);
+  const warn = (warning: string | undefined): VerificationPlan => (
+    { ...plan, notices: buildScheduleNotice(warning, false) }
+  );
+  if (run === undefined || cluster.spec?.stopped) return warn(undefined);
+  if (typeof run === "string") return warn(`Correct spec.verifySchedule: ${run}`);
   // This warning outlasts the next run, so that an alert sees it on a frequent schedule too.
-  const undecided = shown.isWarningUndecided ? shown : NO_NOTICE;
-  if (next?.state === "Running") return obstacle ? warn(obstacle) : show(undecided, plan);
-  if (waitMs > 0) {
-    const recheckAfterMs = Math.min(waitMs, plan.recheckAfterMs ?? Infinity);
-    const remedy = "Remove the cause, and run kubectl mysql verify";
-    const warning = next?.state === "Undecided" ? `${next.message}. ${remedy}` : undefined;
-    return show(buildScheduleNotice(warning, true), { ...plan, recheckAfterMs });
+  const shown = scheduleNoticeOf(cluster);
+  let notices = shown.isWarningUndecided ? shown : NO_NOTICE;
+  const isAutomatic = next?.scope !== undefined || !!cluster.spec?.verifySchedule;
+  if (next?.state === "Running") {
+    return obstacle && isAutomatic ? warn(obstacle) : { ...plan, notices };
+  }
+  const waitMs = run.startAt > now ? run.startAt - now : Infinity;
+  const recheckAfterMs = Math.min(waitMs, MAX_WAIT_MS, plan.recheckAfterMs ?? Infinity);
+  if (run.startAt > now) {
+    if (next?.state !== "Undecided") notices = coversAllTables(next ?? {}) ? NO_NOTICE : notices;
+    else if (isAutomatic) {
+      const remedy = "Remove the cause, and run kubectl mysql verify";
+      notices = buildScheduleNotice(`${next.message}. ${remedy}`, true);
+    }
+    return { ...plan, notices, recheckAfterMs };
   }
   const kept = next && keptMemberOf(next);
   const absent = cluster.status?.instances?.find(({ state }) => state !== "Online");
@@ -144,10 +177,10 @@ function withSchedule(
     ? `it would void the choice of ${kept}. Finish the repair, or run kubectl mysql verify`
     : absent !== undefined
     ? `${absent.name} is not ONLINE; see the Cluster's conditions`
-    : planJob(input, { differing: [], ...next }, now);
-  return typeof started === "string"
-    ? warn(`The scheduled comparison cannot start: ${started}`)
-    : show(undecided, started);
+    : planJob(input, { differing: [], ...next, scope: run.scope }, now);
+  if (typeof started !== "string") return { ...started, notices: { ...notices, ...run.started } };
+  if (now < run.lateAt) return { ...plan, notices, recheckAfterMs };
+  return warn(`The scheduled comparison cannot start: ${started}`);
 }
 
 type ScheduleNotice = Pick<VerificationNotices, "isWarningUndecided" | "scheduleWarning">;
@@ -168,9 +201,8 @@ function scheduleNoticeOf({ status }: Cluster): ScheduleNotice {
 }
 
 /** An active Cluster has no source to differ from, and no comparison could remove the entry. */
-function relevant({ spec, status }: Cluster, all: readonly DifferingServer[]): DifferingServer[] {
-  const isActive = (status?.replica?.role ?? (spec?.replica ? "Standby" : "Active")) === "Active";
-  return all.filter(({ name }) => name !== SOURCE_SERVER || !isActive);
+function relevant(cluster: Cluster, all: readonly DifferingServer[]): DifferingServer[] {
+  return all.filter(({ name }) => name !== SOURCE_SERVER || !isActive(cluster));
 }
 
 function planRunning(
@@ -208,7 +240,7 @@ export function finish(
   const { differing, report, tie } = current;
   const completedAt = formatTime(now);
   const end = (state: Verification["state"], event: EventContent): VerificationPlan => {
-    const equalAt = state === "Equal" ? completedAt : current.equalAt;
+    const equalAt = state === "Equal" && coversAll(current) ? completedAt : current.equalAt;
     return { next: { ...current, state, message: event.message, completedAt, equalAt }, event };
   };
   const found = differing.filter(({ name }) => report?.different.includes(name));
@@ -219,7 +251,8 @@ export function finish(
     return end("Different", { type: "Warning", reason: "DataDiffers", message });
   }
   if (gap === undefined && differing.length === 0 && !tie && report?.different.length === 0) {
-    const message = `The data is equal on ${report.equal.toSorted().join(", ")}`;
+    const subject = SUBJECTS[current.scope ?? "all"] ?? "The data is";
+    const message = `${subject} equal on ${report.equal.toSorted().join(", ")}`;
     return end("Equal", { type: "Normal", reason: "DataEqual", message });
   }
   const message = `The comparison is undecided: ${gap ?? "the Cluster's role or size has changed"}`;
@@ -252,14 +285,14 @@ function restart({ differing, equalAt, repeats, request, tie }: Result, now: num
 }
 
 function planStart(input: VerificationInput, before: Result, now: number): VerificationPlan {
-  const plan = planJob(input, before, now);
+  const plan = planJob(input, { ...before, scope: undefined }, now);
   return typeof plan === "string" ? finish(restart(before, now), plan, now) : plan;
 }
 
 /** Returns the reason instead if no Job can start. */
 function planJob(input: VerificationInput, before: Result, now: number): VerificationPlan | string {
   const { metadata, status } = input.cluster;
-  const { repeats, request } = before;
+  const { repeats, request, scope } = before;
   const parsed = parseSpecInEffect(input.cluster);
   if (!parsed.ok) return "the spec is invalid; see the Cluster's conditions";
   if (parsed.spec.paused) return "spec.paused is set";
@@ -279,18 +312,19 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
     return absent.map(([, why]) => why).join(". ");
   }
   // A reconcile that is repeated before the status is written arrives at the same name.
-  const id = shortHash(JSON.stringify([metadata.uid, before.startedAt, request, repeats]));
+  const id = shortHash(JSON.stringify([metadata.uid, before.startedAt, request, repeats, scope]));
   const job = verificationJobName(metadata, id.slice(0, 8));
   const create = renderVerificationJob(input.cluster, ready.statefulSet.spec.template, {
     job,
     members,
+    scope,
     ...absent.length > 0 && { absent: Object.fromEntries(absent) },
     loadPercent,
-    replica: status?.replica?.role === "Active" ? undefined : sourceOf(parsed.spec),
+    replica: isActive(input.cluster) || !coversAll(before) ? undefined : sourceOf(parsed.spec),
   });
   const message = `Job ${job} is comparing the data`;
   return {
-    next: { ...restart(before, now), state: "Running", job, message },
+    next: { ...restart(before, now), state: "Running", job, scope, message },
     create,
     event: { type: "Normal", reason: "Verifying", message },
     recheckAfterMs: RECHECK_INTERVAL_MS,

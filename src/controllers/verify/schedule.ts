@@ -1,29 +1,115 @@
-// Pure: decides whether `spec.verifySchedule` calls for a comparison. Only the API server checks
-// the text's form, because agents stop healing while the spec is invalid.
+// Pure: decides which comparison starts without a request. `spec.verifySchedule` replaces the weekly
+// one. Only the API server checks that text's form, because agents stop healing while the spec is
+// invalid.
 
+import { trustEvidenceOf } from "../../api/agent/fitness.ts";
+import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import type { Verification } from "../../api/cluster/verification.ts";
-import { parseTime } from "../../base/clock.ts";
-import { parseSchedule } from "../jobs/times.ts";
+import { findWindow } from "../../api/cluster/maintenance.ts";
+import {
+  NO_SCHEDULE,
+  noticesOf,
+  type Scope,
+  type Verification,
+  type VerificationNotices,
+} from "../../api/cluster/verification.ts";
+import { formatTime, parseTime } from "../../base/clock.ts";
+import { nextSpreadTime, parseSchedule } from "../jobs/times.ts";
+import { isActive } from "./verdict.ts";
 
-/** A timer cannot wait for a month. */
-const MAX_WAIT_MS = 3_600_000;
+export type ScheduleInput = {
+  readonly cluster: Cluster;
+  /** One entry for each member. */
+  readonly reports?: readonly (InstanceReport | undefined)[];
+};
+
+export type Run = {
+  readonly startAt: number;
+  /** Undefined for `spec.verifySchedule`. */
+  readonly scope?: Scope;
+  /** From this time on, a warning says why the run cannot start. */
+  readonly lateAt: number;
+  /** What the status records once the run has started. */
+  readonly started?: VerificationNotices;
+};
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Returns the due times for the status, and the earliest run or why the schedule is invalid. */
+export function planSchedule(
+  { cluster, reports = [] }: ScheduleInput,
+  last: Verification | undefined,
+  now: number,
+): { readonly dues: VerificationNotices; readonly run: Run | string | undefined } {
+  const { metadata: { uid }, spec, status } = cluster;
+  const stored = noticesOf(status);
+  const text = spec?.verifySchedule;
+  // A known difference already asks for a repair, whose approval a new result would void.
+  const isOn = text !== NO_SCHEDULE && status?.bootstrap?.at !== undefined &&
+    (status.members ?? 0) > 1 && !last?.differing.length && !last?.tie;
+  const hasComparedCascades = stored.hasComparedCascades &&
+    reports.every((report) => report?.applier !== "outdated");
+  const isSerial = reports.length > 1 && reports.every((report) => report?.applier === "single");
+  const routines = [
+    { name: "members", periodMs: 7 * DAY_MS, isWanted: !text },
+    { name: "cascades", periodMs: HOUR_MS, isWanted: isSerial && !hasComparedCascades },
+    { name: "generated", periodMs: DAY_MS, isWanted: trustEvidenceOf(status).hasUnsafeColumns },
+  ] as const;
+  const dues: VerificationNotices = { hasComparedCascades: hasComparedCascades || undefined };
+  const runs: Run[] = [];
+  for (const { isWanted, name, periodMs } of routines) {
+    const field = `${name}DueAt` as const;
+    dues[field] = undefined;
+    if (!isOn || !isWanted) continue;
+    // The first run is never immediate, whether the Cluster is new or the operator was upgraded.
+    const dueAt = parseTime(stored[field]) ??
+      nextSpreadTime(uid, periodMs, now + Math.round(periodMs / 7));
+    dues[field] = formatTime(dueAt);
+    runs.push({
+      // A source is not ours to load or lock unasked.
+      scope: name === "members" && isActive(cluster) ? "all" : name,
+      startAt: name === "members" ? fitIntoWindow(cluster, dueAt, now) : dueAt,
+      lateAt: dueAt + Math.max(periodMs, DAY_MS),
+      started: name === "cascades"
+        ? { [field]: undefined, hasComparedCascades: true }
+        : { [field]: formatTime(nextSpreadTime(uid, periodMs, now)) },
+    });
+  }
+  if (text && text !== NO_SCHEDULE) {
+    const startAt = findScheduledTime(cluster, last, now);
+    if (typeof startAt === "string") return { dues, run: startAt };
+    const run = { startAt, lateAt: startAt };
+    if (startAt <= now) return { dues, run };
+    runs.push(run);
+  }
+  return { dues, run: runs.toSorted((a, b) => a.startAt - b.startAt)[0] };
+}
+
+/** Clusters that share a window start at different times in its first half. */
+function fitIntoWindow({ metadata, spec }: Cluster, dueAt: number, now: number): number {
+  if (spec?.maintenanceWindow === undefined) return dueAt;
+  const window = findWindow(spec.maintenanceWindow, Math.max(dueAt, now));
+  if (window === undefined) return Infinity;
+  const halfMs = (window.end - window.start) / 2;
+  return Math.max(dueAt, nextSpreadTime(metadata.uid, halfMs, window.start));
+}
 
 /**
- * The time until the schedule must be checked again, 0 if a comparison is due, or why the schedule
- * is invalid. Any comparison serves for the due times up to its end, so runs never pile up.
+ * A comparison serves for the due times up to its end, so runs never pile up. A limited one starts
+ * only while this schedule is not due, and does not serve for the times that pass during it.
  */
-export function decideScheduleWait(
+function findScheduledTime(
   { spec, status }: Cluster,
   last: Verification | undefined,
   now: number,
 ): number | string {
   const since = parseTime(status?.bootstrap?.at) ?? now;
+  const servedAt = last?.scope === undefined ? last?.completedAt : last.startedAt;
   try {
     const times = parseSchedule(spec?.verifySchedule ?? "", { timeZone: "UTC", since });
-    const dueAt = times.nextAfter(Math.max(since, parseTime(last?.completedAt) ?? 0));
-    if (dueAt === undefined) return `"${spec?.verifySchedule}" is never due`;
-    return Math.min(MAX_WAIT_MS, Math.max(0, dueAt - now));
+    return times.nextAfter(Math.max(since, parseTime(servedAt) ?? 0)) ??
+      `"${spec?.verifySchedule}" is never due`;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

@@ -30,6 +30,17 @@ export function listMembers({ metadata, spec, status }: Cluster): string[] {
   return Array.from({ length }, (_, ordinal) => podName(metadata.name, ordinal));
 }
 
+/** False for a standby, which has a source to compare with. */
+export function isActive({ spec, status }: Cluster): boolean {
+  return (status?.replica?.role ?? (spec?.replica ? "Standby" : "Active")) === "Active";
+}
+
+/** MySQL's appliers make the same mistake on every secondary, so their majority proves nothing. */
+function mayOutvoteWrongly({ status }: Cluster, { report, scope }: Verification): boolean {
+  const { hasUnsafeColumns = false, primary = "" } = trustEvidenceOf(status);
+  return (hasUnsafeColumns || scope === "cascades") && report?.different.includes(primary) === true;
+}
+
 /** Running Pods up to 0.4.0: those Jobs report no ties, and blame the side without the primary. */
 function reportsTie({ differences, isTied }: VerificationReport, members: number): boolean {
   return isTied ??
@@ -87,7 +98,7 @@ export function deriveVerdict(cluster: Cluster, current: Verification, since: st
   }
   // The user's choice was about an earlier difference, so it neither applies nor is overruled.
   const isTied = tie !== undefined || keptMemberOf(current) !== undefined ||
-    reportsTie(report, members.length) ||
+    reportsTie(report, members.length) || mayOutvoteWrongly(cluster, current) ||
     members.every((name) => namesOf(differing).includes(name));
   const found = report.sides ?? [members.filter((name) => !different.includes(name))];
   const earlier = isComplete && undecided.length === 0 ? [] : [sidesOf(current, members)];

@@ -20,7 +20,8 @@ const PLAIN_FIELDS = setOf(`
   operator effect topologyKey whenUnsatisfiable externalTrafficPolicy completeOutage diverged
   applierError consistency deletionPolicy method previousData fate waiting origin access verify
   identity region timeZone characterSet collation liveSettings switchover gtidNumbering
-  currentRevision updateRevision volumeClass volumeAttributesClassName trafficDistribution fullEvery`);
+  currentRevision updateRevision volumeClass volumeAttributesClassName trafficDistribution fullEvery
+  scope applier`);
 /** Excludes sentences, URLs and `user:password@host`. */
 const PLAIN_VALUE = /^(?!.*\/\/)[\w.,:/+-]*(@sha256:[\da-f]{64})?$/;
 const MESSAGE_FIELDS = setOf(`
@@ -28,7 +29,7 @@ const MESSAGE_FIELDS = setOf(`
   undecided scheduleWarning keepRefusal`);
 const TIME_FIELD = /[tT]ime|At$|^(at|since|earliest|latest)$|^(last|next)[A-Z]/;
 const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/;
-const CRON = /^(@[a-z]+|[\d*/,-]+( [\d*/,-]+){4})$/;
+const CRON = /^(never|@[a-z]+|[\d*/,-]+( [\d*/,-]+){4})$/;
 /** Users choose the keys or the types here, so the rules for fields do not apply. */
 const FREE_FIELDS = setOf("value args command options volumeAttributes parameters excerpts");
 const MAP_FIELDS = setOf("labels matchLabels annotations nodeSelector selector");

@@ -6,6 +6,7 @@ import { findZonedColumns } from "../../../mysql/zoned-columns.ts";
 import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
+import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import {
   isLostConnection,
   type RunResult,
@@ -32,7 +33,8 @@ export class ZonedColumnObserver implements Task {
   };
   readonly isExpected = isLostConnection;
   readonly #options: Options;
-  #names: readonly string[] = [];
+  /** Undefined until this primary has checked. */
+  #names: readonly string[] | undefined;
   #primarySince: number | undefined;
 
   constructor(options: Options) {
@@ -40,20 +42,27 @@ export class ZonedColumnObserver implements Task {
   }
 
   get findings(): readonly Finding[] {
-    if (this.#names.length === 0 || !this.isNeeded()) return [];
+    if (!this.#names?.length || !this.isNeeded()) return [];
     const { clusterName, namespace } = this.#options.identity;
     const more = this.#names.length > MAX_NAMES ? " and others" : "";
     const message = "these stored generated columns depend on the session's time zone: " +
       `${this.#names.slice(0, MAX_NAMES).join(", ")}${more}. If sessions use different zones, ` +
-      "secondaries, standbys and point-in-time restores can get other values. Make them " +
+      "secondaries, standbys and point-in-time restores can get other values, so backups and " +
+      `${clusterName}-readable use the primary. Make them ` +
       "ordinary columns, or change the TIMESTAMP columns that they use to DATETIME. On MySQL 9.7, " +
       "you can instead use CAST(name AT TIME ZONE 'UTC' AS DATETIME) in each expression. " +
       `Then run kubectl mysql verify ${clusterName} -n ${namespace}`;
     return [{ reason: "GeneratedColumnsUnsafe", message }];
   }
 
+  /** The operator keeps the warning across changes of the primary, until one reports this. */
+  get report(): InstanceReportTaskFields {
+    return { generatedColumnsSafe: this.#names?.length === 0 };
+  }
+
   observe({ local }: TaskView): void {
     const isChecker = local.server === "up" && isCoordinatingPrimary(local.member);
+    if (!isChecker) this.#names = undefined;
     this.#primarySince = isChecker
       ? this.#primarySince ?? this.#options.clock.monotonic()
       : undefined;

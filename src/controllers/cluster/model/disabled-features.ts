@@ -6,7 +6,7 @@
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { runningRecloneOf } from "../../../api/cluster/reclone.ts";
-import { verificationOf } from "../../../api/cluster/verification.ts";
+import { NO_SCHEDULE, verificationOf } from "../../../api/cluster/verification.ts";
 import {
   describeDisabledFeature,
   featureOfInitFrom,
@@ -129,7 +129,8 @@ function listComparisons({ cluster: { metadata, status }, parsed }: ClusterSnaps
   const { [VERIFY_ANNOTATION]: asked, [VERIFY_KEEP_ANNOTATION]: kept } = metadata.annotations ?? {};
   const { differing = [], request, state, tie } = verificationOf(status) ?? {};
   const consequences = [
-    parsed.ok && parsed.spec.verifySchedule && "spec.verifySchedule is ignored",
+    parsed.ok && parsed.spec.verifySchedule && parsed.spec.verifySchedule !== NO_SCHEDULE &&
+    "spec.verifySchedule is ignored",
     asked && asked !== request && `The annotation ${VERIFY_ANNOTATION} is ignored`,
     kept !== undefined && `The annotation ${VERIFY_KEEP_ANNOTATION} is ignored`,
     state === "Running" && "The last comparison gets no result",

@@ -49,6 +49,10 @@ const EFFECTS_BY_SEVERITY: readonly ProblemImpactOnConditions[] = [
   "unapplied",
   "warning",
 ];
+const LASTING_WARNINGS = [
+  ["SchemasDiffer", "schemasEqual"],
+  ["GeneratedColumnsUnsafe", "generatedColumnsSafe"],
+] as const;
 const OOM_WARNING_DURATION_MS = 3_600_000;
 
 export function findClusterProblems(observed: ProblemInput): Problem[] {
@@ -58,10 +62,9 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     message,
     effect: "unapplied",
   }));
-  if (plan.effective?.stopping !== undefined) return [...keepSchemaWarning(observed), ...unserved];
+  if (plan.effective?.stopping !== undefined) return [...keepWarnings(observed, []), ...unserved];
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
   const findings = findingsOf(observed);
-  const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
   const problems = [
     ...observed.revokedTokens.map((message): Problem => ({
       reason: "NoReport",
@@ -72,7 +75,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),
-    ...(hasDifference ? [] : keepSchemaWarning(observed)),
+    ...keepWarnings(observed, findings),
     ...findings.filter(({ effect }) => effect === "unready"),
     // A broken network is the cause of many failing actions, and so comes before them.
     ...findNetworkProblems(instances, now),
@@ -100,15 +103,17 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
 }
 
 /**
- * Keeps a stored SchemasDiffer warning until an agent reports that the members' schemas are equal.
- * Only the primary's agent compares the schemas, and it forgets the result on a restart or
- * switchover. The warning must outlast those, because one member's volume may still hold the only
- * copy of a table.
+ * Keeps these stored warnings until an agent reports the field that ends them. Only the primary's
+ * agent checks, and it forgets the result on a restart or switchover. The warnings must outlast
+ * those, because they decide which members are read, copied and erased.
  */
-function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
-  if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
-  return (stored?.warnings ?? []).filter(({ reason }) => reason === "SchemasDiffer")
-    .map((kept) => ({ ...kept, reason: "SchemasDiffer", effect: "unready" }));
+function keepWarnings({ instances, stored }: ProblemInput, found: readonly Problem[]): Problem[] {
+  return LASTING_WARNINGS.flatMap(([reason, field]) => {
+    const hasEnded = instances.some(({ report, state }) => state === "Online" && report?.[field]);
+    if (hasEnded || found.some((one) => one.reason === reason)) return [];
+    return (stored?.warnings ?? []).filter((one) => one.reason === reason)
+      .map((kept) => ({ ...kept, reason, effect: CONDITION_IMPACT_BY_REASON[reason] }));
+  });
 }
 
 /**

@@ -65,7 +65,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const hasAuthority = plan.effective?.context.hasAuthority ?? !!cluster.status?.caSecret;
   // Until the StatefulSet exists, the user may still delete the volumes of an earlier Cluster.
   const chosen = ownedStatefulSet(snapshot) && plan.effective?.context;
-  const nativeForeignKeys = cluster.status?.nativeForeignKeys ?? chosen?.nativeForeignKeys;
+  const nativeForeignKeys = chosen?.nativeForeignKeys ?? cluster.status?.nativeForeignKeys;
   const requiresTls = cluster.status?.requiresTls ?? chosen?.requiresTls;
   const holdsEvents = cluster.status?.holdsEvents ?? chosen?.holdsEvents;
   const volumeSize = deriveGrownVolumeSize(snapshot);

@@ -170,3 +170,14 @@ t.test("a primary that differs does not disqualify the members with other schema
   t.equal(findRefusal("clone", POD, { ...evidence, primary: "main-0" }), undefined);
   t.equal(findRefusal("seed", POD, evidence), undefined);
 });
+
+t.test("while a generated column is unsafe, only the primary is copied", async (t) => {
+  const object = clusterOf(warned("GeneratedColumnsUnsafe", POD));
+  t.strictSame([...findUnfitMembers(object).keys()], [POD]);
+  const relation = { ...a.SAME, purged: `${a.GROUP}:1-400` };
+  for (const clone of [0, 1]) {
+    const facts = out({ cluster: extractClusterFacts(object, a.NOW), relation });
+    const action = decide({ ...facts, history: { ...facts.history, failures: { clone } } });
+    t.match(action, { type: "clone", donor: /^main-0\./ }, `after ${clone} failed clones`);
+  }
+});

@@ -93,7 +93,10 @@ class Model {
       metadata: { ...BASE.metadata, ...this.metadata, annotations },
       status,
     };
-    const plan = planVerification({ cluster, statefulSet, jobs: [], pods: [] }, this.now += 1000);
+    const plan = planVerification(
+      { cluster, statefulSet, reports: [], jobs: [], pods: [] },
+      this.now += 1000,
+    );
     this.result = plan.next;
     return plan;
   }
@@ -321,4 +324,13 @@ t.test("a Cluster whose agents adopted the group before the operator ran still i
   t.equal(mayInherit({ at }), true);
   t.equal(mayInherit({ at, intentAt: at }), false, "a created group has new data");
   t.equal(mayInherit({ at }, { state: "Equal", differing: [] }), false, "its own result counts");
+});
+
+t.test("secondaries cannot outvote the primary while a generated column is unsafe", async (t) => {
+  const rows = [["a b b", "tie 0 12"], ["a a b", "differing 2"]] as const;
+  for (const [data, verdict] of rows) {
+    const model = new Model(data);
+    model.status = { warnings: [{ reason: "GeneratedColumnsUnsafe", message: "" }] };
+    t.equal(model.verify().verdict, verdict);
+  }
 });

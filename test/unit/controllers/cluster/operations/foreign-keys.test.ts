@@ -4,10 +4,14 @@ import t from "tap";
 import type { ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim } from "../../../../../src/api/kinds.ts";
 import { NATIVE_FOREIGN_KEYS_ANNOTATION, selectorLabels } from "../../../../../src/api/labels.ts";
+import { changedSettingNames } from "../../../../../src/agent/tasks/settings/pending.ts";
+import { formatTime } from "../../../../../src/base/clock.ts";
+import { renderMyCnfWithoutUserSettings } from "../../../../../src/mysql/config/my-cnf.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
+  anOnlinePod,
   aSnapshot,
   bootstrapped,
   DATA_VOLUME,
@@ -22,6 +26,8 @@ type Given = {
   /** What the existing objects were rendered from. */
   readonly rendered?: readonly [version: string, nativeForeignKeys: boolean];
   readonly claims?: readonly PersistentVolumeClaim[];
+  /** For each member, whether it reports that no application reads its log. */
+  readonly permits?: readonly boolean[];
 };
 
 const [EARLIER, CREATED] = ["2025-01-01T00:00:00Z", "2026-01-01T00:00:00Z"];
@@ -39,8 +45,8 @@ const claim = (metadata: object = {}, phase = "Bound") => ({
   status: { phase },
 } as PersistentVolumeClaim);
 
-function reconcile({ claims = [], rendered, status, version = "9.7.4" }: Given) {
-  const cluster = aCluster({ ...DATA_VOLUME, version }, status);
+function reconcile({ claims = [], permits, rendered, status, version = "9.7.4" }: Given) {
+  const cluster = aCluster({ ...DATA_VOLUME, version, members: permits?.length ?? 3 }, status);
   cluster.metadata.creationTimestamp = CREATED;
   const live = rendered
     ? liveObjects(
@@ -50,7 +56,9 @@ function reconcile({ claims = [], rendered, status, version = "9.7.4" }: Given) 
       }),
     )
     : [];
-  const snapshot = aSnapshot({ cluster, live, dataClaims: claims });
+  const pods = (permits ?? [])
+    .map((mayUseNativeKeys, at, all) => anOnlinePod(at, all.length, { mayUseNativeKeys }));
+  const snapshot = aSnapshot({ cluster, live, pods, dataClaims: claims });
   const plan = planCluster(snapshot, OPTIONS);
   return { plan, status: deriveClusterStatus({ snapshot, plan, now: NOW }) };
 }
@@ -110,4 +118,38 @@ t.test("an operator upgrade only records the choice", async (t) => {
 
 t.test("the status has no choice before the StatefulSet exists", async (t) => {
   t.equal(reconcile({ claims: [claim()] }).status.nativeForeignKeys, undefined);
+});
+
+t.test("OFF becomes ON after an equal comparison, unless the log may be read", async (t) => {
+  const equal = { state: "Equal", differing: [], completedAt: formatTime(NOW - 60_000) };
+  const all = [true, true, true];
+  const rows: [string, readonly boolean[], object | undefined, boolean][] = [
+    ["a requested comparison", all, equal, true],
+    ["the weekly one", all, { ...equal, scope: "all" }, true],
+    ["the weekly one of a standby", all, { ...equal, scope: "members" }, true],
+    ["a single member has nothing to compare", [true], undefined, true],
+    ["no comparison, as without the feature", all, undefined, false],
+    ["one of some tables", all, { ...equal, scope: "cascades" }, false],
+    ["an old one", all, { ...equal, completedAt: EARLIER }, false],
+    ["an undecided one", all, { ...equal, state: "Undecided" }, false],
+    ["a reader, or an agent that does not tell", [true, false, true], equal, false],
+    ["a single member with a reader", [false], undefined, false],
+  ];
+  for (const [name, permits, verification, expected] of rows) {
+    const instances = permits.map((_, ordinal) =>
+      ({ name: `main-${ordinal}`, ordinal, state: "Online" }) as const
+    );
+    const stored = { ...OLD.status, nativeForeignKeys: false, instances, verification };
+    const { status } = reconcile({ ...OLD, permits, status: stored as ClusterStatus });
+    t.equal(status.nativeForeignKeys, expected, name);
+  }
+});
+
+t.test("the changed default asks for no restart", async (t) => {
+  const [before, after] = [false, true].map((nativeForeignKeys) => {
+    const text = renderMyCnfWithoutUserSettings({ text: "", ignored: [], nativeForeignKeys });
+    return { text, own: text };
+  });
+  t.match(after?.text, /innodb_native_foreign_keys/);
+  t.strictSame(changedSettingNames(before!, after!), []);
 });

@@ -115,6 +115,15 @@ t.test("SchemasDiffer stays until a primary has found all members equal", async 
   t.equal(statusOf(equal, known()).warnings, undefined);
 });
 
+t.test("GeneratedColumnsUnsafe stays until a primary has checked the columns", async (t) => {
+  const { warnings } = statusOf(reporting("GeneratedColumnsUnsafe"));
+  t.match(warnings, [{ reason: "GeneratedColumnsUnsafe" }]);
+  const known = aCluster(DATA_VOLUME, bootstrapped({ warnings }));
+  t.strictSame(statusOf(online, known).warnings, warnings, "a new primary has not checked yet");
+  const safe = online.with(0, anOnlinePod(0, 3, { generatedColumnsSafe: true }));
+  t.equal(statusOf(safe, known).warnings, undefined);
+});
+
 t.test("damaged metadata keeps its reason and remedy while a member is down", async (t) => {
   const waiting = { reason: "ForeignData", message: "not this Cluster's", since: "" } as const;
   const findings = [{ reason: "MetadataDamaged", message: "rebuild it" }];
