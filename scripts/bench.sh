@@ -23,9 +23,10 @@
 #       the time and disk traffic of each phase on a throttled disk, with more data than the Job has
 #       memory, compared with 0.5.0. That part takes 10 minutes, and needs cgroup v1.
 #   sql [--runs 30] [--seconds 1] [--gib 3] [--rows 2400000] [--only REGEXP] [--try NAME=VALUE,...]
-#       [--transaction-size-limit BYTES]
+#       [--transaction-size-limit BYTES] [--before VERSION]
 #       sysbench with our settings, a control, MOCO's and Percona's, without Pods. With --try, which
 #       can be repeated, changes to our settings replace the peers. An hour, 20 GiB and 40 GB of disk.
+#       --before compares only with that release's settings, without and with a cascading key.
 #   undo [--rows 100000] [--runs 1] [--members 3] [--mistake "DELETE FROM orders"]
 #       Time and memory of undo --apply for that many rows and ten times as many, and the errors of
 #       a writer to another table. The members run without Pods.

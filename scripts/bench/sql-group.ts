@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { ROOT_PASSWORD } from "../../fixtures/mysqld/accounts.ts";
 import { sizeOptions } from "../../fixtures/mysqld/my-cnf.ts";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/server.ts";
+import { alignWorkersAsAgent } from "../../test/contract/application-sql/stage.ts";
 import { cgroupFolder, limitDisks } from "../../test/e2e/processes.ts";
 import { parseSysbenchOutput, type SysbenchResult } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
@@ -41,7 +42,7 @@ export async function runSysbench(
 }
 
 /** Returns a stopped server whose files every member copies. */
-export async function loadData(data: Data): Promise<Mysqld> {
+export async function loadData(data: Data, hasCascade = false): Promise<Mysqld> {
   const options = {
     "skip-log-bin": "",
     "innodb-buffer-pool-size": "1G",
@@ -51,6 +52,10 @@ export async function loadData(data: Data): Promise<Mysqld> {
   await server.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
   await server.query("CREATE DATABASE sbtest");
   await runSysbench(server, ["oltp_read_write", "prepare"], { ...data, threads: 2 });
+  if (hasCascade) {
+    await server.query(`CREATE TABLE sbtest.tree (id INT PRIMARY KEY, up INT,
+      FOREIGN KEY (up) REFERENCES sbtest.tree (id) ON DELETE CASCADE)`);
+  }
   await server.query("ALTER INSTANCE ENABLE INNODB REDO_LOG");
   await server.stop();
   rmSync(`${server.directory}/data/auto.cnf`);
@@ -69,7 +74,7 @@ export class Group {
     return this.members.map(({ pid }) => pid ?? NaN);
   }
 
-  async addMember(source: Mysqld, variables: Variables): Promise<void> {
+  async addMember(source: Mysqld, variables: Variables, decidesWorkers = false): Promise<void> {
     const port = FIRST_PORT + ++started;
     const options = {
       ...Object.fromEntries(Object.keys(sizeOptions()).map((name) => [name, undefined])),
@@ -94,6 +99,7 @@ export class Group {
     rmSync(`${server.directory}/data`, { recursive: true });
     cpSync(`${source.directory}/data`, `${server.directory}/data`, { recursive: true });
     await server.start();
+    if (decidesWorkers) await alignWorkersAsAgent(server);
     await server.query(`START GROUP_REPLICATION USER = 'root', PASSWORD = '${ROOT_PASSWORD}'`);
     await waitFor("the new member", 120_000, async () => {
       const rows = await server.query(

@@ -1,11 +1,13 @@
 // bench.sh sql: sysbench against one replication group for each configuration. In each round, the
 // groups take short turns in a random order. The control has our settings, and so shows the noise.
 
-import { existsSync, readFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { cgroupFolder, deviceOf, unreclaimableMib } from "../../test/e2e/processes.ts";
 import type { SysbenchResult } from "../../test/e2e/sysbench.ts";
+import { type Release, unpackReleasedSource } from "../../test/releases.ts";
 import { formatRatio, mean, pairedRatio } from "./paired-ratio.ts";
 import { median, table } from "./report.ts";
 import { shuffled } from "./shuffled.ts";
@@ -17,6 +19,7 @@ type Workload = {
   readonly name: string;
   readonly access?: string;
   readonly variant?: "64 clients" | "slow disk" | "large data";
+  readonly hasCascade?: boolean;
 };
 
 /** `rate` counts the time until the secondaries have caught up, so a backlog gains nothing. */
@@ -30,6 +33,7 @@ const { values: flags } = parseArgs({
     gib: { type: "string", default: "3" },
     rows: { type: "string", default: "2400000" },
     "transaction-size-limit": { type: "string", default: "0" },
+    before: { type: "string" },
     try: { type: "string", multiple: true },
   },
 });
@@ -54,11 +58,27 @@ const WORKLOADS: readonly Workload[] = [
   { name: "bulk load" },
 ];
 
-const titleOf = ({ access, name, variant }: Workload): string =>
-  [name, access, variant].filter(Boolean).join(", ");
+const titleOf = ({ access, hasCascade, name, variant }: Workload): string =>
+  [name, access, variant, hasCascade && "a cascading key"].filter(Boolean).join(", ");
 
-function listConfigurations(): Record<string, Variables> {
+/** Applies sql-rules.ts to that release's source. */
+async function releasedConfiguration(release: string): Promise<Variables> {
+  const folder = mkdtempSync(`${tmpdir()}/bench-sql-`);
+  try {
+    unpackReleasedSource(release as Release, folder);
+    cpSync(`${import.meta.dirname}/sql-rules.ts`, `${folder}/scripts/bench/sql-rules.ts`);
+    const rules = await import(`${folder}/scripts/bench/sql-rules.ts`);
+    return rules.ourConfiguration(MEMORY, Number(flags["transaction-size-limit"]));
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const CONFIGURATIONS = await listConfigurations();
+
+async function listConfigurations(): Promise<Record<string, Variables>> {
   const ours = ourConfiguration(MEMORY, Number(flags["transaction-size-limit"]));
+  if (flags.before) return { ours, [flags.before]: await releasedConfiguration(flags.before) };
   const tried = flags.try?.map((
     text,
   ) => [text, {
@@ -131,7 +151,8 @@ async function takeTurns(
 }
 
 function report(workload: Workload, samples: ReadonlyMap<string, readonly Sample[]>): void {
-  const target = workload.name === "oltp_read_write" ? 1.1 : 1;
+  let target = workload.name === "oltp_read_write" ? 1.1 : 1;
+  if (flags.before) target = workload.hasCascade ? 0.8 : 0.97;
   const of = (name: string, field: keyof Sample): number[] =>
     samples.get(name)?.map((one) => one[field]) ?? [];
   const rows = [...samples.keys()].map((name) => {
@@ -164,17 +185,22 @@ function report(workload: Workload, samples: ReadonlyMap<string, readonly Sample
 }
 
 /** Large data is twice the memory. Its groups have one member, so that they fit one machine. */
-async function compare(workloads: readonly Workload[], isLarge: boolean): Promise<void> {
+async function compare(
+  workloads: readonly Workload[],
+  isLarge: boolean,
+  hasCascade: boolean,
+): Promise<void> {
   const rows = isLarge ? 2 * MEMORY / BYTES_PER_ROW : Number(flags.rows);
   const data = { "tables": TABLES, "table-size": Math.ceil(rows / TABLES) };
-  const source = await loadData(data);
-  const configurations = listConfigurations();
-  const groups = new Map(Object.keys(configurations).map((name) => [name, new Group()]));
+  const source = await loadData(data, hasCascade);
+  const groups = new Map(Object.keys(CONFIGURATIONS).map((name) => [name, new Group()]));
   try {
     // A fixed order could favour the same group in every run.
     for (const [name, group] of shuffled([...groups])) {
-      const variables = configurations[name]!;
-      while (group.members.length < (isLarge ? 1 : 3)) await group.addMember(source, variables);
+      const variables = CONFIGURATIONS[name]!;
+      while (group.members.length < (isLarge ? 1 : 3)) {
+        await group.addMember(source, variables, name !== flags.before);
+      }
       await group.warmUp(data);
     }
     for (const workload of workloads) {
@@ -182,7 +208,7 @@ async function compare(workloads: readonly Workload[], isLarge: boolean): Promis
         ? [...groups.values()].map((group) => group.slowDisks(SLOW_DISK_IOPS))
         : [];
       report(
-        workload,
+        { ...workload, hasCascade },
         await takeTurns(groups, workload, data).finally(() => lifts.forEach((lift) => lift())),
       );
     }
@@ -203,5 +229,6 @@ process.stdout.write(
   `${dayAndMachine()}, ${flags.gib} GiB, ${flags.runs} rounds of ${flags.seconds} s\n`,
 );
 for (const [isLarge, workloads] of Map.groupBy(chosen, ({ variant }) => variant === "large data")) {
-  await compare(workloads, isLarge);
+  await compare(workloads, isLarge, false);
+  if (flags.before) await compare(workloads, isLarge, true);
 }
