@@ -281,7 +281,7 @@ if (series === "9.7") {
       ["the reference", "a secondary"].map((name) => `${name} differs from the primary`),
     );
     for (let seed = 11; seed < 50 && missing.size > 0; seed++) {
-      const { problems } = await runSeed(seed, unsafe, reference, { mayRejoin: false });
+      const { problems } = await runSeed(seed, unsafe, reference);
       for (const problem of problems) {
         if (missing.delete(problem)) t.comment(`seed ${seed}: ${problem}`);
       }

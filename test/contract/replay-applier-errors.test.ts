@@ -47,20 +47,33 @@ t.test("applier errors and point-in-time recovery", { timeout }, async (t) => {
     "INSERT INTO comments VALUES (10, 1), (20, 2)",
   );
 
-  await t.test("each member's log orders an insert after the cascade that freed its key", async (t) => {
-    await run("DELETE FROM app.posts WHERE id = 1", "INSERT INTO app.comments VALUES (10, 3)");
-    await secondary.query(`DO WAIT_FOR_EXECUTED_GTID_SET('${await executed(primary)}', 60)`);
-    for (const member of [primary, secondary]) {
-      const file = (await member.query("SHOW BINARY LOGS")).at(-1)?.Log_name;
-      let distance;
-      new BinlogScanner(() => {}, ({ type }, event) => {
-        if (type !== BINLOG_EVENT_TYPES.gtid) return;
-        const field = (at: number) => event.readBigInt64LE(EVENT_HEADER_BYTES + at);
-        distance = Number(field(34) - field(26)); // sequence_number - last_committed
-      }).push(readFileSync(`${member.directory}/data/${file}`));
-      t.equal(distance, 1);
-    }
-  });
+  const ordered = {
+    "an insert after the cascade that freed its key": [
+      "DELETE FROM app.posts WHERE id = 1",
+      "INSERT INTO app.comments VALUES (10, 3)",
+    ],
+    "a cascade after a write without checks": [
+      "INSERT INTO app.posts VALUES (4)",
+      "INSERT /*+ SET_VAR(foreign_key_checks = OFF) */ INTO app.comments VALUES (40, 4)",
+      "DELETE FROM app.posts WHERE id = 4",
+    ],
+  };
+  for (const [name, statements] of Object.entries(ordered)) {
+    await t.test(`each member's log orders ${name}`, async (t) => {
+      await run(...statements);
+      await secondary.query(`DO WAIT_FOR_EXECUTED_GTID_SET('${await executed(primary)}', 60)`);
+      for (const member of [primary, secondary]) {
+        const file = (await member.query("SHOW BINARY LOGS")).at(-1)?.Log_name;
+        let distance;
+        new BinlogScanner(() => {}, ({ type }, event) => {
+          if (type !== BINLOG_EVENT_TYPES.gtid) return;
+          const field = (at: number) => event.readBigInt64LE(EVENT_HEADER_BYTES + at);
+          distance = Number(field(34) - field(26)); // sequence_number - last_committed
+        }).push(readFileSync(`${member.directory}/data/${file}`));
+        t.equal(distance, 1);
+      }
+    });
+  }
 
   const recovery = new Recovery(t.testdir({}), 16_350);
   const store = new FolderStore(recovery.place.backupsDirectory);

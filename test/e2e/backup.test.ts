@@ -58,7 +58,10 @@ t.test("a new Cluster is restored from another Cluster's backup and archive", as
     intervalSeconds: 2,
   };
   await enforcePolicies(t);
-  await apply(manifest(database, { members: MEMBERS, archive, ipAllowlist: ["10.200.0.0/24"] }));
+  const mysqld = { replica_parallel_workers: "1" }; // or a cascade would cause a switchover
+  await apply(
+    manifest(database, { members: MEMBERS, mysqld, archive, ipAllowlist: ["10.200.0.0/24"] }),
+  );
   await waitUntilRight(database, MEMBERS, 240_000);
   const primary = await primaryOf(database);
   for (const statement of EVERY_KIND) await sql(database, primary, statement);

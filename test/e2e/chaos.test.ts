@@ -45,8 +45,6 @@ const BACK_MS = 90_000;
 // Guarantee: self-healing
 t.test("a Cluster heals without the operator", async (t) => {
   const database = await standingCluster(t);
-  await operatorIs(false);
-  t.teardown(() => operatorIs(true));
 
   // MySQL Shell starts no group again in which a table has no primary key: this one gets an invisible one.
   const primary = await primaryOf(database);
@@ -54,6 +52,8 @@ t.test("a Cluster heals without the operator", async (t) => {
   await sql(database, primary, "CREATE TABLE notes.log (text TEXT) SELECT 'kept' text");
 
   const clients = await startCarelessClients(t, database, CHAOS_SEED);
+  await operatorIs(false);
+  t.teardown(() => operatorIs(true));
   const outcomes = await eachOnce(t, database, { clients, healed: healedByItself, kinds: KINDS });
   const killed = outcomes.find(({ round }) => round[0]?.kind === ALL_SERVERS);
   const recoveryMs = killed?.recoveryMs ?? Infinity;

@@ -12,7 +12,8 @@ import { primaryOf, rootPassword, sql } from "./database.ts";
 import * as forms from "./dump-forms.ts";
 import { kubectlArgv } from "./kubectl.ts";
 import { runPlugin } from "./run-plugin.ts";
-import { standingCluster } from "./shared-cluster.ts";
+import { makePrimary, standingCluster } from "./shared-cluster.ts";
+import { untilSingleWorkers } from "./single-workers.ts";
 import { waitFor } from "./wait.ts";
 
 const MEMBERS = ["main-0", "main-1", "main-2"];
@@ -69,6 +70,8 @@ t.test("kubectl mysql import and export", async (t) => {
     const accounts = "IF EXISTS reader, buyer, owner@localhost, gone@nowhere";
     t.teardown(() => query([`DROP USER ${accounts}`]));
     await query([`DROP USER ${accounts}`, "CREATE USER gone@nowhere", ...EVERY_KIND]);
+    await untilSingleWorkers(database);
+    await makePrimary(database, primary);
     const file = join(folder, "export.sql.zst");
     t.match(await plugin("export", "main", file), { status: 0, stdout: /gröbe-Näme, shop/ });
     const everything = await mysqldump("--all-databases");

@@ -53,7 +53,10 @@ t.test("mistakes are undone in a live Cluster", LIMIT, async (t) => {
   };
 
   await createSharedClaim(t, database.namespace, "backups");
-  await apply(manifest(database, { members: 2, archive: { storageProvider, intervalSeconds: 1 } }));
+  const mysqld = { replica_parallel_workers: "1" }; // or the cascades would cause a switchover
+  await apply(
+    manifest(database, { members: 2, mysqld, archive: { storageProvider, intervalSeconds: 1 } }),
+  );
   await waitUntilRight(database, 2, STEP_MS);
   await apply(backup(database, "first", { storageProvider }));
   await waitUntilComplete(database, ["mysqlbackups", "first"], STEP_MS);

@@ -45,7 +45,8 @@ t.test("applier errors", async (t) => {
   world.operator(t);
   const namespace = "applier";
   const ref = { namespace, name: "main" };
-  const spec = { recovery: { diverged: "Reclone" } };
+  // A user who sets the workers keeps them in spite of cascades.
+  const spec = { recovery: { diverged: "Reclone" }, mysqld: { replica_parallel_workers: "4" } };
   // The operator believes a report only if the Pod is running.
   const prepare = ({ pod }: Instance) =>
     world.pretendOnline(namespace, pod, { state: "Starting", quorum: false, hasData: false });

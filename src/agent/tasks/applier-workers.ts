@@ -2,8 +2,8 @@
 // the operator requests a rejoin. It also lowers the variable, which an automatic rejoin reads.
 
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
+import { hasDumpSession } from "../../mysql/clients/dump-sessions.ts";
 import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
-import { hasDumpSession } from "../../mysql/dump/session.ts";
 import { hasCascadingKeys, readWorkers, setWorkers } from "../../mysql/replication/workers.ts";
 import { readDdlStatementCount } from "../../mysql/schemas.ts";
 import type { Session } from "../../mysql/session.ts";

@@ -3,7 +3,7 @@
 
 import type { Mysqld } from "../../../fixtures/mysqld/mod.ts";
 import { generateRounds } from "./generator.ts";
-import { catchUp, Client, type Group, openNewDatabase, rejoin } from "./stage.ts";
+import { catchUp, Client, type Group, openNewDatabase } from "./stage.ts";
 
 /** One line for each row. With `exact`, also generated keys and the tables' definitions. */
 export async function readContent(
@@ -39,14 +39,9 @@ export function findDifference(name: string, own: string[], primary: string[]): 
   ];
 }
 
-/** A parallel applier can run a transaction before a cascade on which it depends. */
-const OVERTAKEN_CASCADE = /^(1032|1062|1451|1452) /;
-
 export type SeedResult = {
   /** Those of the first round that has any. */
   readonly problems: string[];
-  /** The applier errors that a rejoin has cured. */
-  readonly rejoins: string[];
   readonly statements: { form: string; sql: string; errno: number }[];
   readonly content: string[];
 };
@@ -55,7 +50,6 @@ export async function runSeed(
   seed: number,
   { members }: Group,
   reference: Mysqld,
-  { mayRejoin = true } = {},
 ): Promise<SeedResult> {
   const database = `app${seed}`;
   const clients = await Promise.all([
@@ -66,9 +60,8 @@ export async function runSeed(
     ...members.slice(1).map((member) => Client.open(member, "root")),
   ]);
   const [application, plainApplication, plain, primary, ...secondaries] = clients;
-  const { problems, rejoins, statements }: Omit<SeedResult, "content"> = {
+  const { problems, statements }: Omit<SeedResult, "content"> = {
     problems: [],
-    rejoins: [],
     statements: [],
   };
   let content: string[] = [];
@@ -93,12 +86,7 @@ export async function runSeed(
       content = await readContent(primary, database);
       const errors = await Promise.all(secondaries.map((one) => catchUp(one, primary)));
       for (const [index, secondary] of secondaries.entries()) {
-        let error = errors[index];
-        if (error !== undefined && mayRejoin && OVERTAKEN_CASCADE.test(error)) {
-          rejoins.push(error);
-          await rejoin(members[index + 1] as Mysqld);
-          error = await catchUp(secondary, primary);
-        }
+        const error = errors[index];
         if (error !== undefined) problems.push(`a secondary stopped: ${error}`);
         else {problems.push(
             ...findDifference("a secondary", await readContent(secondary, database), content),
@@ -106,7 +94,7 @@ export async function runSeed(
       }
       if (problems.length > 0) break;
     }
-    return { problems, rejoins, statements, content };
+    return { problems, statements, content };
   } finally {
     for (const client of clients) client.close();
   }

@@ -149,7 +149,32 @@ const DDL: Record<string, Form> = {
   truncate: (s) => `TRUNCATE ${s.one("leaf", "loose")}`,
 };
 
-export const FORMS = { ...WRITES, ...SESSIONS, ...DDL };
+export const LOAD = "large load without checks";
+
+/** As a fixture loader does. The cascade that follows is much quicker to apply than the load. */
+function load(s: Schema): string[] {
+  const [owners, items] = [s.name("owners"), s.name("items")];
+  const action = () => s.one("CASCADE", "SET NULL");
+  const cascade = () =>
+    `${
+      s.one(`DELETE FROM ${owners}`, `UPDATE ${owners} SET id = id + 1000`)
+    } WHERE id = ${s.key()}`;
+  const numbers = `WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 99)`;
+  return [
+    `CREATE TABLE ${owners} (id INT PRIMARY KEY)`,
+    `CREATE TABLE ${items} (id INT PRIMARY KEY, owner INT,
+     FOREIGN KEY (owner) REFERENCES ${owners} (id) ON DELETE ${action()} ON UPDATE ${action()})`,
+    `INSERT INTO ${owners} ${numbers} SELECT i FROM n`,
+    "SET foreign_key_checks = 0",
+    `INSERT INTO ${items} ${numbers}
+     SELECT a.i * 100 + b.i, a.i FROM n a, n b WHERE b.i < ${s.one(20, 50)} ORDER BY 1 DESC`,
+    "SET foreign_key_checks = 1",
+    cascade(),
+    cascade(),
+  ];
+}
+
+export const FORMS: Record<string, Form> = { ...WRITES, ...SESSIONS, ...DDL, [LOAD]: load };
 const [ROUNDS, FORMS_PER_ROUND] = [3, 14];
 
 /** Servers are compared after each round, because later statements can erase a difference. */
@@ -170,5 +195,6 @@ export function generateRounds(seed: number): Statement[][] {
     ...round === 0 && s.is(0.5) ? draw({ trigger: DDL["trigger"] as Form }) : [],
     ...draw(DDL),
     ...Array.from({ length: FORMS_PER_ROUND }, () => draw(s.is(0.65) ? WRITES : SESSIONS)).flat(),
+    ...round === ROUNDS - 1 && s.is(0.5) ? named(LOAD, load(s)) : [],
   ]);
 }

@@ -1,17 +1,30 @@
 // A group whose members have the option file of a new Cluster, and an application's account on it.
 
+import assert from "node:assert";
 import type { Connection } from "mysql2/promise";
-import { type Mysqld, type MysqldOptions, startMysqld } from "../../../fixtures/mysqld/mod.ts";
+import {
+  AGENT_PASSWORD,
+  AGENT_USER,
+  type Mysqld,
+  type MysqldOptions,
+  startMysqld,
+} from "../../../fixtures/mysqld/mod.ts";
 import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
+import { alignWorkers } from "../../../src/agent/act/applier-workers.ts";
 import {
   CREATE_KEY_PROCEDURE,
   KEY_PROCEDURE_PRIVILEGE,
 } from "../../../src/agent/tasks/applications/key-procedure.ts";
 import { ACCESS_LEVELS } from "../../../src/api/application/privileges.ts";
+import { systemClock } from "../../../src/base/clock.ts";
+import { Secret } from "../../../src/base/secret.ts";
 import { renderMyCnf } from "../../../src/mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../../src/mysql/config/option-file.ts";
+import type { Session } from "../../../src/mysql/session.ts";
 import { waitFor } from "../../e2e/wait.ts";
 import { connectWithFixedEncoding } from "../../fixed-encoding.ts";
+import { out } from "../../unit/agent/decide/case-builders.ts";
+import { openTestSession } from "../mysql-session.ts";
 import { installServerRoot } from "../other-series.ts";
 import { run } from "../verify-stage.ts";
 
@@ -97,6 +110,19 @@ export async function startGroup(t: Owner, options: GroupOptions): Promise<Group
 export async function join(member: Mysqld): Promise<void> {
   await member.query("START GROUP_REPLICATION USER = 'root', PASSWORD = 'rootpw'");
   await waitForState(member, "ONLINE");
+}
+
+/** Lets the agent's code decide the workers for the next join. */
+export async function alignWorkersAsAgent(member: Mysqld): Promise<void> {
+  const login = { user: AGENT_USER, password: new Secret(AGENT_PASSWORD) };
+  const session = await openTestSession(member, systemClock, login);
+  const options = {
+    local: { withSession: (work: (session: Session) => unknown) => work(session) },
+    log: { warn: (_: string, { err }: { err: string }) => assert.fail(err) },
+    serverFiles: () => Promise.resolve({ written: { text: "" } }),
+  };
+  await alignWorkers({ type: "start-group-replication" }, out({ peers: [] }), options as never)
+    .finally(() => session.close());
 }
 
 async function waitForState(member: Mysqld, state: string): Promise<void> {

@@ -2,7 +2,7 @@
 
 import type { ResultSetHeader } from "mysql2/promise";
 import { ACCESS_LEVELS } from "../../../src/api/application/privileges.ts";
-import { generateRounds } from "../../contract/application-sql/generator.ts";
+import { generateRounds, LOAD } from "../../contract/application-sql/generator.ts";
 import type { Chance } from "../../model/random.ts";
 import type { Link } from "./link.ts";
 import { type WriteRecord, XID_PREFIX } from "./record.ts";
@@ -22,12 +22,15 @@ export const SETUP: readonly string[] = [
   `GRANT ${ACCESS_LEVELS.Owner.join(", ")} ON \`careless%\`.* TO ${LOGIN.user}`,
   `GRANT XA_RECOVER_ADMIN ON *.* TO ${LOGIN.user}`,
   "CREATE DATABASE careless",
-  ...["events", "orders", "items", "carts", "coupons", "stock", "turns"].map((table) =>
+  ...["events", "orders", "items", "carts", "coupons", "stock"].map((table) =>
     `CREATE TABLE careless.${table} (id BIGINT PRIMARY KEY, n INT NOT NULL DEFAULT 0)`
   ),
-  ...["items", "carts", "coupons", "stock", "turns"].map((table) =>
+  ...["items", "carts", "coupons", "stock"].map((table) =>
     `INSERT INTO careless.${table} (id) VALUES (1)`
   ),
+  // The members get their single applier worker for this key, before the generated SQL needs it.
+  `CREATE TABLE careless.tree (id INT PRIMARY KEY, up INT,
+    FOREIGN KEY (up) REFERENCES careless.tree (id) ON DELETE CASCADE)`,
 ];
 
 export const IDLE_READ = ["BEGIN", "SELECT * FROM careless.items"];
@@ -162,7 +165,6 @@ const DATABASES = 6;
 /** The errors of a server that is no longer a working primary. */
 const NOT_WRITABLE = [1290, 3100, 3101, 4094];
 const [IN_TRANSACTION, AUTOCOMMIT] = [1, 2];
-const TAKE_TURN = "UPDATE careless.turns SET n = n + 1";
 
 /** Runs one seed of the generator. It changes the session, so the next seed gets a new one. */
 async function runApplication({ chance, done, link, pause, record }: Step): Promise<void> {
@@ -182,10 +184,7 @@ async function runApplication({ chance, done, link, pause, record }: Step): Prom
     });
     const { serverStatus } = await link.query<ResultSetHeader>("DO 0");
     if ((serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT) continue;
-    // A parallel applier can overtake a cascade (deploy/docs/statements-to-avoid.md), which would add a random
-    // fault to the test's own. No transaction overtakes two writes to the same row.
-    await link.run(TAKE_TURN, TAKE_TURN);
-    await pause(0.3, 0.9);
+    if (form !== LOAD) await pause(0.3, 0.9);
   }
   link.close();
 }

@@ -3,13 +3,14 @@
 import { ROLE_LABEL } from "../../../src/api/labels.ts";
 import { type Database, getPods, primaryOf, sql } from "../database.ts";
 import { connect } from "../mysql.ts";
+import { untilSingleWorkers } from "../single-workers.ts";
 import { CarelessClients, type Member } from "./clients.ts";
 import { LOGIN, SETUP } from "./kinds.ts";
 
 /** The clients share a list of Pods for this long, because a read can cost a kubectl process. */
 const CACHE_MS = 2000;
 
-/** The Cluster must be healthy. The clients stop at the teardown. */
+/** The Cluster must be healthy, and the operator must run. The clients stop at the teardown. */
 export async function startCarelessClients(
   t: { teardown(end: () => Promise<unknown>): void },
   database: Database,
@@ -17,6 +18,7 @@ export async function startCarelessClients(
 ): Promise<CarelessClients> {
   const primary = await primaryOf(database);
   for (const statement of SETUP) await sql(database, primary, statement);
+  await untilSingleWorkers(database);
   let cache: { at: number; members: Promise<Member[]> } | undefined;
   const clients = new CarelessClients(seed, () => {
     if (cache === undefined || Date.now() - cache.at > CACHE_MS) {

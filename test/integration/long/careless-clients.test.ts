@@ -32,7 +32,8 @@ const endpointOf = (ordinal: number) => ({ host: "127.0.0.1", port: PORT + ordin
 t.test("a group heals while careless clients go on", { timeout }, async (t) => {
   const world = await World.start(t);
   world.operator(t);
-  const spec = { mysqld: { log_bin_trust_function_creators: "ON" } };
+  // Without running Pods, the operator requests no rejoin.
+  const spec = { mysqld: { log_bin_trust_function_creators: "ON", replica_parallel_workers: "1" } };
   const instances = await startInstances(t, world, { namespace, members: 3, port: PORT, spec });
   const healthyPrimary = async (): Promise<Instance> => {
     await waitFor("three ONLINE members", TIMEOUT_MS, async () => {

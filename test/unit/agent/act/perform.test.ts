@@ -13,6 +13,13 @@ import { type Session, SqlError } from "../../../../src/mysql/session.ts";
 import * as a from "../builders.ts";
 import { out } from "../decide/case-builders.ts";
 
+/** What an action needs before it starts the applier. */
+const STARTING = {
+  prepareForGroupAction,
+  log: silentLogger,
+  serverFiles: () => Promise.resolve({ written: { text: "" } }),
+};
+
 /** Runs leave-group on a server that answers STOP with `stopped`, and returns the statements. */
 async function leave(
   stopped: (limitMs: number) => Promise<unknown>,
@@ -68,7 +75,7 @@ t.test("add-instance first stops a member in ERROR, which MySQL Shell cannot sta
   const query = (sql: string) =>
     sql.startsWith("STOP") ? Promise.reject(new Error(sql)) : Promise.resolve([]);
   const options = {
-    prepareForGroupAction,
+    ...STARTING,
     local: { withSession: (use: (session: unknown) => unknown) => use({ query }) },
     identity: { endpointOf: () => ({ host: "main-0", port: 3306 }) },
   } as unknown as ActionDependencies;
@@ -91,7 +98,7 @@ t.test("create-cluster uses the Cluster's current spec", async (t) => {
     return Promise.resolve({ ok: false, failure: { kind: "other", message: "enough" } });
   };
   const options = {
-    prepareForGroupAction,
+    ...STARTING,
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
     local: { withSession: async () => {} },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
@@ -119,7 +126,7 @@ t.test("create-cluster overwrites only the intent that its decision saw", async 
       return Promise.reject(new Error(`writes ${written?.serverUuid ?? "nothing"}`));
     };
     const options = {
-      prepareForGroupAction,
+      ...STARTING,
       cluster: { writeStatus },
       local: { withSession: async () => {} },
       identity: { endpointOf: () => ({ host: "main-0", port: 3306 }) },
@@ -149,7 +156,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
   const withSession = (use: (session: Session) => Promise<unknown>) =>
     use({ query } as unknown as Session);
   const options = {
-    prepareForGroupAction,
+    ...STARTING,
     ...{ local: { withSession }, log: silentLogger, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
     saveErrant: (_: Session, what: object) => Promise.resolve(done.push(JSON.stringify(what))),

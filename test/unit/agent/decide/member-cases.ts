@@ -77,6 +77,23 @@ export const MEMBER: readonly Row[] = [
   // in the group
   { name: "ONLINE primary", facts: a.facts(0), expect: { type: "steady" } },
   { name: "ONLINE secondary", facts: a.facts(1), expect: { type: "steady" } },
+  ...([
+    ["a secondary leaves", 1, "main-1", {}, { type: "leave-to-rejoin" }],
+    ["the primary switches over", 0, "main-0", {}, {
+      type: "set-primary",
+      to: a.addressOfOrdinal(1),
+    }],
+    ["it names another member", 1, "main-2", {}, { type: "steady" }],
+    ["the view has changed", 1, "main-1", { viewId: "1:99" }, { type: "steady" }],
+    ["a member is missing", 1, "main-1", { members: [a.row(0), a.row(1)] }, { type: "steady" }],
+  ] as const).map(([name, ordinal, pod, changes, expect]) => ({
+    name: `a rejoin is requested: ${name}`,
+    facts: a.facts(ordinal, {
+      local: a.up(a.member(ordinal, changes)),
+      cluster: a.cluster({ switchover: { rejoin: `${pod} ${a.member(0).viewId}` } }),
+    }),
+    expect,
+  })),
   {
     name: "a healthy primary, and the agents' password would expire",
     facts: a.facts(0, { local: a.up(a.member(0), a.data({ expires: true })) }),

@@ -62,13 +62,3 @@ t.test("a catch-up gets more workers, unless memory is short or the user chose a
   ]);
   t.equal(decideCatchUpWorkers(1), 1);
 });
-
-t.test("the workers of an interrupted catch-up are reset, but not the user's", async (t) => {
-  const name = "replica_parallel_workers";
-  const plan = (variable: Server[string], options = new Map()) =>
-    planVariables({ ...FACTS, options, variables: new Map([[name, variable]]) }).changes
-      .find((change) => change.name === name)?.value;
-  t.equal(plan(own(16)), 4);
-  t.equal(plan(manual(16)), undefined);
-  t.equal(plan(own(16), new Map([[name, "16"]])), undefined);
-});
