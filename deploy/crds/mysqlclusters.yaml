@@ -1920,9 +1920,12 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         caBundle:
                           type: string
-                          description: "The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Default: TLS without verification."
+                          description: The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Without it or insecureSkipTLSVerify, a new source is sent no password.
                           maxLength: 65536
                           pattern: -----BEGIN CERTIFICATE-----
+                        insecureSkipTLSVerify:
+                          type: boolean
+                          description: "Without caBundle, sends the password to any server at this address. Default: false."
                         verifyIdentity:
                           type: boolean
                           description: "Requires the source's certificate to name the host. Default: false."

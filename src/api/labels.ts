@@ -106,6 +106,8 @@ export const DIFFERING_ANNOTATION = "mysql.oracle.com/differing";
 export const NATIVE_FOREIGN_KEYS_ANNOTATION = "mysql.oracle.com/native-foreign-keys";
 /** On a data volume claim, set by the operator: "true" if `status.requiresTls` is. */
 export const REQUIRES_TLS_ANNOTATION = "mysql.oracle.com/requires-tls";
+/** On a data volume claim, set by the operator: a copy of `status.unverifiedSource`. */
+export const UNVERIFIED_SOURCE_ANNOTATION = "mysql.oracle.com/unverified-source";
 /** On a data volume claim, set by the operator: "true" if `status.holdsEvents` is. */
 export const HOLDS_EVENTS_ANNOTATION = "mysql.oracle.com/holds-events";
 /** On a data volume claim, set by the operator: the image tag of the last server that ran on it. */

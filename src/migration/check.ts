@@ -1,7 +1,9 @@
 // Checks `spec.replica.source` before anything is copied, and explains a failed login.
 
+import { lacksTrust } from "../api/agent/replica.ts";
 import type { SourceRequest } from "../api/backup/initial-copy.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
+import { describeUntrustedSource, readPresentedCa } from "../mysql/presented-ca.ts";
 import { SqlError } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { accessToSource, type CopyContext, withCopySession } from "./context.ts";
@@ -39,6 +41,11 @@ export async function readSourceFacts(
   request: SourceRequest,
   signal: AbortSignal,
 ): Promise<Omit<SourceFacts, "target" | "freeBytes">> {
+  const { source: address } = request.replica;
+  if (lacksTrust(address)) {
+    const refusal = describeUntrustedSource(await readPresentedCa(address, context.clock));
+    throw new ObstaclesError([`Cannot read ${formatAddress(address)}: ${refusal}`]);
+  }
   assertNoObstacles(classifyVerifiedHosts(request.replica.source, donorOf(request).host));
   const passwordBytes = Buffer.byteLength(context.sourceLogin.password.reveal());
   const read = async (server: Endpoint): Promise<ServerFacts> => {

@@ -1,5 +1,6 @@
 // Starts the mysql client as root in a member's Pod, without a password in any command line.
 
+import { MEMBERS_CA_FILE, POD_PATHS } from "../api/agent/pod-paths.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { rootPasswordSecretName } from "../api/names.ts";
 import { passwordFromSecret } from "../base/secret.ts";
@@ -15,6 +16,8 @@ const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
 const PROMPT_SCRIPT =
   'exec 3<"$1"; rm "$1"; shift; exec mysql --defaults-extra-file=/dev/fd/3 "$@"';
+
+const MEMBERS_CA_PATH = `${POD_PATHS.run}/${MEMBERS_CA_FILE}`;
 
 type ClientOptions = {
   readonly member?: string | undefined;
@@ -52,6 +55,12 @@ export function readRootPassword(kubectl: Kubectl, { metadata, spec }: Cluster):
   );
 }
 
+/** The CAs with which a Pod's agent verifies the other members, if it does. @throws KubectlError */
+export function readMembersCa(kubectl: Kubectl, pod: string): string | undefined {
+  const script = ["sh", "-c", '[ ! -e "$1" ] || cat "$1"', "sh", MEMBERS_CA_PATH];
+  return kubectl.run(["exec", pod, "--container=mysql", "--", ...script]) || undefined;
+}
+
 /**
  * Stores the login in a Pod, and returns the kubectl arguments that start the client once. Returns
  * undefined if no member is named or ONLINE.
@@ -74,7 +83,10 @@ export function prepareMysqlClient(
     );
   }
   const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
-  const login = renderOptionFile({ user: "root", password: readRootPassword(kubectl, cluster) });
+  // A named member's client runs in that member's own Pod.
+  const caFile = member === undefined && readMembersCa(kubectl, pod) ? MEMBERS_CA_PATH : undefined;
+  const password = readRootPassword(kubectl, cluster);
+  const login = renderOptionFile({ user: "root", password, caFile });
   const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
   // The Pod's /etc/hosts has its own name and that of the primary Service, so they need no DNS.
   const host = member ?? `${name}-${replica ? "replicas" : "primary"}`;

@@ -27,6 +27,11 @@ t.test(
     await t.rejects(pod.copy(request, wrong), /Access denied.*Correct credentialsSecret/);
     const ca = await readFile(`${pod.root}/volume/data.replaying/ca.pem`, "utf8");
     await t.rejects(pod.copy(request, { sourceLogin: { ...MOVER, ca } }), /Correct caBundle/);
+    const untrusted = { ...request.replica.source, insecureSkipTLSVerify: false };
+    await t.rejects(
+      pod.copy({ ...request, replica: { ...request.replica, source: untrusted } }, wrong),
+      /no password is sent.*pin it with caBundle: "-----BEGIN CERTIFICATE-----/,
+    );
 
     await runSql(
       source,

@@ -1,7 +1,8 @@
 // Renews certificates shortly before they expire, as cert-manager does, and rotates the passwords
-// of root and the agents, under write load.
+// of root and the agents, under write load. Then replaces a generated CA in the other ways.
 
 import t from "tap";
+import { backup, s3ForPods, secretsOf, storage, waitUntilComplete } from "./backups.ts";
 import { DAY_MS, openAuthority, servedBy } from "./certificate-authority.ts";
 import {
   type Database,
@@ -10,11 +11,13 @@ import {
   primaryOf,
   rootPassword,
   sql,
+  uids,
   waitUntilRight,
 } from "./database.ts";
 import { deletePod } from "./faults.ts";
-import { apply, kubectl } from "./kubectl.ts";
+import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
+import { runPlugin } from "./run-plugin.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
@@ -80,5 +83,45 @@ t.test("certificates and passwords rotate without a restart", async (t) => {
   const primary = await primaryOf(database);
   await deletePod(database, primary === "main-2" ? "main-1" : "main-2");
   await waitUntilRight(database, 3, 240_000);
+  await everyRowIsEverywhere(t, database, await writer.stop());
+});
+
+t.test("a generated CA is verified, deleted, and replaced by sslSecret", async (t) => {
+  const database = { namespace: await restrictedNamespace(t, "generated-ca"), name: "main" };
+  const { namespace } = database;
+  const storageProvider = storage(await s3ForPods(t), "keys");
+  const untilVerifying = () =>
+    waitFor("a CA in each agent's bundle", 240_000, async () => {
+      const counts = await Promise.all(["main-0", "main-1"].map(async (pod) => {
+        const cat = ["exec", pod, "-c", "mysql", "--", "cat", "/run/mysql-operator/members-ca.crt"];
+        return (await kubectl(["-n", namespace, ...cat])).split("BEGIN").length - 1;
+      }));
+      return counts.every((one) => one > 0) || counts.join();
+    });
+  await apply(...secretsOf(namespace), manifest(database, { members: 2 }));
+  await waitUntilRight(database, 2, 240_000);
+  await untilVerifying();
+  const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 1 });
+
+  // The Cluster's controller creates the new CA at its next reconcile, which the deletion causes.
+  await kubectl(["-n", namespace, "delete", "secret", "main-operator-ca"]);
+  await deletePod(database, await primaryOf(database));
+  await waitUntilRight(database, 2, 300_000);
+  await apply(backup(database, "verified", { storageProvider }));
+  await waitUntilComplete(database, ["mysqlbackups", "verified"], 300_000);
+  const connect = await runPlugin(namespace, ["connect", "main"], { input: "DO 1" });
+  t.match(connect, { status: 0 });
+  const verify = await runPlugin(namespace, ["verify", "main"], { limitMs: 300_000 });
+  t.match(verify, { status: 0 }, "Jobs and the plugin verify the new CA");
+
+  const before = await uids(database);
+  await openAuthority(t, database)("given", Date.now() + DAY_MS);
+  await patchSpec(database, { sslSecret: { name: "tls" } });
+  await waitFor("the rolling restart", 400_000, async () => {
+    const now = await uids(database);
+    return [...before].every(([pod, uid]) => (now.get(pod) ?? uid) !== uid) || "an old Pod runs";
+  });
+  await waitUntilRight(database, 2, 240_000);
+  await untilVerifying();
   await everyRowIsEverywhere(t, database, await writer.stop());
 });

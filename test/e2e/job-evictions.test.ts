@@ -25,7 +25,11 @@ t.test("an evicted Job keeps its attempts, and ends when its spec is outdated", 
     return name ?? "";
   };
   const stringData = { username: "mover", password: "unused-password" };
-  const source = { host: "first.invalid", credentialsSecret: { name: "login" } };
+  const source = {
+    host: "first.invalid",
+    credentialsSecret: { name: "login" },
+    insecureSkipTLSVerify: true,
+  };
   await apply(
     { apiVersion: "v1", kind: "Secret", metadata: { namespace, name: "login" }, stringData },
     manifest(database, {

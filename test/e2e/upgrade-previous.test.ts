@@ -14,14 +14,16 @@ import {
   backup,
   getClusterStatus,
   s3ForPods,
+  secret,
   secretsOf,
   storage,
   waitUntilComplete,
 } from "./backups.ts";
-import { type Database, manifest, waitUntilRight } from "./database.ts";
+import { type Database, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
+import { FOLLOWING, waitForCopy, waitForReplica } from "./replica/standby.ts";
 import { FULL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
 import { haveAgentsOf, install, lives, releasedVersion, TODAY, type Version } from "./versions.ts";
 import { waitFor } from "./wait.ts";
@@ -53,6 +55,31 @@ async function restoresEveryRow(t: Test, database: Database, written: Report): P
   await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
 }
 
+/** A standby without generated certificates, whose source has no caBundle. */
+async function startUnverifiedStandby(source: Database): Promise<Database> {
+  const standby = { ...source, name: "reports" };
+  const primary = await primaryOf(source);
+  await sql(source, primary, "CREATE USER replicator IDENTIFIED BY 'replicator'");
+  const privileges =
+    "REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN, SELECT, SHOW VIEW, TRIGGER, EVENT";
+  await sql(source, primary, `GRANT ${privileges} ON *.* TO replicator`);
+  await apply(
+    secret(source.namespace, "login", { username: "replicator", password: "replicator" }),
+    manifest(standby, {
+      members: 1,
+      baseServerId: 3000,
+      generateCertificates: false,
+      initFrom: { source: {} },
+      replica: {
+        enabled: true,
+        source: { host: "main-primary", credentialsSecret: { name: "login" } },
+      },
+    }),
+  );
+  await waitForCopy(standby, 1);
+  return standby;
+}
+
 t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   const released = await releasedVersion(RELEASE);
   t.match(released, {
@@ -75,6 +102,7 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 2 });
   await apply(backup(database, "earlier", { storageProvider }));
   await waitUntilComplete(database, ["mysqlbackups", "earlier"], 300_000);
+  const standby = await startUnverifiedStandby(database);
   const before = await lives(database, "mysql");
   const hash = await podSpecHashOf(database);
   t.type(hash, "string");
@@ -97,6 +125,12 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
     const section of ["upgrade", "upgrade-an-installation-made-from-deploy", "check-the-upgrade"]
   ) await follow(section);
   await runsOn({ overlay: "deploy", image: FULL_IMAGE });
+  const cat = ["exec", "main-0", "-c", "mysql", "--", "cat", "/run/mysql-operator/members-ca.crt"];
+  t.match(await kubectl(["-n", database.namespace, ...cat]), /CERTIFICATE/, "the agents verify");
+  await haveAgentsOf({ image: FULL_IMAGE }, standby);
+  await waitUntilRight(standby, 1);
+  await t.resolves(waitForReplica(standby, FOLLOWING), "a standby without caBundle continues");
+  await kubectl(["-n", standby.namespace, "delete", "mysqlcluster", standby.name]);
   await restoresEveryRow(t, database, await writer.report());
   // Guarantee: drain-endpoint
   await drainIsRefused(t, database);

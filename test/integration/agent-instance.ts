@@ -15,6 +15,7 @@ import {
 } from "../../fixtures/mysqld/server-root.ts";
 import { hold, keep, type KeptConnection, query, type Row } from "../../fixtures/mysqld/client.ts";
 import { writeMysqldStartupFiles } from "../../src/agent/init/init.ts";
+import { renewServerCertificate } from "../../src/agent/init/server-certificate.ts";
 import { type Identity, parseAgentSettings } from "../../src/agent/settings.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
@@ -194,6 +195,7 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
         `--user-config-file=${at("user.cnf")}`,
         `--root-password-file=${at("root-password")}`,
         `--agent-password-file=${at("agent-password")}`,
+        `--ca-directory=${at("ca")}`,
         `--mysql-port=${this.#port}`,
       ],
       env: {},
@@ -206,6 +208,7 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
   /** What the init containers do. */
   async initialise(log: Logger): Promise<void> {
     const settings = parseAgentSettings(await this.#settings());
+    await this.renewCertificate(systemClock.now());
     await writeMysqldStartupFiles({
       ...this.#config(),
       identity: this.#identity(""),
@@ -216,6 +219,16 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     });
     const { code, output } = await this.#script("initialize.sh").ended;
     if (code !== 0) throw new Error(`initialize.sh ended with ${code}:\n${output()}`);
+  }
+
+  /** Issues the server's certificate as of `now`, if the instance mounts a CA. */
+  async renewCertificate(now: number): Promise<void> {
+    await renewServerCertificate({ ...this.#config(), identity: this.#identity("") }, now);
+  }
+
+  /** A path in the instance's folder, which has the Pod's mounts, such as ca/ca.crt. */
+  pathOf(name: string): string {
+    return join(this.#root, name);
   }
 
   async #settings(): Promise<string> {

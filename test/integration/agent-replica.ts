@@ -26,6 +26,7 @@ export const sourceAt = (port: number) => ({
   host: "127.0.0.1",
   port,
   credentialsSecret: { name: "source" },
+  insecureSkipTLSVerify: true,
 });
 
 export function siteIn(world: World, namespace: string) {

@@ -30,6 +30,7 @@ import {
 } from "./previous-settings.ts";
 import { dataDirectoryPath, renderDataDirectoryInitScript } from "./scripts.ts";
 import { issuedTlsDirectory } from "./server-certificate.ts";
+import { findMountedCa, findVerifyingCaFile, type TrustPlace } from "./trust.ts";
 import {
   renderMysqldWrapperScript,
   START_OPTIONS_FILE,
@@ -51,6 +52,7 @@ export type AgentInitOptions = {
   readonly agentPasswordFile: string;
   readonly tlsDirectory: string;
   readonly caDirectory?: string;
+  readonly configDirectory?: string;
   /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
   /**
@@ -105,7 +107,6 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     agentPassword,
     clusterUid: settings.clusterUid,
   };
-  const caFile = caFileIfTls(options);
   const files: (readonly [name: string, text: string, mode: number])[] = [
     ["my.cnf", myCnf.text, 0o644],
     [BUILT_IN_SETTINGS_FILE, renderMyCnfWithoutUserSettings(myCnf), 0o644],
@@ -125,8 +126,13 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     files.push([SYNTAX_ERRORS_FILE, errors.join("\n"), 0o644]);
   }
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
-  if (caFile !== undefined) {
-    await replaceFile(caFile, await readFile(`${options.tlsDirectory}/ca.crt`, "utf8"), 0o644);
+  const ca = findMountedCa(options);
+  if (ca !== undefined) {
+    await replaceFile(
+      caBundlePath(agentDirectoryOf(options)),
+      await readFile(ca.file, "utf8"),
+      0o644,
+    );
   }
   await writeClientOptionFile(options, agentPassword);
   log.info("instance files written", {
@@ -143,7 +149,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
  * Running Pods up to 0.2.0: those files still contain passwords.
  */
 export async function writeStartupSql(
-  { runDirectory, settings: { clusterUid } }: ClientFileOptions,
+  { runDirectory, settings: { clusterUid } }: Pick<AgentInitOptions, "runDirectory" | "settings">,
   agentPassword: string,
 ): Promise<void> {
   const sql = renderAgentSql({ agentUser: AGENT_USER, agentPassword, clusterUid }, "later");
@@ -154,7 +160,6 @@ export async function writeStartupSql(
 }
 
 type Directories = Pick<AgentInitOptions, "runDirectory" | "agentDirectory">;
-type ClientFileOptions = Directories & Pick<AgentInitOptions, "settings">;
 
 /**
  * The directory for the agent's own files. Running Pods up to 0.2.0: there is no such directory, so
@@ -166,19 +171,16 @@ export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories):
 
 /** Writes the option file with which mysqladmin and MySQL Shell log in. */
 export async function writeClientOptionFile(
-  place: ClientFileOptions,
+  place: Directories & TrustPlace,
   password: string,
 ): Promise<void> {
-  const text = renderOptionFile({ user: AGENT_USER, password, caFile: caFileIfTls(place) });
+  const caFile = findVerifyingCaFile(place) && caBundlePath(agentDirectoryOf(place));
+  const text = renderOptionFile({ user: AGENT_USER, password, caFile });
   await replaceFile(clientOptionFilePath(agentDirectoryOf(place)), text, 0o600);
 }
 
 export function clientOptionFilePath(agentDirectory: string): string {
   return `${agentDirectory}/client.cnf`;
-}
-
-function caFileIfTls(place: ClientFileOptions): string | undefined {
-  return place.settings.tls ? caBundlePath(agentDirectoryOf(place)) : undefined;
 }
 
 /** The CA bundle that the agent and MySQL Shell trust. tasks/certificates.ts maintains it. */

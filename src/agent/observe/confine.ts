@@ -15,17 +15,21 @@ import type { LocalServerObserver } from "./local.ts";
 import { describeForeignMetadata, isMemberAddress } from "./metadata.ts";
 import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 
-/** Wraps `open` so that it connects only to the Cluster's members, or to their Service. */
+/**
+ * Wraps `open` so that it connects only to the Cluster's members, or to their Service. The local
+ * server is not verified, because the agent must log in to replace its expired certificate.
+ */
 export function restrictSessionsToMembers(
   open: OpenSession,
   identity: Identity,
 ): OpenSession {
   return async (options) => {
     const { host, port } = options.server;
-    const isOwn = [identity.local, identity.admin, identity.primaryService].some((own) =>
-      own?.host === host && own.port === port
-    );
-    if (isOwn || podNameOfMember(identity, options.server) !== undefined) {
+    const is = (own: Endpoint | undefined): boolean => own?.host === host && own.port === port;
+    if (is(identity.local) || is(identity.admin)) {
+      return await open({ ...options, login: { ...options.login, ca: undefined } });
+    }
+    if (is(identity.primaryService) || podNameOfMember(identity, options.server) !== undefined) {
       return await open(options);
     }
     // Refuse to connect. The server may well be running, so set `alive: true` to stop callers from

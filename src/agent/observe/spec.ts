@@ -2,6 +2,7 @@
 // last valid one. If none is recorded, or if the record has a value from a newer release, the agent
 // uses the fields that it can read.
 
+import { withKnownSource } from "../../api/agent/replica.ts";
 import {
   type Cluster,
   type ClusterSpec,
@@ -16,6 +17,13 @@ import type { InvalidSpecFacts } from "../decide/cluster-facts.ts";
 type AgentSpec = { readonly spec: ClusterSpec; readonly invalidSpec?: InvalidSpecFacts };
 
 export function deriveAgentSpec(cluster: Cluster): AgentSpec {
+  const chosen = chooseSpec(cluster);
+  const { replica } = chosen.spec;
+  if (replica === undefined) return chosen;
+  return { ...chosen, spec: { ...chosen.spec, replica: withKnownSource(replica, cluster.status) } };
+}
+
+function chooseSpec(cluster: Cluster): AgentSpec {
   const parsed = parseClusterSpec(cluster.spec);
   if (parsed.ok) return { spec: parsed.spec };
   const recorded = lastValidSpecOf(cluster);

@@ -13,7 +13,7 @@ import type { SourceCredentials } from "./source-credentials.ts";
 
 type PeerAccountOptions = FeatureAccountOptions & {
   readonly root: Pick<RootPasswordRotation, "openSession">;
-  readonly credentials: Pick<SourceCredentials, "login">;
+  readonly credentials: Pick<SourceCredentials, "account">;
 };
 
 const ACCOUNT: AccountDefinition = {
@@ -55,7 +55,7 @@ export class PeerAccountSync implements Task {
 
   async run({ spec }: TaskView): Promise<RunResult> {
     const { credentials, root } = this.#options;
-    const login = spec?.replica?.peer ? await credentials.login(spec.replica) : undefined;
+    const login = spec?.replica?.peer ? await credentials.account(spec.replica) : undefined;
     const wanted = { account: ACCOUNT, password: login?.password, open: () => root.openSession() };
     return await reconcileFeatureAccount(wanted, this.#options);
   }

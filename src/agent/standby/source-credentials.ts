@@ -2,6 +2,8 @@
 // Cluster can get a source without a restart. Every member keeps the last value, so that a new
 // primary can follow while the API server is down.
 
+import type { X509Certificate } from "node:crypto";
+import { formatSourceAddress, lacksTrust } from "../../api/agent/replica.ts";
 import {
   MAX_SOURCE_PASSWORD_BYTES,
   PEER_USER,
@@ -12,6 +14,7 @@ import { secrets } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { passwordFromSecret, Secret } from "../../base/secret.ts";
 import { decodeText } from "../../base/text.ts";
+import { describeUntrustedSource, readPresentedCa } from "../../mysql/presented-ca.ts";
 import type { Login } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import type { Task, TaskDeclaration, TaskView } from "../tasks/task.ts";
@@ -28,10 +31,11 @@ export class SourceCredentials implements Task {
     retryMs: 1_000,
     activity: "reading the source's Secret",
   };
-  readonly #options: ContextFields<"client" | "identity">;
+  readonly #options: ContextFields<"client" | "clock" | "identity">;
+  readonly #presented = new Map<string, X509Certificate | undefined>();
   #known: { readonly name: string; readonly data: Record<string, string> | undefined } | undefined;
 
-  constructor(options: ContextFields<"client" | "identity">) {
+  constructor(options: ContextFields<"client" | "clock" | "identity">) {
     this.#options = options;
   }
 
@@ -48,8 +52,19 @@ export class SourceCredentials implements Task {
     return true;
   }
 
-  /** @throws if the Secret is unusable */
-  async login({ peer, source }: ReplicaSpec): Promise<Login> {
+  /** The login to send to the source. @throws if the Secret is unusable, or the source untrusted */
+  async login(spec: ReplicaSpec): Promise<Login> {
+    if (!lacksTrust(spec.source)) return await this.account(spec);
+    const address = formatSourceAddress(spec.source);
+    // MySQL blocks a host after many handshakes without a login, so the certificate is read once.
+    const ca = this.#presented.get(address) ??
+      await readPresentedCa(spec.source, this.#options.clock);
+    this.#presented.set(address, ca);
+    throw new Error(describeUntrustedSource(ca));
+  }
+
+  /** The account in the Secret, which a peer site also has locally. @throws if it is unusable */
+  async account({ peer, source }: ReplicaSpec): Promise<Login> {
     const { name } = source.credentialsSecret;
     if (this.#known?.name !== name) await this.#read(name);
     const data = this.#known?.data;

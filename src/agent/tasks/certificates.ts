@@ -22,6 +22,8 @@ export type CertificateReloaderOptions = {
   readonly tlsDirectory: string | undefined;
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
+  /** Passes the bundle on to the programs in mysqld's container. */
+  readonly shareCaBundle?: (bundle: string) => Promise<void>;
   /** Renews the files first, if the agent issues the certificate itself. */
   readonly renewCertificate?: (extraNames: readonly string[] | undefined) => Promise<void>;
   readonly local: Pick<LocalServerObserver, "withSession">;
@@ -99,7 +101,7 @@ export class CertificateReloader implements Task {
     const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([pem]) => pem).join(
       "",
     );
-    if (all === known) return;
-    await replaceFile(file, all, 0o644);
+    if (all !== known) await replaceFile(file, all, 0o644);
+    await this.#options.shareCaBundle?.(all);
   }
 }

@@ -66,3 +66,18 @@ export function formatSourceAddress(
 ): string {
   return `${host}:${port}`;
 }
+
+/** True if the spec says neither how to verify the source, nor that any server may get the password. */
+export function lacksTrust({ caBundle, insecureSkipTLSVerify }: ReplicaSpec["source"]): boolean {
+  return caBundle === undefined && !insecureSkipTLSVerify;
+}
+
+/** Stored data up to 0.6.0: the source in `status.unverifiedSource` needs no caBundle. */
+export function withKnownSource<T extends Pick<ReplicaSpec, "source">>(
+  replica: T,
+  status: { readonly unverifiedSource?: string | undefined } | undefined,
+): T {
+  const { source } = replica;
+  if (formatSourceAddress(source) !== status?.unverifiedSource) return replica;
+  return { ...replica, source: { ...source, insecureSkipTLSVerify: true } };
+}

@@ -25,7 +25,10 @@ const sourceSchema = withValidationRules(
       'Secret with "username" and "password" (at most 32 bytes). A peer needs only "password".',
     ),
     caBundle: z.string().max(65_536).regex(/-----BEGIN CERTIFICATE-----/).describe(
-      "The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Default: TLS without verification.",
+      "The source's CA certificates, as PEM of at most 64 KiB. For Amazon RDS, use the bundle of its region. Without it or insecureSkipTLSVerify, a new source is sent no password.",
+    ).optional(),
+    insecureSkipTLSVerify: z.boolean().describe(
+      "Without caBundle, sends the password to any server at this address. Default: false.",
     ).optional(),
     verifyIdentity: z.boolean().describe(
       "Requires the source's certificate to name the host. Default: false.",

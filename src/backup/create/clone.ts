@@ -101,6 +101,8 @@ export async function cloneMember(
   const before = await withMemberSession(options, primary, readScheduledEventVersions);
   const systemZone = await withMemberSession(options, primary, readSystemZoneRules);
   log.info("copying", { from: donor.host, role: donor.role });
+  // Without a CA, mysqld would send root's password to any server at the donor's address.
+  if (login.ca !== undefined) await session.query("SET GLOBAL clone_ssl_ca = @@GLOBAL.ssl_ca");
   try {
     await runClone(options, { session, donor, login }, signal);
   } catch (error) {

@@ -1,7 +1,6 @@
 // The agent's I/O: files, child processes, MySQL connections and account passwords. The simulation
 // replaces all of it with one object of type AgentIo.
 
-import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { BinlogArchiveLocation } from "../../agent/tasks/archive/archive.ts";
 import type { ActionDependencies } from "../../agent/act/call.ts";
@@ -28,6 +27,7 @@ import {
 } from "../../agent/init/init.ts";
 import { isServerRunning } from "../../agent/init/running-marker.ts";
 import { dataDirectoryPath } from "../../agent/init/scripts.ts";
+import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import { createDiskIo, type DiskIo } from "../../agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "../../agent/tasks/settings/pending.ts";
 import type { AgentSettings, Identity } from "../../agent/settings.ts";
@@ -113,7 +113,7 @@ export function createAgentIo(
     login: async () => ({
       user,
       password: new Secret(await readPasswordFile(passwordFile)),
-      ca: settings.tls ? await readCaBundle(config) : undefined,
+      ca: readCaBundle(config),
     }),
     history: {
       read: async () => JSON.parse(readSmallFile(historyFile) || "[]"),
@@ -156,7 +156,7 @@ export function createAgentIo(
     agentAccount: withPersistentHistory(agentAccount, "agent"),
     rootAccount: withPersistentHistory(root, "root"),
     adoptPassword: async (password) => {
-      await writeClientOptionFile({ runDirectory, agentDirectory, settings }, password.reveal());
+      await writeClientOptionFile(config, password.reveal());
       await writeStartupSql({ runDirectory, settings }, password.reveal());
     },
     readExporterPassword: async () => {
@@ -214,13 +214,12 @@ async function openArchive(
   };
 }
 
-/**
- * Reads the bundle of trusted CA certificates, or the mounted ca.crt if there is no bundle.
- * Running Pods up to 0.1.0: there is no bundle until tasks/certificates.ts writes one.
- */
-async function readCaBundle(config: AgentConfig): Promise<string> {
-  const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
-  return await readFile(caBundlePath(agentDirectoryOf(config)), "utf8").catch(mounted);
+/** The CAs that tasks/certificates.ts maintains. Undefined if the agent verifies no member. */
+function readCaBundle(config: AgentConfig): string | undefined {
+  const mounted = findVerifyingCaFile(config);
+  // Running Pods up to 0.6.0: a generated CA is in the bundle only once that task has run.
+  return mounted &&
+    (readSmallFile(caBundlePath(agentDirectoryOf(config))) || readSmallFile(mounted));
 }
 
 type ServerFiles = Awaited<ReturnType<MyCnfFilesReader>>;
@@ -244,12 +243,4 @@ async function readServerFiles(
   if (await readMountedConfigHash(config) !== by) throw new Error("the mounted files are changing");
   const wanted = { text: myCnf.text, own: renderMyCnfWithoutUserSettings(myCnf) };
   return { by, written, wanted, user: myCnf.user };
-}
-
-/**
- * Reads a small file on a memory-backed volume. Returns "" if the file does not exist. The read is
- * synchronous because it is frequent, and Node's thread pool would cost more than the read itself.
- */
-function readSmallFile(file: string): string {
-  return existsSync(file) ? readFileSync(file, "utf8") : "";
 }

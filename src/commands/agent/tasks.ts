@@ -5,9 +5,11 @@ import type { ActionRunner } from "../../agent/act/actor.ts";
 import type { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
 import type { SwitchoverWarnings } from "../../agent/act/switchover/warnings.ts";
 import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
+import { replaceFile } from "../../agent/init/files.ts";
 import { agentDirectoryOf, caBundlePath } from "../../agent/init/init.ts";
 import { dataDirectoryPath } from "../../agent/init/scripts.ts";
 import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
+import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import type { ClusterResourceClient } from "../../agent/observe/cluster.ts";
 import type { LocalServerObserver } from "../../agent/observe/local.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
@@ -23,7 +25,7 @@ import { ApplicationReferences } from "../../agent/tasks/applications/references
 import { PeerAndArchiveGtidTracker } from "../../agent/tasks/limits/log-readers.ts";
 import { TaskRunner } from "../../agent/tasks/task-runner.ts";
 import type { TaskClass } from "../../agent/tasks/task.ts";
-import { POD_PATHS } from "../../api/agent/pod-paths.ts";
+import { MEMBERS_CA_FILE, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { createEventLogReader } from "../../mysql/archive/event-log.ts";
 import type { Login, Session } from "../../mysql/session.ts";
@@ -66,6 +68,11 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     slowLogFile: `${POD_PATHS.slowLog}/slow.log`,
     tlsDirectory: tls ? config.tlsDirectory : issuedTlsDirectory(config),
     caFile: caBundlePath(agentDirectoryOf(config)),
+    shareCaBundle: async (bundle: string) => {
+      const file = `${runDirectory}/${MEMBERS_CA_FILE}`;
+      const text = findVerifyingCaFile(config) ? bundle : "";
+      if (readSmallFile(file) !== text) await replaceFile(file, text, 0o644);
+    },
     renewCertificate: (extraNames: readonly string[] | undefined) =>
       renewServerCertificate({ ...config, ...components, extraNames }, clock.now()),
     readMyCnf: () => readFile(`${runDirectory}/my.cnf`, "utf8"),

@@ -5,6 +5,8 @@
 import process from "node:process";
 import { readFile, writeFile } from "node:fs/promises";
 import { readPasswordFile } from "../../agent/init/init.ts";
+import { issuedTlsDirectory } from "../../agent/init/server-certificate.ts";
+import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import { parseAgentSettings } from "../../agent/settings.ts";
 import { type JobFacts, renderJobResult } from "../../api/backup/job-result.ts";
 import { instanceHost, MAX_MEMBERS } from "../../api/names.ts";
@@ -321,13 +323,16 @@ export async function temporaryServerOf(options: JobOptions & Deps): Promise<Tem
   };
 }
 
-const caFile = ({ tlsDirectory }: JobOptions): string => `${tlsDirectory}/ca.crt`;
-
 export async function rootLogin(options: JobOptions): Promise<Login> {
-  const ca = await readFile(caFile(options), "utf8").catch(() => undefined);
+  // The temporary mysqld keeps the certificate that it got when the Pod started.
+  const initial = readSmallFile(`${issuedTlsDirectory(options)}/ca.crt`);
   return {
     user: "root",
     password: new Secret(await readPasswordFile(options.rootPasswordFile)),
-    ca,
+    // Each connection reads the file again, because a Job can outlast a replacement of the CA.
+    get ca(): string | undefined {
+      const file = findVerifyingCaFile(options);
+      return file && readSmallFile(file) + initial;
+    },
   };
 }

@@ -56,6 +56,7 @@ const jobFlagDefinitions = {
   volumeDirectory: agentFlagDefinitions.volumeDirectory,
   rootPasswordFile: agentFlagDefinitions.rootPasswordFile,
   tlsDirectory: agentFlagDefinitions.tlsDirectory,
+  caDirectory: agentFlagDefinitions.caDirectory,
   ...commonFlagDefinitions,
 } as const;
 

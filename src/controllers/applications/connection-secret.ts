@@ -33,6 +33,8 @@ export type Trust = {
   readonly ca: string | undefined;
   /** True while a member still has another ca.crt. */
   readonly isChanging?: boolean;
+  /** True while a member still has a self-signed certificate. */
+  readonly isPartial?: boolean;
 };
 
 export type SecretUpdate = {
@@ -43,6 +45,9 @@ export type SecretUpdate = {
 };
 
 const SECRET_TYPE = "servicebinding.io/mysql";
+/** The two forms that the operator writes. Any other options are the user's. */
+const OWN_MYSQL2_OPTIONS =
+  /^\?ssl=%7B%22rejectUnauthorized%22%3A(false|true%2C%22ca%22%3A%22((?!%22).)*%22)%7D$/;
 
 const managedKeysSchema = z.object({
   labels: z.array(z.string()),
@@ -81,7 +86,7 @@ export function renderConnectionSecret(
 ): Secret {
   const { object, spec } = user;
   const password = spec.passwordSecret ? {} : { [PASSWORD_KEY]: generated.reveal() };
-  const values = { ...password, ...deriveValues(user, password), certificates: trust.ca };
+  const values = { ...password, ...deriveValues(user, password, trust), certificates: trust.ca };
   return {
     apiVersion: "v1",
     kind: "Secret",
@@ -109,7 +114,7 @@ export function planSecretUpdate(
   const keepsCertificates = trust.ca === "" || !trust.ca && !annotations[CA_HASH_ANNOTATION];
   const takesBack = !isControlledBy(live, user.object);
   const values = {
-    ...deriveValues(user, takesBack ? withLocalAddresses(user, present) : present),
+    ...deriveValues(user, takesBack ? withLocalAddresses(user, present) : present, trust),
     ...(!keepsCertificates && { certificates: deriveCertificates(present.certificates, trust) }),
   };
   const changed = Object.entries(values).filter(([key, text]) => present[key] !== text);
@@ -158,7 +163,7 @@ function addressesOf({ object, spec: { cluster } }: Accepted<UserSpec>): SecretT
   };
 }
 
-function deriveValues(user: Accepted<UserSpec>, present: SecretTexts): SecretTexts {
+function deriveValues(user: Accepted<UserSpec>, present: SecretTexts, trust: Trust): SecretTexts {
   const { name: username, spec } = user;
   const addresses = Object.fromEntries(
     Object.entries(addressesOf(user)).map(([key, text]) => [key, present[key] || text]),
@@ -190,11 +195,19 @@ function deriveValues(user: Accepted<UserSpec>, present: SecretTexts): SecretTex
   // A user may have adapted the scheme and the options to a driver.
   const [, scheme = "mysql", options = ""] = /^([\w+]+):[^@]*@[^?]*(.*)/.exec(present.uri ?? "") ??
     [];
+  // An edited host may be a proxy, which has a certificate of its own.
+  const isVerifiable = !trust.isPartial && addresses.host === addressesOf(user).host;
+  const ca = trust.ca === ""
+    ? present.certificates
+    : deriveCertificates(present.certificates, trust);
+  const ssl = isVerifiable && ca ? { rejectUnauthorized: true, ca } : { rejectUnauthorized: false };
+  const ownMysql2Options = `?ssl=${encodeURIComponent(JSON.stringify(ssl))}`;
+  const mysql2Options = optionsOf("mysql2Uri", ownMysql2Options);
   return {
     ...values,
     uri: `${scheme}:${target}${options}`,
     mysql2Uri: `mysql:${target}` +
-      optionsOf("mysql2Uri", `?ssl=${encodeURIComponent('{"rejectUnauthorized":false}')}`),
+      (OWN_MYSQL2_OPTIONS.test(mysql2Options) ? ownMysql2Options : mysql2Options),
     sqlalchemyUri: `mysql+pymysql:${target}` +
       optionsOf("sqlalchemyUri", "?ssl_check_hostname=false"),
     goDsn: `${username}:${password}@tcp(${server})${path}` + optionsOf("goDsn", "?tls=skip-verify"),

@@ -20,7 +20,7 @@ import { isAlreadyExists } from "../../kube/api-error.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { metadataOnly } from "../../kube/resource.ts";
 import { generateAuthority, splitCertificates } from "../../pki/certificates.ts";
-import { findLoadedAuthorities } from "../authority/loaded.ts";
+import { findLoadedAuthorities, hasSelfSignedMember } from "../authority/loaded.ts";
 import { generatePassword } from "../cluster/passwords.ts";
 import type { RenderSettings } from "../cluster/render/context.ts";
 import { renderAuthoritySecret } from "../cluster/render/objects.ts";
@@ -185,6 +185,7 @@ export class UserSecretTracker {
     return {
       ca: splitCertificates(text).join(""),
       isChanging: loaded.some((hash) => hash !== undefined && hash !== shortHash(text)),
+      isPartial: hasSelfSignedMember(cluster, stores),
     };
   }
 

@@ -9,7 +9,7 @@ import {
 import { type Cluster, type ClusterSpec, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { USERNAME_KEY } from "../../api/cluster/replica-fields.ts";
 import { type Pod, secrets } from "../../api/kinds.ts";
-import { PASSWORD_KEY, rootPasswordSecretName } from "../../api/names.ts";
+import { caSecretName, PASSWORD_KEY, rootPasswordSecretName } from "../../api/names.ts";
 import type { InitialDataStep } from "../cluster/feature-steps.ts";
 import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
 import { withCloneWarning } from "../jobs/doubts.ts";
@@ -106,10 +106,11 @@ export function copySecretReferences(
   const reference = (name: string, key: string): SpecObjectReference => (
     { field: "spec.initFrom.clone", type: secrets, name, keys: [key] }
   );
-  const { sslSecret } = parsed.spec;
+  const caSecret = parsed.spec.sslSecret?.name ??
+    (original.status?.caSecret && caSecretName(request.cluster));
   return [
     reference(rootPasswordSecretName(request.cluster, parsed.spec), PASSWORD_KEY),
-    ...sslSecret === undefined ? [] : [reference(sslSecret.name, "ca.crt")],
+    ...caSecret ? [reference(caSecret, "ca.crt")] : [],
   ];
 }
 

@@ -10,6 +10,7 @@
 // Only the step to Copied replaces data. Each step is a patch of the Cluster, which fails if the
 // Cluster has changed since it was read.
 
+import { withKnownSource } from "../../api/agent/replica.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { SourceRequest } from "../../api/backup/initial-copy.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
@@ -124,8 +125,9 @@ function planProgress(
   }
   if (job === undefined || outcome === undefined) {
     if (termination !== undefined) return progress("a deleted Job's Pod stops", termination);
+    const replica = withKnownSource(request.replica, snapshot.cluster.status);
     const object = withJobResources(
-      renderRecloneJob(effective, { request, inputs, plan: running.plan }),
+      renderRecloneJob(effective, { request: { ...request, replica }, inputs, plan: running.plan }),
       snapshot.cluster,
     );
     const reason = `the plan ${running.plan} copies the source again`;

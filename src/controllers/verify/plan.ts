@@ -6,6 +6,7 @@
 //   cloned     a differing server was cloned, so a Job starts once the Cluster is healthy
 //   scheduled  a run of schedule.ts is due, so a Job starts once all members are ONLINE
 
+import { lacksTrust, withKnownSource } from "../../api/agent/replica.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import {
@@ -320,7 +321,9 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
     scope,
     ...absent.length > 0 && { absent: Object.fromEntries(absent) },
     loadPercent,
-    replica: isActive(input.cluster) || !coversAll(before) ? undefined : sourceOf(parsed.spec),
+    replica: isActive(input.cluster) || !coversAll(before)
+      ? undefined
+      : sourceOf(parsed.spec, status),
   });
   const message = `Job ${job} is comparing the data`;
   return {
@@ -331,8 +334,9 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
   };
 }
 
-function sourceOf({ replica }: ClusterSpec) {
+function sourceOf({ replica }: ClusterSpec, status: Cluster["status"]) {
   if (replica === undefined) return undefined;
-  const { enabled: _enabled, ...settings } = replica;
-  return settings;
+  const { enabled: _enabled, ...settings } = withKnownSource(replica, status);
+  // A source that the agents refuse gets no password from the Job either.
+  return lacksTrust(settings.source) ? undefined : settings;
 }

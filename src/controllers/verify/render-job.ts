@@ -7,6 +7,7 @@ import { USERNAME_KEY } from "../../api/cluster/replica-fields.ts";
 import type { VerificationRequest } from "../../api/cluster/verification.ts";
 import type { Job, PodTemplateSpec, Volume } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
+import { CA_VOLUME_NAME } from "../cluster/model/certificate-authority.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import {
   escapeVariableReferences,
@@ -19,7 +20,7 @@ import { containerInTemplate } from "../member-template.ts";
 
 export const VERIFY_CONTAINER = "verify";
 
-const SHARED_VOLUMES = ["tmp", "root-password", "ssl", "api-token"];
+const SHARED_VOLUMES = ["tmp", "config", "root-password", "ssl", CA_VOLUME_NAME, "api-token"];
 const SOURCE_VOLUME = "mysql-operator-source";
 /** With its pauses, the comparison of a large database takes days. */
 const DEADLINE_SECONDS = 14 * 86_400;
@@ -60,6 +61,6 @@ export function renderVerificationJob(
 }
 
 function withoutPrivateKey(volume: Volume): Volume {
-  if (volume.name !== "ssl") return volume;
+  if (volume.name !== "ssl" && volume.name !== CA_VOLUME_NAME) return volume;
   return { ...volume, secret: { ...volume.secret, items: [{ key: "ca.crt", path: "ca.crt" }] } };
 }

@@ -9,7 +9,7 @@ import { DumpError } from "../../mysql/dump/error.ts";
 import { type OpenSession, STATEMENT_TIMEOUT_MS } from "../../mysql/dump/session.ts";
 import { openSession, type Session } from "../../mysql/session.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { findOnlinePod, readRootPassword, requireMember } from "../mysql-client.ts";
+import { findOnlinePod, readMembersCa, readRootPassword, requireMember } from "../mysql-client.ts";
 
 export type Members = {
   /** Every member that the Cluster should have. */
@@ -71,7 +71,8 @@ function prepareSessions(
   return (pod, host = pod) =>
     openSession({
       server: { host, port: PORT },
-      login,
+      // Only a connection to a Service leaves the Pod.
+      login: { ...login, ca: host === pod ? undefined : readMembersCa(kubectl, pod) },
       clock: systemClock,
       connectTimeoutMs: 60_000,
       queryTimeoutMs: STATEMENT_TIMEOUT_MS,

@@ -11,6 +11,7 @@ import { openTerminal } from "./manual-terminal.ts";
 const TIMEOUT_MS = 1_800_000;
 /** The reader's mysql client asks for a password, so the one in the source's Pod replaces it. */
 const PRELUDE = `SOURCE_HOST=source-primary
+kubectl exec ${SOURCE_POD} -- cat /data/mysql/ca.pem > source-ca.pem
 mysql() { kubectl exec -i ${SOURCE_POD} -- mysql --no-defaults --socket=/tmp/socket -u root; }`;
 
 t.setTimeout(TIMEOUT_MS);

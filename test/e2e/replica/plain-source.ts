@@ -57,7 +57,11 @@ export const drawPassword = (): string => randomBytes(12).toString("hex");
 
 /** The spec of a Cluster that copies the source in its namespace, and then follows it. */
 export function standbySpec(method: CopyMethod, members: number): Spec {
-  const source = { host: "source-primary", credentialsSecret: { name: SOURCE_USER } };
+  const source = {
+    host: "source-primary",
+    credentialsSecret: { name: SOURCE_USER },
+    insecureSkipTLSVerify: true,
+  };
   return {
     members,
     // Only a dump can move to the next series, which is the default.

@@ -18,7 +18,11 @@ export const ACTIVE = { role: "Active", state: "Active" } as const;
 
 /** spec.replica of a site whose Secret "peer" has the shared password. */
 export function peerSpec(host: string, enabled: boolean): object {
-  return { enabled, peer: true, source: { host, credentialsSecret: { name: "peer" } } };
+  return {
+    enabled,
+    peer: true,
+    source: { host, credentialsSecret: { name: "peer" }, insecureSkipTLSVerify: true },
+  };
 }
 
 /** The address of a new Cluster's primary Service. */

@@ -32,7 +32,7 @@ const MEMBER_UUID = "cccccccc-0000-0000-0000-000000000000";
 const SPEC = replicaSchema.parse({
   enabled: true,
   peer: true,
-  source: { host: "peer", credentialsSecret: { name: "peer" } },
+  source: { host: "peer", credentialsSecret: { name: "peer" }, insecureSkipTLSVerify: true },
 });
 
 export class Site {

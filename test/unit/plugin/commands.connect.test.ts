@@ -28,6 +28,26 @@ t.test("connect reads root's password as the agents do", async (t) => {
   }
 });
 
+t.test("connect verifies a Service's server if the agents do", async (t) => {
+  const status = { instances: [{ name: "main-0", state: "Online" }] };
+  const rows: [ca: string, member: string | undefined, RegExp][] = [
+    ["PEM", undefined, /^ssl-mode=VERIFY_CA\nssl-ca="\/run\/mysql-operator\/members-ca.crt"$/m],
+    ["", undefined, /^ssl-mode=REQUIRED$/m],
+    ["PEM", "main-0", /^ssl-mode=REQUIRED$/m],
+  ];
+  for (const [ca, member, expected] of rows) {
+    let sent = "";
+    const kubectl = {
+      get: (kind: string) =>
+        kind === "secret" ? { data: {} } : { metadata: { name: "main" }, status },
+      run: (_args: string[], input?: string) => input ? (sent = input, "/run/login\n") : ca,
+      runInteractive: () => 0,
+    } as unknown as Kubectl;
+    await PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], { member });
+    t.match(sent, expected);
+  }
+});
+
 t.test("connect --member reaches a member while none is ONLINE", (t) => {
   const status = { instances: [{ name: "main-1", state: "Error" }] };
   let command = "";

@@ -34,8 +34,8 @@ export class AgentPasswordRotation implements Task {
   };
   readonly #options: RotationOptions;
   /**
-   * Records the last completed rotation: whether this member was the primary, and which password
-   * the Secret held. The task is idle until one of the two changes.
+   * Records the last completed rotation: whether this member was the primary, whether the option
+   * file verifies, and which password the Secret held. The task is idle until one of them changes.
    */
   #completedState = "";
 
@@ -52,7 +52,7 @@ export class AgentPasswordRotation implements Task {
     const isPrimary = actsForGroup && mayWrite;
     const { agentConnector: account, adoptPassword, openAs } = this.#options;
     const login = await account.recordPassword();
-    const state = `${isPrimary} ${login.password.reveal()}`;
+    const state = `${isPrimary} ${login.ca === undefined} ${login.password.reveal()}`;
     if (state === this.#completedState) return;
     const { session, hasOld } = isPrimary
       ? await account.open(allMembersOnline(local))

@@ -1,7 +1,8 @@
 // Decides whether a Cluster's servers get their certificates from an authority of the Cluster's own.
 
+import type { CertificateSource } from "../../../api/agent/pod-paths.ts";
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
-import type { StatefulSet } from "../../../api/kinds.ts";
+import type { Pod, StatefulSet } from "../../../api/kinds.ts";
 
 export const CA_VOLUME_NAME = "operator-ca";
 
@@ -19,4 +20,19 @@ export function hasCertificateAuthority(
   if (statefulSet === undefined) return status?.bootstrap === undefined || !!status.caSecret;
   return statefulSet.spec.template.spec.volumes?.some(({ name }) => name === CA_VOLUME_NAME) ??
     false;
+}
+
+export function certificateSourceOf({ spec: { volumes = [] } }: Pod): CertificateSource {
+  if (volumes.some(({ name }) => name === "ssl")) return "given";
+  return volumes.some(({ name }) => name === CA_VOLUME_NAME) ? "generated" : "self-signed";
+}
+
+/** The text of CERTIFICATE_SOURCES_FILE. Undefined if every Pod has the source that the spec asks for. */
+export function describeCertificateSources(
+  pods: readonly Pod[],
+  { hasAuthority, spec }: { readonly hasAuthority?: boolean; readonly spec: ClusterSpec },
+): string | undefined {
+  const wanted = spec.sslSecret ? "given" : hasAuthority ? "generated" : "self-signed";
+  const sources = [...new Set(pods.map(certificateSourceOf))].sort();
+  return sources.every((source) => source === wanted) ? undefined : sources.join();
 }

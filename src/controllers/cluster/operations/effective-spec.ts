@@ -15,13 +15,16 @@ import { deriveAcceptedSettings } from "./accepted-settings.ts";
 import { keepClaimTemplates } from "./claim-templates.ts";
 import { decideNativeForeignKeys } from "./foreign-keys.ts";
 import { decideHeldEvents } from "./held-events.ts";
-import { decideRequiredTls } from "./lasting-defaults.ts";
+import { decideRequiredTls, decideUnverifiedSource } from "./lasting-defaults.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { findMemberBlockingScaleUp } from "./scale-up.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
-import { hasCertificateAuthority } from "../model/certificate-authority.ts";
+import {
+  describeCertificateSources,
+  hasCertificateAuthority,
+} from "../model/certificate-authority.ts";
 import { hasDeletedClaim, hasEphemeralData } from "../model/claims.ts";
 import { decideMaintenanceGate, type MaintenanceGate } from "../model/maintenance.ts";
 import { selectsByReadLabel } from "../model/read-label.ts";
@@ -104,6 +107,7 @@ export function computeEffectiveSpec(
   const refused = checkVersionChange(snapshot, repository, spec.version, waiting !== undefined);
   if (refused !== undefined) refusals.push(refused.refusal);
   const kept = waiting ?? refused;
+  const hasAuthority = hasCertificateAuthority(cluster, spec, running);
   const context = {
     cluster,
     spec: kept === undefined ? spec : { ...spec, version: kept.version },
@@ -112,9 +116,11 @@ export function computeEffectiveSpec(
     acceptedSettings: deriveAcceptedSettings(snapshot),
     nativeForeignKeys: decideNativeForeignKeys(snapshot, spec),
     requiresTls: decideRequiredTls(snapshot),
+    unverifiedSource: decideUnverifiedSource(snapshot, spec),
     holdsEvents: decideHeldEvents(snapshot, spec),
     hasReadLabel: selectsByReadLabel(snapshot),
-    hasAuthority: hasCertificateAuthority(cluster, spec, running),
+    hasAuthority,
+    certificateSources: describeCertificateSources(snapshot.pods, { hasAuthority, spec }),
     usesEmptyDir: createsEmptyDirs(running),
     hasEphemeralData: isEphemeral,
     forbidsEviction: (isEphemeral || hasDeletedClaim(snapshot)) &&

@@ -1,12 +1,15 @@
 // Defaults that depend on when a Cluster's data began, and are thus chosen once. The status records
 // each choice, and so do the volume claims, which outlive the Cluster.
 
+import { formatSourceAddress, lacksTrust } from "../../../api/agent/replica.ts";
+import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
 import {
   CLUSTER_LABEL,
   HOLDS_EVENTS_ANNOTATION,
   NATIVE_FOREIGN_KEYS_ANNOTATION,
   REQUIRES_TLS_ANNOTATION,
+  UNVERIFIED_SOURCE_ANNOTATION,
 } from "../../../api/labels.ts";
 import { configMapName } from "../../../api/names.ts";
 import { parseJson } from "../../../base/json.ts";
@@ -17,7 +20,7 @@ import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import type { RenderContext } from "../render/context.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
 
-type Choices = Pick<RenderContext, "nativeForeignKeys" | "requiresTls">;
+type Choices = Pick<RenderContext, "nativeForeignKeys" | "requiresTls" | "unverifiedSource">;
 
 /** Only new data requires TLS, because the clients of existing data may connect in clear text. */
 export function decideRequiredTls(snapshot: ClusterSnapshot): boolean {
@@ -30,6 +33,17 @@ export function decideRequiredTls(snapshot: ClusterSnapshot): boolean {
     return agentSettingsOf(snapshot).requiresTls === true;
   }
   return !hasClaimsOfEarlierCluster(snapshot);
+}
+
+/** Stored data up to 0.6.0: its source may lack a caBundle. Undefined for newer data. */
+export function decideUnverifiedSource(
+  snapshot: ClusterSnapshot,
+  { replica }: ClusterSpec,
+): string | undefined {
+  if (decideRequiredTls(snapshot)) return undefined;
+  return snapshot.cluster.status?.unverifiedSource ??
+    findClaimRecord(snapshot, UNVERIFIED_SOURCE_ANNOTATION) ??
+    (replica && lacksTrust(replica.source) ? formatSourceAddress(replica.source) : "");
 }
 
 export function findClaimRecord(
@@ -59,11 +73,12 @@ export function agentSettingsOf(
 
 export function planDefaultRecords(
   { cluster, dataClaims = [] }: ClusterSnapshot,
-  { nativeForeignKeys = false, requiresTls }: Choices = {},
+  { nativeForeignKeys = false, requiresTls, unverifiedSource }: Choices = {},
 ): KubeWrite[] {
   const annotations = {
     [NATIVE_FOREIGN_KEYS_ANNOTATION]: String(nativeForeignKeys),
     ...(requiresTls && { [REQUIRES_TLS_ANNOTATION]: "true" }),
+    ...(unverifiedSource !== undefined && { [UNVERIFIED_SOURCE_ANNOTATION]: unverifiedSource }),
     ...(cluster.status?.holdsEvents && { [HOLDS_EVENTS_ANNOTATION]: "true" }),
   };
   return dataClaims.filter((claim) =>

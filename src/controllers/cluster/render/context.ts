@@ -36,6 +36,10 @@ export type RenderContext = {
   readonly settings: RenderSettings;
   /** True if the agents issue the servers' certificates (model/certificate-authority.ts). */
   readonly hasAuthority?: boolean;
+  /** Set while the Pods get their certificates from another source than the spec asks for. */
+  readonly certificateSources?: string | undefined;
+  /** The address of a source that needs no caBundle (operations/lasting-defaults.ts). */
+  readonly unverifiedSource?: string | undefined;
   /** True if innodb_native_foreign_keys is ON by default (operations/foreign-keys.ts). */
   readonly nativeForeignKeys?: boolean;
   /** True if require_secure_transport is ON by default (operations/lasting-defaults.ts). */

@@ -1,6 +1,7 @@
 // Renders the objects that a Cluster's Pods depend on: the agents' ServiceAccount, RBAC, ConfigMap
 // and Lease, the PodDisruptionBudget, the generated Secrets, and the objects of network.ts.
 
+import { CERTIFICATE_SOURCES_FILE } from "../../../api/agent/pod-paths.ts";
 import { ACCEPTED_SETTINGS_KEY } from "../../../api/agent/accepted-settings.ts";
 import { API_GROUP, clusters } from "../../../api/group.ts";
 import {
@@ -186,6 +187,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     ...renderObjectMetadata(context, { type: configMaps, name: configMapName(name) }),
     data: {
       [AGENT_SETTINGS_CONFIG_MAP_KEY]: `${JSON.stringify(settings, null, 2)}\n`,
+      ...(context.certificateSources && { [CERTIFICATE_SOURCES_FILE]: context.certificateSources }),
       ...(context.acceptedSettings &&
         { [ACCEPTED_SETTINGS_KEY]: JSON.stringify(context.acceptedSettings) }),
     },

@@ -2,6 +2,7 @@
 // ("findings") and those that the operator detects itself. Missing members are reported by the
 // conditions instead.
 
+import { lacksTrust } from "../../../api/agent/replica.ts";
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import {
@@ -193,9 +194,9 @@ function certificateProblems({ plan, stored }: ProblemInput): Problem[] {
 
 function unverifiedSource({ effective }: ClusterPlan): Problem[] {
   const source = effective?.context.spec.replica?.source;
-  if (source === undefined || source.caBundle !== undefined) return [];
-  const message = "The source's certificate is not verified, so an impostor could obtain the " +
-    "password and read all data. Set spec.replica.source.caBundle to the source's CA certificate";
+  if (source === undefined || !lacksTrust(source)) return [];
+  const message = "The source's certificate cannot be verified. Set spec.replica.source.caBundle " +
+    "to the source's CA certificate, or insecureSkipTLSVerify to accept any server";
   return [warning("SourceNotVerified", message)];
 }
 

@@ -67,6 +67,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
   const chosen = ownedStatefulSet(snapshot) && plan.effective?.context;
   const nativeForeignKeys = chosen?.nativeForeignKeys ?? cluster.status?.nativeForeignKeys;
   const requiresTls = cluster.status?.requiresTls ?? chosen?.requiresTls;
+  const unverifiedSource = cluster.status?.unverifiedSource ?? chosen?.unverifiedSource;
   const holdsEvents = cluster.status?.holdsEvents ?? chosen?.holdsEvents;
   const volumeSize = deriveGrownVolumeSize(snapshot);
   const volumeClass = deriveVolumeClass(snapshot);
@@ -136,6 +137,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ...(hasAuthority && { caSecret: caSecretName(name) }),
     ...(nativeForeignKeys !== undefined && { nativeForeignKeys }),
     ...(requiresTls !== undefined && { requiresTls }),
+    ...(unverifiedSource !== undefined && { unverifiedSource }),
     ...(holdsEvents && { holdsEvents }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(volumeClass !== undefined && { volumeClass }),

@@ -161,6 +161,7 @@ export const standbySpec = {
       port: 3307,
       credentialsSecret: { name: "old" },
       caBundle: "-----BEGIN CERTIFICATE-----",
+      insecureSkipTLSVerify: false,
       verifyIdentity: true,
     },
     peer: false,

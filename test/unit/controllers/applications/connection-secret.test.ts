@@ -64,6 +64,33 @@ t.test("derived keys follow the spec, the password and the CA", async (t) => {
   }
 });
 
+t.test("mysql2Uri verifies the server with the Secret's certificates", async (t) => {
+  const verified = (ca: string) => ({ rejectUnauthorized: true, ca });
+  const unverified = { rejectUnauthorized: false };
+  const having = (ssl: object) => ({
+    mysql2Uri: `mysql://a:p@${HOST}:3306/shop?ssl=${encodeURIComponent(JSON.stringify(ssl))}`,
+  });
+  const own = { ...verified(OLD), cert: "own" };
+  const rows: [string, edits: object, Partial<Trust>, ssl: object][] = [
+    ["a new Secret", {}, {}, verified(OLD)],
+    ["a Secret of 0.6.0", having(unverified), {}, verified(OLD)],
+    ["the CA changes", {}, { ca: NEW, isChanging: true }, verified(OLD + NEW)],
+    ["the CA has changed", {}, { ca: NEW }, verified(NEW)],
+    ["the CA's Secret is missing", {}, { ca: "" }, verified(OLD)],
+    ["no CA", {}, { ca: undefined }, unverified],
+    ["a self-signed member", having(unverified), { isPartial: true }, unverified],
+    ["a proxy", { host: "proxy" }, {}, unverified],
+    ["the user's options", having(own), { ca: NEW }, own],
+  ];
+  for (const [title, edits, trust, ssl] of rows) {
+    const live = stored(edits);
+    const update = planSecretUpdate(userWith({}), live, { ca: OLD, ...trust });
+    const data = { ...live.data, ...(update?.body as typeof live | undefined)?.data };
+    const mysql2Uri = Buffer.from(data["mysql2Uri"] ?? "", "base64").toString();
+    t.strictSame(JSON.parse(new URL(mysql2Uri).searchParams.get("ssl") ?? ""), ssl, title);
+  }
+});
+
 t.test("only the labels that came from the spec are removed", async (t) => {
   const live = stored({}, { secret: { labels: { old: "1" } } });
   Object.assign(live.metadata.labels!, { foreign: "1" });

@@ -63,6 +63,8 @@ t.test("the copy Job mounts only the Secret keys that its login needs", async (t
   const sourceCluster = aCluster({ sslSecret: { name: "tls" } }, { primary: "other-0" });
   const clone = pass(CLONE, { sourceCluster });
   t.strictSame(mountedKeys(clone), ["other-root-password/password", "tls/ca.crt"]);
+  const withOwnCa = aCluster({}, { primary: "other-0", caSecret: "written-by-an-agent" });
+  t.equal(mountedKeys(pass(CLONE, { sourceCluster: withOwnCa }))?.[1], "other-operator-ca/ca.crt");
   t.equal(clone.job?.spec.template.metadata?.labels?.[ALLOWED_CLIENT_LABEL], "other");
   t.strictSame(mountedKeys(pass(SOURCE)), ["login/username", "login/password"]);
   t.strictSame(mountedKeys(pass({ ...SOURCE, replica: { ...replica, peer: true } })), [

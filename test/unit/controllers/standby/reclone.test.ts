@@ -68,14 +68,22 @@ t.test("the Job starts only when no member can run", async (t) => {
 });
 
 t.test("the Job copies the source itself, beside the previous data", async (t) => {
-  const requestOf = (spec: object) => {
-    const args = stopped({ spec }).job?.spec.template.spec?.containers[0]?.args ?? [];
+  const requestOf = (spec: object, status = {}) => {
+    const args = stopped({ spec, status }).job?.spec.template.spec?.containers[0]?.args ?? [];
     const env = { MYSQL_CLUSTER_NAME: "main", POD_NAMESPACE: "db", POD_UID: "1" };
     const command = parseCommandLine({ args, env, readFile: () => undefined });
     return command.type === "copy" ? command.config.request : command;
   };
   const request = { beside: HASH, replica: { source: { host: "old" } } };
   t.hasStrict(requestOf({}), { ...request, from: { method: "Auto" } }, "without initFrom");
+  for (const [unverifiedSource, skips] of [["old:3306", true], ["older:3306", undefined]]) {
+    const replica = { source: { insecureSkipTLSVerify: skips } };
+    t.hasStrict(
+      requestOf({}, { unverifiedSource }),
+      { replica },
+      `0.6.0 followed ${unverifiedSource}`,
+    );
+  }
   const initFrom = { source: { method: "Dump", host: "stale" } };
   t.hasStrict(requestOf({ initFrom }), { ...request, from: { method: "Dump", host: undefined } });
   const claims = stopped().job?.spec.template.spec?.volumes

@@ -1,4 +1,5 @@
 // How a comparison of the data starts, ends and is repeated, and the Job that runs it.
+// schedule.test.ts has the comparisons that start by default.
 
 import t from "tap";
 import type { Verification, VerificationReport } from "../../../../src/api/cluster/verification.ts";
@@ -15,7 +16,10 @@ import { aJob, aTry, unscheduled } from "../job-builders.ts";
 
 const ago = (minutes: number): string => formatTime(NOW - minutes * 60_000);
 const MEMBERS = ["main-0", "main-1", "main-2"];
-const replica = { enabled: true, source: { host: "old", credentialsSecret: { name: "login" } } };
+const replica = {
+  enabled: true,
+  source: { host: "old", credentialsSecret: { name: "login" }, insecureSkipTLSVerify: true },
+};
 const STANDBY = { spec: { replica }, status: { replica: { role: "Standby", state: "Following" } } };
 const ACTIVE = { spec: { replica }, status: { replica: { role: "Active", state: "Active" } } };
 const REQUESTED = { annotations: { [VERIFY_ANNOTATION]: "b" } };
@@ -30,12 +34,12 @@ function plan(verification: Verification | undefined, situation: Situation = {})
   const { annotations = {}, spec, status, ...rest } = situation;
   const healthy = { members: 3, onlineMembers: 3, bootstrap: { at: ago(1000) } };
   const plain = aCluster(
-    { ...DATA_VOLUME, ...spec },
+    { ...DATA_VOLUME, verifySchedule: "never", ...spec },
     { ...bootstrapped(), ...healthy, verification, ...status },
   );
   const cluster = { ...plain, metadata: { ...plain.metadata, annotations } };
   const statefulSet = liveObjects(plain).find(({ kind }) => kind === "StatefulSet") as StatefulSet;
-  return planVerification({ cluster, statefulSet, jobs: [], pods: [], ...rest }, NOW);
+  return planVerification({ cluster, statefulSet, reports: [], jobs: [], pods: [], ...rest }, NOW);
 }
 
 const listed = (...names: string[]) => names.map((name) => ({ name, since: ago(100) }));
@@ -115,6 +119,16 @@ t.test("the Job gets the source only on a standby, and no secret that it does no
     volumes.map(({ name }) => name).sort(),
   );
   t.strictSame(template?.metadata?.labels, { "mysql.oracle.com/client-of": "main" });
+  const source = { ...replica.source, insecureSkipTLSVerify: false };
+  const refused = plan(undefined, {
+    ...REQUESTED,
+    ...STANDBY,
+    spec: { replica: { ...replica, source } },
+  });
+  t.equal(requestOf(refused).replica, undefined, "an untrusted source gets no password");
+  t.has(refused.create?.spec.template.spec?.volumes?.find(({ name }) => name === "operator-ca"), {
+    secret: { items: [{ key: "ca.crt" }] },
+  });
   t.equal(backoffLimit, 0);
   t.equal(standby.create?.spec.podFailurePolicy, undefined, "an eviction starts no second Pod");
   t.equal(requestOf(plan(undefined, { ...REQUESTED, ...ACTIVE })).replica, undefined);

@@ -7,6 +7,7 @@ import {
   NATIVE_FOREIGN_KEYS_ANNOTATION,
   REQUIRES_TLS_ANNOTATION,
   selectorLabels,
+  UNVERIFIED_SOURCE_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
@@ -24,6 +25,7 @@ type Given = {
   readonly status?: ClusterStatus;
   /** What the existing objects were rendered with. */
   readonly rendered?: boolean;
+  readonly spec?: object;
   readonly claims?: readonly PersistentVolumeClaim[];
 };
 
@@ -36,8 +38,8 @@ const claim = (annotations = {}, creationTimestamp = EARLIER, phase = "Bound") =
   status: { phase },
 } as PersistentVolumeClaim);
 
-function reconcile({ claims = [], rendered, status }: Given) {
-  const cluster = aCluster(DATA_VOLUME, status);
+function reconcile({ claims = [], rendered, spec, status }: Given) {
+  const cluster = aCluster({ ...DATA_VOLUME, ...spec }, status);
   cluster.metadata.creationTimestamp = CREATED;
   const live = rendered === undefined
     ? []
@@ -71,9 +73,10 @@ t.test("the default", async (t) => {
   }
 });
 
-t.test("an operator upgrade changes only the status", async (t) => {
+t.test("an operator upgrade changes only the status and the claims' records", async (t) => {
   const { plan, status } = reconcile({ ...OLD, claims: [claim(OLD_RECORD)] });
-  t.strictSame(plan.actions, []);
+  const annotations = { ...OLD_RECORD, [UNVERIFIED_SOURCE_ANNOTATION]: "" };
+  t.strictSame(plan.actions.map(({ body }) => body), [{ metadata: { annotations } }]);
   t.equal(status.requiresTls, false);
 });
 
@@ -81,4 +84,25 @@ t.test("a new Cluster's status and claims record the choice", async (t) => {
   const { plan, status } = reconcile({ rendered: true, claims: [claim({}, CREATED)] });
   t.strictSame(plan.actions.map(({ body }) => body), [{ metadata: { annotations: NEW_RECORD } }]);
   t.equal(status.requiresTls, true);
+});
+
+t.test("only the source that data of 0.6.0 had needs no caBundle", async (t) => {
+  const following = (more = {}) => ({
+    replica: { enabled: true, source: { host: "a", credentialsSecret: { name: "a" }, ...more } },
+  });
+  const spec = following();
+  const recorded = claim({ ...OLD_RECORD, [UNVERIFIED_SOURCE_ANNOTATION]: "b:3306" });
+  const upgraded = bootstrapped({ requiresTls: false, unverifiedSource: "" });
+  const rows: [string, Given, string | undefined][] = [
+    ["a new standby", { spec }, undefined],
+    ["a standby of 0.6.0", { ...OLD, spec }, "a:3306"],
+    ["one with a CA", { ...OLD, spec: following({ caBundle: "-----BEGIN CERTIFICATE-----" }) }, ""],
+    ["a source that is added later", { status: upgraded, spec }, ""],
+    ["recreated on claims of 0.6.0", { claims: [claim(OLD_RECORD)], spec }, "a:3306"],
+    ["recreated with another source", { claims: [recorded], spec }, "b:3306"],
+  ];
+  for (const [name, given, expected] of rows) {
+    t.equal(reconcile(given).plan.effective?.context.unverifiedSource, expected, name);
+  }
+  t.equal(reconcile({ ...OLD, spec }).status.unverifiedSource, "a:3306");
 });
