@@ -123,7 +123,7 @@ t.test("the Job gets the source only on a standby, and no secret that it does no
   const refused = plan(undefined, {
     ...REQUESTED,
     ...STANDBY,
-    spec: { replica: { ...replica, source } },
+    spec: { replica: { ...replica, source }, generateCertificates: true },
   });
   t.equal(requestOf(refused).replica, undefined, "an untrusted source gets no password");
   t.has(refused.create?.spec.template.spec?.volumes?.find(({ name }) => name === "operator-ca"), {
