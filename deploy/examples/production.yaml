@@ -20,7 +20,6 @@ spec:
   archive:
     storageProvider:
       s3: { bucket: backups, region: eu-central-1, credentialsSecret: { name: backup-keys } }
-  verifySchedule: "0 5 * * SUN" # compares the members' data on Sundays at 05:00 UTC
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: topology.kubernetes.io/zone

@@ -52,7 +52,7 @@ async function catchUp(replica: Mysqld, source: Mysqld): Promise<void> {
 }
 
 /** Runs the agent's task with an account that, like the agents', can only read the tables. */
-async function warningsOf(server: Mysqld): Promise<string[]> {
+async function observe(server: Mysqld): Promise<[warnings: string[], mayTurnOn: boolean]> {
   await run(
     server,
     "CREATE USER IF NOT EXISTS reader IDENTIFIED BY 'rootpw'",
@@ -67,7 +67,7 @@ async function warningsOf(server: Mysqld): Promise<string[]> {
     local: { withSession: (use) => use(session) },
   });
   await task.run().finally(() => session.close());
-  return task.findings.map(({ reason }) => reason);
+  return [task.findings.map(({ reason }) => reason), task.report.mayUseNativeKeys === true];
 }
 
 for (const value of VALUES) {
@@ -89,9 +89,31 @@ for (const value of VALUES) {
       isNative ? [RIGHT_CHILDREN, RIGHT_CHILDREN] : ["10:1,20:2,30:1", "10:1,30:1"],
       "only the writer's value decides",
     );
-    t.strictSame(await warningsOf(source), isNative ? [] : ["ForeignKeysUnsafe"]);
+    t.strictSame(await observe(source), [[], false], "a value that is set causes no warning");
   });
 }
+
+t.test("the default may change unless an application can read the log", { timeout }, async (t) => {
+  const server = await startMysqld({ port: 15_781, serverId: 1 });
+  t.teardown(() => server.destroy());
+  const warned = ["ForeignKeysUnsafe"];
+  await run(server, ...PARENT_WRITES);
+  t.strictSame(await observe(server), [warned, true]);
+  await run(server, "CREATE USER capture", "GRANT REPLICATION SLAVE ON *.* TO capture");
+  t.strictSame(await observe(server), [warned, false]);
+  await run(server, "DROP DATABASE family");
+  t.strictSame(await observe(server), [warned, false], "the user must choose before a key exists");
+  await run(server, "DROP USER capture");
+  t.strictSame(await observe(server), [[], true]);
+});
+
+t.test("the operator's own line counts as a value that is set", { timeout }, async (t) => {
+  const options = { loose_innodb_native_foreign_keys: "ON" };
+  const server = await startMysqld({ port: 15_781, serverId: 1, options });
+  t.teardown(() => server.destroy());
+  await run(server, ...PARENT_WRITES);
+  t.strictSame(await observe(server), [[], false]);
+});
 
 t.test("a history with logs of both kinds", { timeout }, async (t) => {
   const stage = await openStage(t, 15_780);
@@ -106,7 +128,7 @@ t.test("a history with logs of both kinds", { timeout }, async (t) => {
     "--recoveryMethod=incremental",
   );
   const [first, second] = [stage.server(4101), stage.server(4102)];
-  t.strictSame(await warningsOf(first), [], "the metadata's foreign keys cause no warning");
+  t.strictSame(await observe(first), [[], true], "the metadata's foreign keys cause no warning");
   const folder = mkdtempSync(`${tmpdir()}/foreign-keys-`);
   t.teardown(() => rmSync(folder, { recursive: true }));
   const recovery = new Recovery(folder, 15_783);

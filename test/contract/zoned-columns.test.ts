@@ -9,6 +9,7 @@ import * as a from "../unit/agent/builders.ts";
 import { login, openTestSession } from "./mysql-session.ts";
 import type { Series } from "./application-sql/stage.ts";
 import { asRoot, UndoStage } from "./undo-apply/stage.ts";
+import { plant, verify } from "./verify-stage.ts";
 
 const timeout = 600_000;
 t.setTimeout(timeout);
@@ -63,9 +64,12 @@ for (const { change, days, remedy } of REMEDIES) {
     );
     t.strictSame(await insert(1), ["2020-01-01", "2019-12-31"]);
     t.match(task.findings, [{ reason: "GeneratedColumnsUnsafe", message: /: app\.sales\.day\. / }]);
+    t.strictSame(task.report, { generatedColumnsSafe: false });
+    const report = await verify(stage.group.members, { scope: "generated" });
+    t.match(report, { tables: 1, differences: [{ object: "table app.sales" }] }, "the daily run");
     await stage.write("SET time_zone = '+00:00'", `ALTER TABLE app.sales ${change}`);
     t.strictSame(await insert(2), [days, days]);
-    t.strictSame(task.findings, []);
+    t.strictSame([task.findings, task.report], [[], { generatedColumnsSafe: true }]);
   });
 }
 
@@ -83,4 +87,19 @@ await t.test("only columns that depend on the time zone are named", { timeout },
     "app.t.indirect",
     "app.t.seconds",
   ]);
+});
+
+await t.test("the comparison of cascading keys reads only their tables", { timeout }, async (t) => {
+  const child = (name: string, rule: string) =>
+    `CREATE TABLE app.${name} (id INT PRIMARY KEY, parent INT,
+      FOREIGN KEY (parent) REFERENCES app.log (id) ${rule})`;
+  const rules = { gone: "ON DELETE CASCADE", freed: "ON UPDATE SET NULL", kept: "" };
+  await stage.write(...Object.entries(rules).map(([name, rule]) => child(name, rule)));
+  await stage.catchUp();
+  await plant(
+    stage.primary,
+    ...Object.keys(rules).map((name) => `INSERT app.${name} VALUES (1, 1)`),
+  );
+  const { differences } = await verify(stage.group.members, { scope: "cascades" });
+  t.strictSame(differences.map(({ object }) => object), ["table app.freed", "table app.gone"]);
 });

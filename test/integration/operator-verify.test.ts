@@ -3,14 +3,15 @@
 
 import t from "tap";
 import type { Cluster } from "../../src/api/cluster/cluster.ts";
-import { verificationOf } from "../../src/api/cluster/verification.ts";
+import { noticesOf, verificationOf } from "../../src/api/cluster/verification.ts";
 import { clusters } from "../../src/api/group.ts";
-import { events, jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.ts";
+import { configMaps, events, jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.ts";
 import {
   DIFFERING_ANNOTATION,
   VERIFY_ANNOTATION,
   VERIFY_KEEP_ANNOTATION,
 } from "../../src/api/labels.ts";
+import { configMapName } from "../../src/api/names.ts";
 import { formatTime, systemClock as clock } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { parseCommandLine } from "../../src/commands/config.ts";
@@ -176,4 +177,72 @@ t.test("a dead end becomes a tie, which the user decides by an annotation", asyn
   );
   await patch({ spec: { verifySchedule: "@daily" } });
   await until("the scheduled run", ({ status }) => verificationOf(status)?.state === "Running");
+});
+
+t.test("a Cluster is compared by default, and an equal result ends the old default", async (t) => {
+  const world = await World.start(t);
+  const namespace = await world.namespace("default");
+  const main = { namespace, name: "main" };
+  const patchStatus = (status: object) =>
+    world.client.of(clusters).patch(main, { body: { status }, subresource: "status" }, LIMIT);
+  const until = async (what: string, holds: (status: Cluster["status"]) => unknown) => {
+    await waitFor(what, LIMIT_MS, async () => {
+      const { status } = await world.cluster(namespace);
+      return !!holds(status) || JSON.stringify(status?.verification ?? {});
+    });
+    const { status } = await world.cluster(namespace);
+    return { ...verificationOf(status), ...noticesOf(status) };
+  };
+  const settings = async () => {
+    const ref = { namespace, name: configMapName("main") };
+    return JSON.stringify((await world.client.of(configMaps).get(ref, LIMIT))?.data);
+  };
+  /** Makes the comparison due, and reports for its Job that the members are equal. */
+  const compare = async (field: string) => {
+    await patchStatus({ verification: { [field]: "2020-01-01T00:00:00Z" } });
+    const { job = "" } = await until(field, (one) => verificationOf(one)?.state === "Running");
+    const created = await world.client.of(jobs).get({ namespace, name: job }, LIMIT);
+    const report = {
+      ...{ isComplete: true, phase: "members", tables: 1, comparedTables: 1, omitted: 0 },
+      ...{ rows: 1, comparedRows: 1, differences: [], undecided: [], different: [] },
+      equal: ["main-0", "main-1"],
+    };
+    await patchStatus({ verification: { report } });
+    await until("the result", (one) => verificationOf(one)?.state === "Equal");
+    return JSON.parse(created?.spec.template.spec?.containers[0]?.args?.[2] ?? "{}").scope;
+  };
+
+  await world.create(namespace, { members: 2 });
+  await patchStatus({ nativeForeignKeys: false });
+  world.operator(t);
+  await waitFor(
+    "Pods",
+    LIMIT_MS,
+    async () => (await world.list(pods, namespace)).length > 1 || "fewer",
+  );
+  const report = { applier: "single" as const, mayUseNativeKeys: true };
+  const findings = [{ reason: "GeneratedColumnsUnsafe", message: "app.sales.day" }];
+  await world.pretendBootstrapped(namespace);
+  await world.pretendOnline(namespace, "main-0", { ...report, role: "primary", findings });
+  await world.pretendOnline(namespace, "main-1", { ...report, role: "secondary" });
+  const first = await until("the due times", (status) => {
+    const { cascadesDueAt, generatedDueAt, membersDueAt } = noticesOf(status);
+    return cascadesDueAt && generatedDueAt && membersDueAt && status?.onlineMembers === 2;
+  });
+  t.ok(Date.parse(first.membersDueAt ?? "") > clock.now() + 23 * 3_600_000, "not on the first day");
+  t.strictSame(await world.list(jobs, namespace), []);
+
+  t.equal(await compare("cascadesDueAt"), "cascades");
+  t.equal(await compare("generatedDueAt"), "generated");
+  t.notMatch(await settings(), "nativeForeignKeys");
+  t.equal(await compare("membersDueAt"), "all");
+  const last = await until("the new default", (status) => status?.nativeForeignKeys);
+  t.match(await settings(), "nativeForeignKeys");
+  t.match(last, { hasComparedCascades: true, cascadesDueAt: undefined });
+  t.equal((await world.list(jobs, namespace)).length, 3);
+
+  const body = { spec: { verifySchedule: "never" } };
+  await world.client.of(clusters).patch(main, { body }, LIMIT);
+  const off = await until("no due time", (status) => !noticesOf(status).membersDueAt);
+  t.equal(off.generatedDueAt, undefined);
 });
