@@ -1,5 +1,6 @@
 // The background tasks for spec.replica.
 
+export { CopiedAccountLocker } from "./account-locker.ts";
 export { MissingDefinerObserver } from "./missing-definers.ts";
 export { PeerAccountSync } from "./peer-account.ts";
 export { ProgramPublisher } from "./program-publisher.ts";

@@ -141,7 +141,7 @@ async function repair(stage: Stage, options: readonly string[]): Promise<string[
   const { cluster, migration, namespace, source, world } = stage;
   const early = traitsOf(migration.traits.filter((name) => !migration.late.includes(name)));
   const repaired = options.map((name) => name.replace("default_time_zone", "time_zone"));
-  const awaited = early.flatMap(({ differs }) => differs ?? []).filter((name) =>
+  const awaited = early.flatMap(({ differs, heals }) => heals ? [] : differs ?? []).filter((name) =>
     !repaired.includes(name)
   );
   await siteIn(world, namespace).setReplica({ enabled: false });

@@ -12,6 +12,8 @@ export type Trait = {
   readonly obstacle?: string;
   /** The name that a plan must have, unless the difference was repaired. */
   readonly differs?: string;
+  /** The standby ends the difference by itself, unless a cut-over is requested first. */
+  readonly heals?: boolean;
   /** The statement at the source that repairs a schema difference. */
   readonly repair?: string;
   /** The name of the trait's enabled event, which differs if the source's scheduler is off. */
@@ -97,6 +99,7 @@ const ACCOUNTS = {
     before: reader("suspect"),
     following: ["ALTER USER suspect ACCOUNT LOCK"],
     differs: "suspect",
+    heals: true,
   },
   "role granted": {
     before: [user("promoted")],

@@ -25,6 +25,7 @@ t.test("each resource has one writer", async (t) => {
   const owners: [RegExp, string[]][] = [
     [/["`]SET (GLOBAL|PERSIST|\$)|\b(setVariables|changeConnectionLimits)\(/, ["tasks/variables"]],
     [/\b(runSteps|changePassword|planAccount)\(|["`](ALTER USER|DROP USER|REVOKE) /, [
+      "standby",
       "tasks/accounts",
       "tasks/applications",
     ]],

@@ -108,7 +108,7 @@ function compareSchedulers(
 
 const isLocalOnly = ({ host }: AccountName): boolean => /^(localhost|127\.0\.0\.1|::1)$/.test(host);
 /** With skip_name_resolve, only an address or a pattern of addresses can match a remote client. */
-const admitsRemoteClients = (account: AccountName): boolean =>
+export const admitsRemoteClients = (account: AccountName): boolean =>
   /^[\d.%_/]*$|:/.test(account.host) && !isLocalOnly(account);
 
 function compareAccounts(
