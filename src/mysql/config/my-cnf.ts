@@ -69,6 +69,8 @@ export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
  * them.
  */
 export const defaultMysqldSettings: Readonly<Record<string, string>> = {
+  // Readers of the binary log otherwise get unsigned numbers, ENUMs and column names wrong.
+  binlog_row_metadata: "FULL",
   // MySQL 9.7 remembers ten million changed keys by default, which takes hundreds of MiB.
   binlog_transaction_dependency_history_size: "250000",
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",

@@ -22,7 +22,6 @@ export type ApplicationServer = FoundAccounts & {
   readonly ownRoutines: readonly OwnRoutine[];
   readonly hasKeyProcedure: boolean;
   readonly allowsTriggers: boolean;
-  readonly logsFullMetadata: boolean;
 };
 
 const OWN_ROUTINES_SQL = `
@@ -44,7 +43,7 @@ export async function readApplicationServer(
   const found = await readApplicationAccounts(session, names);
   const routines = await session.query(OWN_ROUTINES_SQL);
   const [row] = await session.query(`SELECT ${HAS_KEY_PROCEDURE_SQL} callable,
-    @@log_bin_trust_function_creators trusting, @@binlog_row_metadata metadata`);
+    @@log_bin_trust_function_creators trusting`);
   return {
     ...found,
     accounts: withRepairedRecords(found, wanted),
@@ -57,6 +56,5 @@ export async function readApplicationServer(
     })),
     hasKeyProcedure: Number(row?.callable) === 1,
     allowsTriggers: Number(row?.trusting) === 1,
-    logsFullMetadata: row?.metadata === "FULL",
   };
 }

@@ -8,10 +8,7 @@ import type {
 import { storedName } from "./plan-database.ts";
 import type { ApplicationServer } from "./read-server.ts";
 
-type Server = Pick<
-  ApplicationServer,
-  "allowsTriggers" | "databases" | "logsFullMetadata" | "rules"
->;
+type Server = Pick<ApplicationServer, "allowsTriggers" | "databases" | "rules">;
 
 function listMissingDatabases({ grants }: WantedUser, { databases, rules }: Server): string[] {
   return [...new Set(grants.map(({ database }) => database))].filter((name) =>
@@ -36,12 +33,6 @@ export function reviewGrants(user: WantedUser, server: Server): ApplicationNote[
     const message = `Correct the grant or create a Database, because MySQL has no database ${
       missing.join(", ")
     }`;
-    notes.push({ reason: "Warning", message });
-  }
-  if (!server.logsFullMetadata && user.grants.some(({ access }) => access === "ChangeCapture")) {
-    const message =
-      "Readers of the binary log can get unsigned numbers, ENUMs and column names wrong. " +
-      "Set binlog_row_metadata: FULL in the Cluster's spec.mysqld";
     notes.push({ reason: "Warning", message });
   }
   const asksForTriggers = user.schemaMigrations ||

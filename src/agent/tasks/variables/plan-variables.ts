@@ -42,7 +42,7 @@ export type VariableTarget = {
   readonly name: string;
   /** Undefined means MySQL's default. */
   readonly value: string | number | undefined;
-  readonly source: "spec.groupReplication" | "spec.logs" | "sizing" | "catch-up";
+  readonly source: "spec.groupReplication" | "spec.logs" | "sizing" | "catch-up" | "default";
 };
 
 export type VariableFacts = {
@@ -85,6 +85,7 @@ export function planVariables(facts: VariableFacts): VariablePlan {
     ...group.changes.filter(({ name }) => name !== QUOTA_VARIABLE || !limit.replacesQuota),
     ...slowLog.changes,
     ...targetsOf("sizing", [...facts.sizes]),
+    ...planRowMetadata(facts),
   ];
   const findings = [limit, group, slowLog].flatMap((plan) => plan.findings);
   return { changes: targets.filter(differs), findings };
@@ -107,6 +108,14 @@ function planWriteLimit(facts: VariableFacts): VariablePlan & { readonly replace
     findings: isPrimary ? findings : [],
     replacesQuota: value !== undefined,
   };
+}
+
+/** Running Pods up to 0.6.0: their my.cnf lacks this default. */
+function planRowMetadata({ options, variables }: VariableFacts): VariableTarget[] {
+  const name = "binlog_row_metadata";
+  const { persisted, setBy, value } = variables.get(name) ?? {};
+  const isUnset = value === "MINIMAL" && !options.has(name) && !setBy && persisted === undefined;
+  return targetsOf("default", isUnset ? [[name, "FULL"]] : []);
 }
 
 function targetsOf(

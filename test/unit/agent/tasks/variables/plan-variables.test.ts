@@ -45,3 +45,20 @@ t.test("the warning lasts from the change of the spec until it is reverted", asy
   t.strictSame(reasonsFor("EVENTUAL"), ["GroupRestartNeeded"]);
   t.strictSame(reasonsFor("BEFORE"), []);
 });
+
+t.test("an older Pod logs full row metadata, unless the user has chosen", async (t) => {
+  const name = "binlog_row_metadata";
+  const valuesFor = (variable: object, options: [string, string][] = []) =>
+    planVariables({
+      group: undefined,
+      variables: new Map([[name, { value: "MINIMAL", setBy: "", ...variable }]]),
+      options: new Map(options),
+      sizes: new Map(),
+      slowLog: undefined,
+    }).changes.map(({ value }) => value);
+  t.strictSame(valuesFor({}), ["FULL"]);
+  t.strictSame(valuesFor({ value: "FULL" }), []);
+  t.strictSame(valuesFor({ setBy: "root" }), []);
+  t.strictSame(valuesFor({ persisted: "MINIMAL" }), []);
+  t.strictSame(valuesFor({}, [[name, "MINIMAL"]]), []);
+});
