@@ -99,8 +99,8 @@ spec:
                     type: object
                     description: Privileges on one database or table.
                     x-kubernetes-validations:
-                      - rule: "has(self.access) && self.access == 'Monitor' ? !has(self.database) && !has(self.table) : has(self.database)"
-                        message: "Monitor covers the whole server, and every other grant needs a database; write { access: Monitor } alone, or name a database"
+                      - rule: "has(self.database) ? !has(self.access) || self.access != 'Monitor' : !has(self.table) && has(self.access) && self.access in ['Monitor', 'ChangeCapture']"
+                        message: Monitor and ChangeCapture cover the whole server, and other grants need a database; write such an access alone, or name a database
                       - rule: has(self.access) != has(self.privileges)
                         message: a grant needs either access or privileges; set exactly one of them
                       - rule: '!has(self.table) || !has(self.privileges) || self.privileges.all(name, name in ["ALTER","CREATE","CREATE VIEW","DELETE","DROP","INDEX","INSERT","REFERENCES","SELECT","SHOW VIEW","TRIGGER","UPDATE"])'

@@ -71,15 +71,21 @@ await t.test("grants that would disappoint are refused or reported", async (t) =
     database: "shop",
     access: "Owner",
   });
-  t.match(
-    await notesOf(both),
-    /^Warning: .*binlog_row_metadata: FULL.*\nHint: .*trust_function_creators/,
-  );
-  await asRoot("SET GLOBAL binlog_row_metadata = FULL, log_bin_trust_function_creators = ON");
+  t.match(await notesOf(both), /^Hint: .*trust_function_creators/);
+  await asRoot("SET GLOBAL log_bin_trust_function_creators = ON");
   t.equal(await notesOf(both), "");
   await sync([wantedUser("noted", "q\n")]);
   t.match(await notesOf([wantedUser("noted", "q\n")]), /^Warning: .*ends with a newline/);
   t.equal(await notesOf([wantedUser("noted", "q")]), "");
+});
+
+await t.test("ChangeCapture without a database lets a User read the log, and no table", async (t) => {
+  const users = (changeCapture: boolean) => [wantedUser("capture", "p", { changeCapture })];
+  t.strictSame(await sync(users(true)), []);
+  t.equal(await attempt("capture", "p", "SHOW BINLOG EVENTS LIMIT 1"), "ok");
+  t.equal(await attempt("capture", "p", "USE shop"), 1044);
+  t.strictSame(await sync(users(false)), []);
+  t.equal(await attempt("capture", "p", "SHOW BINLOG EVENTS LIMIT 1"), 1227);
 });
 
 await t.test("xaRecover lets a User list and finish a prepared XA transaction", async (t) => {

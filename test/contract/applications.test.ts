@@ -3,11 +3,11 @@
 
 import t from "tap";
 import { applyApplications } from "../../src/agent/tasks/applications/apply-applications.ts";
-import { ownershipMarkOf } from "../../src/agent/tasks/applications/plan-user.ts";
 import { RevokedConnectionCloser } from "../../src/agent/tasks/applications/revoked-connections.ts";
 import type { WantedUser } from "../../src/api/agent/applications.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { ownershipMarkOf } from "../../src/mysql/accounts/ownership.ts";
 import {
   ACCOUNT_ATTRIBUTE,
   readApplicationAccounts,

@@ -38,6 +38,9 @@ export function requestFor({ host, port }: Endpoint, from: object = {}): SourceR
 type PodSpec = {
   readonly env?: Readonly<Record<string, string>>;
   readonly mysqld?: Readonly<Record<string, string>>;
+  /** Other entries of cluster.json. */
+  readonly settings?: object;
+  readonly restoreUid?: string;
 };
 type PodOptions = PodSpec & { readonly port: number; readonly program?: ServerProgram };
 
@@ -104,6 +107,15 @@ export class CopyPod {
     return session;
   }
 
+  /** Like the next Pod, with another spec. Returns a root session on a server that admits clients. */
+  async replace(spec: PodSpec): Promise<Session> {
+    await this.#configure(spec);
+    await this.#initialize();
+    const session = await this.serve("data", ["--log-bin=binlog", "--init-connect="]);
+    await session.query("SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF");
+    return session;
+  }
+
   /** Kills the server, and starts one on a directory of the volume. */
   async serve(directory: string, options: readonly string[]): Promise<Session> {
     await this.#kill();
@@ -159,6 +171,7 @@ export class CopyPod {
       leaseName: "main",
       baseServerId: port * 10,
       mysqld: { ...fast, ...spec.mysqld },
+      ...spec.settings,
     };
     await writeMysqldStartupFiles({
       identity: instanceIdentityOf({ ...names, clusterDomain: "test", port }),
@@ -166,6 +179,7 @@ export class CopyPod {
       ...{ runDirectory: root, temporaryDirectory: root, tlsDirectory: root },
       ...{ rootPasswordFile: `${root}/password`, agentPasswordFile: `${root}/password` },
       ...{ volumeDirectory: `${root}/volume`, userConfigFiles: [], log },
+      restoreUid: spec.restoreUid ?? "",
     });
   }
 }

@@ -50,7 +50,10 @@ await t.test("one apply creates the Cluster, the database, the account and its t
   await apply(
     shop("Owner"),
     databaseManifest(main, "shop", { name: "shop_db" }),
-    userManifest(main, "odd", { name: "o'd\"d` ü%", ...grant("shop_db", "ChangeCapture") }),
+    userManifest(main, "odd", {
+      name: "o'd\"d` ü%",
+      grants: [{ access: "ChangeCapture" }, { database: "shop_db", access: "ReadOnly" }],
+    }),
     { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "schema", namespace }, data },
     manifest(main, { multiPrimary }),
   );

@@ -28,6 +28,7 @@ import {
   readPreviousSettings,
   SYNTAX_ERRORS_FILE,
 } from "./previous-settings.ts";
+import { renderWithdrawalSql, RESTORED_SQL_FILE } from "./restored-accounts.ts";
 import { dataDirectoryPath, renderDataDirectoryInitScript } from "./scripts.ts";
 import { issuedTlsDirectory } from "./server-certificate.ts";
 import { findMountedCa, findVerifyingCaFile, type TrustPlace } from "./trust.ts";
@@ -107,6 +108,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     agentPassword,
     clusterUid: settings.clusterUid,
   };
+  const withdrawal = await renderWithdrawalSql(options);
   const files: (readonly [name: string, text: string, mode: number])[] = [
     ["my.cnf", myCnf.text, 0o644],
     [BUILT_IN_SETTINGS_FILE, renderMyCnfWithoutUserSettings(myCnf), 0o644],
@@ -116,6 +118,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
     [START_OPTIONS_FILE, "", 0o644],
     [INIT_SQL_FILE, renderInitSql(accounts), 0o600],
     [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
+    [RESTORED_SQL_FILE, renderRestoredAccountsSql(accounts, withdrawal), 0o600],
     [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],
   ];
   const previous = await readPreviousSettings(options.volumeDirectory);
@@ -154,7 +157,7 @@ export async function writeStartupSql(
 ): Promise<void> {
   const sql = renderAgentSql({ agentUser: AGENT_USER, agentPassword, clusterUid }, "later");
   await replaceFile(`${runDirectory}/${STARTUP_SQL_FILE}`, sql, 0o600);
-  for (const name of [INIT_SQL_FILE, TAKE_OVER_SQL_FILE]) {
+  for (const name of [INIT_SQL_FILE, RESTORED_SQL_FILE, TAKE_OVER_SQL_FILE]) {
     await rm(`${runDirectory}/${name}`, { force: true });
   }
 }

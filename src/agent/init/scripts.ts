@@ -20,6 +20,7 @@ import {
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { renderFallBackShellFunction } from "./previous-settings.ts";
+import { RESTORED_SQL_FILE } from "./restored-accounts.ts";
 
 export type StartupScriptPaths = {
   /** Mount point of the data volume. */
@@ -161,7 +162,7 @@ ${renderFallBackShellFunction(places.runDirectory)}
 take_over() {
   echo "initialize: taking over the data of $2" >&2
   mysqld --defaults-file=${places.runDirectory}/my.cnf --datadir="$1" --persisted-globals-load=OFF --skip-networking \\
-    --event-scheduler=OFF --init-file=${places.runDirectory}/take-over.sql ||
+    --event-scheduler=OFF --init-file=${places.runDirectory}/"$3" ||
     refuse "mysqld could not take over the data: exit code $?; its messages are above"
   write_mark
 }
@@ -208,7 +209,7 @@ fi
 ${renderMovePreviousData(places, mark)}
 if [ -d "$restored" ] && [ ! -d "$data" ]; then
   check_version "$restored"
-  take_over "$restored" "a backup"
+  take_over "$restored" "a backup" ${RESTORED_SQL_FILE}
   ${renderDeletePreviousData(places, mark)}
   mv "$restored" "$data" || refuse "cannot rename $restored to $data"
   sync_volume
@@ -224,7 +225,7 @@ if [ -d "$data" ]; then
   check_version "$data"
   # Of an earlier Cluster of this name, which was deleted and made again with other passwords.
   if ! grep -qx 'uid=${mark.clusterUid}' "$mark"; then
-    take_over "$data" "$(grep '^uid=' "$mark")"
+    take_over "$data" "$(grep '^uid=' "$mark")" take-over.sql
   fi
   fall_back_to_previous_settings
   exit 0

@@ -54,6 +54,8 @@ const wantedUserSchema = z.object({
    * Running Pods up to 0.3.0: among the grants, it would make those agents reject the whole list.
    */
   monitor: z.boolean().optional(),
+  /** The access level ChangeCapture without a database. */
+  changeCapture: z.boolean().optional(),
   schemaMigrations: user.schemaMigrations,
   xaRecover: user.xaRecover,
   maxConnections: user.maxConnections,
@@ -139,6 +141,8 @@ export const applicationsReportSchema = z.object({
   ).optional(),
   /** Running Pods up to 0.4.0: absent, and those agents ignore `xaRecover`. */
   knowsXaRecover: z.boolean().optional(),
+  /** Running Pods up to 0.6.0: absent, and those agents ignore `changeCapture`. */
+  knowsChangeCapture: z.boolean().optional(),
   /** By UID, the origins that differ from the entry's. */
   origins: z.record(z.string(), origin.unwrap()).optional(),
   /** The latest repairs of changes that were made with SQL. */

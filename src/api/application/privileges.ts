@@ -49,7 +49,10 @@ export const ACCESS_LEVELS = {
 } as const;
 
 /** The global privileges that the access level ChangeCapture adds, for reading the binary log. */
-export const CHANGE_CAPTURE_PRIVILEGES = ["REPLICATION CLIENT", "REPLICATION SLAVE"] as const;
+export const CHANGE_CAPTURE_PRIVILEGES = [
+  ["*.*", "REPLICATION CLIENT"],
+  ["*.*", "REPLICATION SLAVE"],
+] as const;
 
 /** The access level Monitor, as pairs of a scope and a privilege. */
 export const MONITOR_PRIVILEGES = [["*.*", "PROCESS"], ["*.*", "REPLICATION CLIENT"], [

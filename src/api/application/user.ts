@@ -36,12 +36,14 @@ const grantSchema = withValidationRules(
     access: z.enum([...DATABASE_ACCESS, "Monitor"]).describe("A set of privileges.").optional(),
   }),
   [{
-    cel:
-      "has(self.access) && self.access == 'Monitor' ? !has(self.database) && !has(self.table) : has(self.database)",
+    cel: "has(self.database) ? !has(self.access) || self.access != 'Monitor' : " +
+      "!has(self.table) && has(self.access) && self.access in ['Monitor', 'ChangeCapture']",
     check: ({ access, database, table }) =>
-      access === "Monitor" ? (database ?? table) === undefined : database !== undefined,
-    message: "Monitor covers the whole server, and every other grant needs a database",
-    remedy: "write { access: Monitor } alone, or name a database",
+      database === undefined
+        ? table === undefined && (access === "Monitor" || access === "ChangeCapture")
+        : access !== "Monitor",
+    message: "Monitor and ChangeCapture cover the whole server, and other grants need a database",
+    remedy: "write such an access alone, or name a database",
   }, {
     cel: "has(self.access) != has(self.privileges)",
     check: ({ access, privileges }) => (access === undefined) !== (privileges === undefined),
@@ -119,7 +121,7 @@ export interface User extends KubeObject {
   status?: UserStatus;
 }
 
-/** The grants other than Monitor. */
+/** The grants that name a database. */
 export function databaseGrantsOf({ grants }: UserSpec): UserGrant[] {
-  return grants.filter((grant): grant is UserGrant => grant.access !== "Monitor");
+  return grants.filter((grant): grant is UserGrant => grant.database !== undefined);
 }

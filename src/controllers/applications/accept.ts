@@ -1,10 +1,15 @@
 // Pure: decides which Databases and Users of a Cluster are published to its agents.
 
 import type { z } from "zod";
-import type { WantedApplications } from "../../api/agent/applications.ts";
+import type { WantedApplications, WantedUser } from "../../api/agent/applications.ts";
 import { type DatabaseSpec, databaseSpecSchema } from "../../api/application/database.ts";
 import { accountNameSchema, databaseNameSchema } from "../../api/application/privileges.ts";
-import { type UserSpec, userSpecSchema } from "../../api/application/user.ts";
+import {
+  databaseGrantsOf,
+  type UserGrant,
+  type UserSpec,
+  userSpecSchema,
+} from "../../api/application/user.ts";
 import { SECRET_WRITTEN_ANNOTATION } from "../../api/labels.ts";
 import {
   agentSecretName,
@@ -14,6 +19,7 @@ import {
   rootPasswordSecretName,
 } from "../../api/names.ts";
 import { describeIssues, parseSpec } from "../../api/parse-spec.ts";
+import { sameJson } from "../../base/json.ts";
 import { memoizeByIdentity } from "./memoize.ts";
 import {
   type ApplicationObject,
@@ -98,9 +104,12 @@ export function decideAcceptance(
       .map((object) => ({ object, rank: rank(object) }))
       .sort((a, b) => a.rank < b.rank ? -1 : 1).map(({ object }) => object);
   const refusals = new Map<string, Verdict>();
+  const published = new Map(previous?.users.map((entry) => [entry.uid, entry]));
+  const validateUser = (object: ApplicationObject): Accepted<UserSpec> | Verdict =>
+    refuseNarrowCapture(USER_RULES.validate(object), published.get(uidOf(object)));
   return {
     databases: acceptKind(inOrder(databases), DATABASE_RULES, refusals),
-    users: acceptKind(inOrder(users), USER_RULES, refusals),
+    users: acceptKind(inOrder(users), { ...USER_RULES, validate: validateUser }, refusals),
     refusals,
   };
 }
@@ -162,5 +171,27 @@ function refuseSecretName(user: Accepted<UserSpec> | Verdict): Accepted<UserSpec
   if (!reserved.some((nameOf) => nameOf(cluster.name) === secret?.name)) return user;
   const message = `The Cluster needs the name ${secret?.name} for a Secret of its own. ` +
     "Create the User again with another spec.secret.name";
+  return { reason: "InvalidSpec", message };
+}
+
+/**
+ * MySQL cannot limit the binary log to one database, so a new ChangeCapture grant must not name one.
+ * A grant is not new if the agents have it, or if its User has worked before it lost its entry, as
+ * in a restored namespace.
+ */
+function refuseNarrowCapture(
+  user: Accepted<UserSpec> | Verdict,
+  published: WantedUser | undefined,
+): Accepted<UserSpec> | Verdict {
+  if ("reason" in user || isDeleting(user.object)) return user;
+  if (!published && user.object.metadata.annotations?.[SECRET_WRITTEN_ANNOTATION]) return user;
+  const isNew = (grant: UserGrant): boolean =>
+    !published?.grants.some((one) => sameJson(one, grant));
+  const grant = databaseGrantsOf(user.spec).find((one) =>
+    one.access === "ChangeCapture" && isNew(one)
+  );
+  if (grant === undefined) return user;
+  const message = "ChangeCapture reads the changes of every database, so it cannot name one. " +
+    `Write { access: ChangeCapture } beside { database: ${grant.database}, access: ReadOnly }`;
   return { reason: "InvalidSpec", message };
 }

@@ -8,7 +8,7 @@ import {
   type WantedUser,
 } from "../../api/agent/applications.ts";
 import { type Database, databaseStatusSchema } from "../../api/application/database.ts";
-import { databaseGrantsOf } from "../../api/application/user.ts";
+import { databaseGrantsOf, type UserGrant } from "../../api/application/user.ts";
 import {
   type ConfigMap,
   configMaps,
@@ -64,12 +64,18 @@ export function buildWantedApplications(input: WantedInput): WantedApplications 
     const { maxConnections, maxQueriesPerHour, requireTls } = one.spec;
     const options = { maxConnections, maxQueriesPerHour, requireTls, passwordOverlapMinutes };
     const secret = passwords.get(uidOf(one.object));
-    const grants = databaseGrantsOf(one.spec);
-    const monitor = grants.length < one.spec.grants.length || undefined;
+    const covers = (level: string): true | undefined =>
+      one.spec.grants.some(({ access, database }) => access === level && !database) || undefined;
+    const changeCapture = covers("ChangeCapture");
+    // For its first snapshot, a log reader must also lock the tables that it reads.
+    const grants = databaseGrantsOf(one.spec).map((grant): UserGrant =>
+      changeCapture && grant.access === "ReadOnly" ? { ...grant, access: "ChangeCapture" } : grant
+    );
     return {
       ...common(one),
       grants,
-      monitor,
+      changeCapture,
+      monitor: covers("Monitor"),
       schemaMigrations,
       xaRecover,
       ...options,

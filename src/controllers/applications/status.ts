@@ -44,7 +44,7 @@ export type ObjectPlan = {
 
 type Entry =
   & WantedDatabase
-  & Pick<WantedUser, "monitor" | "schemaMigrations" | "secret" | "xaRecover">;
+  & Pick<WantedUser, "changeCapture" | "monitor" | "schemaMigrations" | "secret" | "xaRecover">;
 type Facts = {
   readonly object: ApplicationObject;
   readonly entry: Entry | undefined;
@@ -175,6 +175,10 @@ function classifyByReport(
   }
   if (entry?.xaRecover && !entry.drop && !report.knowsXaRecover) {
     return { reason: "Pending", message: "xaRecover waits for the upgrade of the primary's agent" };
+  }
+  if (entry?.changeCapture && !entry.drop && !report.knowsChangeCapture) {
+    const message = "ChangeCapture waits for the upgrade of the primary's agent";
+    return { reason: "Pending", message };
   }
   if (entry !== undefined && entry.since <= report.revision) return problem ?? APPLIED;
   const reason = entry?.drop ? "Deleting" : "Pending";

@@ -152,9 +152,9 @@ export function renderInitSql(options: AccountsOptions): string {
   ]);
 }
 
-/** Like `renderInitSql`, for restored data: sets this Cluster's passwords, then shuts down. */
-export function renderRestoredAccountsSql(options: AccountsOptions): string {
-  return `${renderInitSql(options)}SHUTDOWN;\n`;
+/** Like `renderInitSql`, for existing data: sets this Cluster's passwords, runs `more`, and shuts down. */
+export function renderRestoredAccountsSql(options: AccountsOptions, more = ""): string {
+  return `${renderInitSql(options)}${more}SHUTDOWN;\n`;
 }
 
 /**

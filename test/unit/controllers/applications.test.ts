@@ -88,6 +88,49 @@ t.test("a name that MySQL cannot store is refused", async (t) => {
   }
 });
 
+t.test("only a new ChangeCapture grant must not name a database", async (t) => {
+  const named = (database: string) => ({ database, access: "ChangeCapture" as const });
+  const reader = (grants: object[], writtenFor?: string) =>
+    aUser("a", { grants }, { annotations: { [SECRET_WRITTEN_ANNOTATION]: writtenFor } });
+  const plain = wantedOf([aUser("a")]);
+  const running = {
+    ...plain,
+    users: plain.users.map((one) => ({ ...one, grants: [named("shop")] })),
+  };
+  const rows: [string, User, WantedApplications | undefined, refusedFor?: string][] = [
+    ["a new User", reader([named("shop")]), undefined, "shop"],
+    ["a User that gains it", reader([named("shop")], "a"), plain, "shop"],
+    ["another database", reader([named("shop"), named("hr")], "a"), running, "hr"],
+    ["a running User", reader([named("shop")], "a"), running],
+    [
+      "a running User with a new grant",
+      reader([{ database: "hr", access: "Owner" }, named("shop")]),
+      running,
+    ],
+    ["a restored User", reader([named("shop")], "earlier"), undefined],
+    ["a recreated Cluster", reader([named("shop")], "a"), undefined],
+    ["no database", reader([{ access: "ChangeCapture" }]), undefined],
+  ];
+  for (const [name, user, previous, database] of rows) {
+    const { refusals } = decideAcceptance({ cluster, databases: [], users: [user] }, previous);
+    const expected = database && {
+      reason: "InvalidSpec",
+      message: "ChangeCapture reads the changes of every database, so it cannot name one. " +
+        `Write { access: ChangeCapture } beside { database: ${database}, access: ReadOnly }`,
+    };
+    t.strictSame(refusals.get("a"), expected, name);
+  }
+  t.equal(wantedOf([reader([named("hr")], "a")], running), running, "a refusal revokes nothing");
+
+  const grants = [{ access: "ChangeCapture" }, { database: "shop", access: "ReadOnly" }];
+  const [entry] = wantedOf([reader(grants, "a")], running).users;
+  t.strictSame(
+    [entry?.changeCapture, entry?.monitor, entry?.grants],
+    [true, undefined, [named("shop")]],
+    "the new form keeps all privileges of the old one",
+  );
+});
+
 t.test("the limits refuse the newest objects, and the list fits into a ConfigMap", async (t) => {
   const long = "x".repeat(240);
   const grants = Array.from({ length: 5 }, (_, n) => ({ database: `d${n}`, access: "Owner" }));
@@ -202,6 +245,10 @@ t.test("an object is Ready only while the primary's report covers it", async (t)
     }],
     ["False Pending", aUser("a", { xaRecover: true }), {}],
     ["True Applied", aUser("a", { xaRecover: true }), { report: report({ knowsXaRecover: true }) }],
+    ["False Pending", aUser("a", { grants: [{ access: "ChangeCapture" }] }), {}],
+    ["True Applied", aUser("a", { grants: [{ access: "ChangeCapture" }] }), {
+      report: report({ knowsChangeCapture: true }),
+    }],
     ["True Applied", ready, gap],
     ["Unknown ClusterNotReady", fresh, gap],
     ["Unknown ClusterNotReady", edited, gap],

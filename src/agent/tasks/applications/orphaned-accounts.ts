@@ -1,8 +1,12 @@
-// Reports accounts that a User of an earlier or another Cluster has left in the data. They are not
-// locked, because a User that was deleted looks the same as one that has yet to be applied.
+// Reports accounts that a User of an earlier Cluster or of a standby's source has left in the data.
+// They are not locked, because a User that was deleted looks the same as one that has yet to be applied.
 
 import type { Finding } from "../../../api/agent/findings.ts";
-import { ACCOUNT_ATTRIBUTE } from "../../../mysql/accounts/read-accounts.ts";
+import {
+  IS_USER_ACCOUNT_SQL,
+  MARK_SQL,
+  ownershipMarkOf,
+} from "../../../mysql/accounts/ownership.ts";
 import { isMysqlAccessError } from "../../../mysql/session.ts";
 import { formatTruncatedNameList } from "../../../mysql/shell/reboot-check.ts";
 import type { RootPasswordRotation } from "../accounts/password-rotation.ts";
@@ -14,19 +18,12 @@ import {
   type TaskDeclaration,
   type TaskView,
 } from "../task.ts";
-import { MIN_OWNERSHIP_MARK, ownershipMarkOf } from "./plan-user.ts";
 
 type Options = SiteRoleOption & { readonly root: Pick<RootPasswordRotation, "openSession"> };
 
-const MARK = "IFNULL(User_attributes->>'$.Password_locking.password_lock_time_days', 0) + 0";
-/** An account can remove its own record, but not its mark. */
 const ORPHANS_SQL = `
   SELECT CONVERT(User USING utf8mb4) name FROM mysql.user
-   WHERE Host = '%' AND account_locked = 'N' AND ${MARK} <> ?
-     AND (User_attributes->'$.metadata."${ACCOUNT_ATTRIBUTE}"' IS NOT NULL
-          OR ${MARK} >= ${MIN_OWNERSHIP_MARK}
-             AND User_attributes->>'$.Password_locking.failed_login_attempts' = 0)
-   ORDER BY User`;
+   WHERE ${IS_USER_ACCOUNT_SQL} AND account_locked = 'N' AND ${MARK_SQL} <> ? ORDER BY User`;
 
 export class OrphanedAccountObserver implements Task {
   static readonly declaration: TaskDeclaration = {

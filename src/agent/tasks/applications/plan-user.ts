@@ -16,6 +16,7 @@ import type { UserGrant } from "../../../api/application/user.ts";
 import { shortHash } from "../../../base/hash.ts";
 import { sameJson } from "../../../base/json.ts";
 import { quoteSql } from "../../../mysql/accounts/accounts.ts";
+import { ownershipMarkOf } from "../../../mysql/accounts/ownership.ts";
 import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
 import {
   type AccountPolicy,
@@ -68,15 +69,6 @@ const attributeClause = (record: Partial<AccountRecord>): string =>
 
 export const renderRecordUpdate = (name: string, record: Partial<AccountRecord>): string =>
   `ALTER USER ${accountOf(name)} ${attributeClause(record)}`;
-
-export const MIN_OWNERSHIP_MARK = 4_000;
-
-/**
- * An account can change its own ATTRIBUTE, but not its PASSWORD_LOCK_TIME, which has no effect with
- * FAILED_LOGIN_ATTEMPTS 0. So that value marks a Cluster's accounts. It is 4,000 to 32,767 days.
- */
-export const ownershipMarkOf = (clusterUid: string): number =>
-  MIN_OWNERSHIP_MARK + parseInt(shortHash(clusterUid).slice(0, 8), 16) % 28_768;
 
 /**
  * Gives each marked account whose record was removed or altered a record that matches no password.
@@ -131,6 +123,7 @@ export function planUser(input: AccountPlanInput): PlannedStatement[] {
     options: settingClauses(wanted, recordOf(input)).join(" "),
     privileges: [
       ...wanted.grants.flatMap((grant) => privilegesOf(grant, rules)),
+      ...wanted.changeCapture ? CHANGE_CAPTURE_PRIVILEGES : [],
       ...wanted.monitor ? MONITOR_PRIVILEGES : [],
       ...wanted.xaRecover ? [XA_RECOVER_PRIVILEGE] : [],
       ...wanted.schemaMigrations && input.hasKeyProcedure ? [KEY_PROCEDURE_PRIVILEGE] : [],
@@ -180,15 +173,18 @@ function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
   ];
 }
 
-/** True for a rotation or an adoption. A password that was set by hand or has expired gets no overlap. */
+/**
+ * True for a rotation or an adoption. A password gets no overlap if it was set by hand, has expired,
+ * or belongs to a locked account, as after a restore.
+ */
 function keepsOldPassword(
   { clusterUid, wanted: { adopt, passwordOverlapMinutes, uid } }: AccountPlanInput,
   found: FoundAccount,
 ): boolean {
   if (passwordOverlapMinutes === 0 || found.plugin !== SHA2_PLUGIN || !found.hash) return false;
-  if (found.isExpired) return false;
+  if (found.isExpired || found.isLocked) return false;
   if (found.record?.owner === uid) return hasPasswordSetByAgent(found);
-  return adopt && !found.isLocked && !isManagedBy(clusterUid, found);
+  return adopt && !isManagedBy(clusterUid, found);
 }
 
 function decideLogin(input: AccountPlanInput, found: FoundAccount): LoginChange | undefined {
@@ -199,6 +195,9 @@ function decideLogin(input: AccountPlanInput, found: FoundAccount): LoginChange 
   if (hash !== undefined && !isCurrent) {
     return { hash, keepsOldPassword: keepsOldPassword(input, found) };
   }
+  // A restored account stays locked while it may have an earlier password than the Secret.
+  const mayBeOutdated = hash === undefined && (!wanted.secret || needsPassword(wanted, found));
+  if (found.isLocked && mayBeOutdated) return undefined;
   const isAsWanted = !found.isLocked && !found.hasOtherLimits && sameJson(record, found.record) &&
     found.lockDays === ownershipMarkOf(input.clusterUid) &&
     found.sslType === (wanted.requireTls ? "ANY" : "") &&
@@ -233,10 +232,9 @@ function privilegesOf(grant: UserGrant, rules: GrantRules): Privilege[] {
   const fitsScope = (name: string): boolean =>
     table === undefined || TABLE_PRIVILEGES.some((one) => one === name);
   const names: readonly string[] = access === undefined ? privileges : ACCESS_LEVELS[access];
-  const global = access === "ChangeCapture" ? CHANGE_CAPTURE_PRIVILEGES : [];
   return [
     ...names.filter(fitsScope).flatMap((name) => scopes.map((scope): Privilege => [scope, name])),
-    ...global.map((name): Privilege => ["*.*", name]),
+    ...access === "ChangeCapture" ? CHANGE_CAPTURE_PRIVILEGES : [],
   ];
 }
 

@@ -52,6 +52,7 @@ t.test("writeMysqldStartupFiles() writes the instance's files, and is idempotent
     "client.cnf",
     "first-start.sql",
     "init.sql",
+    "restored.sql",
     "take-over.sql",
     "initialize.cnf",
     "initialize.sh",

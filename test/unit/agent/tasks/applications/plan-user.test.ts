@@ -3,12 +3,9 @@
 
 import t from "tap";
 import { buildReport } from "../../../../../src/agent/tasks/applications/application-sync.ts";
-import {
-  OVERLAP_END,
-  ownershipMarkOf,
-  planUser,
-} from "../../../../../src/agent/tasks/applications/plan-user.ts";
+import { OVERLAP_END, planUser } from "../../../../../src/agent/tasks/applications/plan-user.ts";
 import { shortHash } from "../../../../../src/base/hash.ts";
+import { ownershipMarkOf } from "../../../../../src/mysql/accounts/ownership.ts";
 import type { FoundAccount } from "../../../../../src/mysql/accounts/read-accounts.ts";
 import { wantedUser } from "./builders.ts";
 
@@ -44,6 +41,10 @@ t.test("planUser() replaces, retains or discards a password as the account requi
     [{ record: { owner: "other" }, overlapSeconds: 1 }, "new", [OVERLAP_END, SET]],
     [{ record: { owner: "other" }, isLocked: true }, undefined, []],
     [{ record: undefined }, "new", []],
+    [{ isLocked: true }, undefined, ["set the account's options"]],
+    [{ isLocked: true, record: { ...record, secret: "secret/0" } }, undefined, []],
+    [{ isLocked: true, record: { ...record, secret: "secret/0" } }, "new", [SET]],
+    [{ isLocked: true, hash: "by hand" }, undefined, []],
   ];
   for (const [found, hash, expected] of rows) {
     const steps = planUser({
