@@ -30,7 +30,7 @@ const LIMIT_MS = 300_000;
 export const MOVER: Login = { user: "mover", password: new Secret("it's a ? word") };
 
 export function requestFor({ host, port }: Endpoint, from: object = {}): SourceRequest {
-  const source = { host, port, credentialsSecret: { name: "old" } };
+  const source = { host, port, credentialsSecret: { name: "old" }, insecureSkipTLSVerify: true };
   return copyRequestSchema.parse({ replica: { source }, from }) as SourceRequest;
 }
 
