@@ -191,6 +191,7 @@ t.test("a new Cluster is restored from another Cluster's backup and archive", as
     ),
   ]);
   const last = await lastScheduled(database);
+  t.equal(last.spec?.encryptionKeySecret?.name, "encryption", "it has the archive's key");
   await Promise.all([
     beside(
       "the original operator's manifests dump and restore a database",
@@ -202,7 +203,14 @@ t.test("a new Cluster is restored from another Cluster's backup and archive", as
     ),
     beside(
       "the previous data stays if no server starts on the backup",
-      (t) => keepsDataOfFailedRestore(t, small, { backup: last, server }),
+      async (t) => {
+        // Outside the archive's storage, a backup gets no key, so the test can edit its manifest.
+        const storageProvider = { s3: { ...storage(server, "keys").s3, prefix: "clear" } };
+        await apply(backup(database, "clear", { storageProvider }));
+        await waitUntilComplete(database, ["mysqlbackups", "clear"], 300_000);
+        const clear = await getBackup(database, "clear");
+        await keepsDataOfFailedRestore(t, small, { backup: clear, server });
+      },
     ),
   ]);
   await t.test("the storage holds no secret, and no plaintext of encrypted data", async (t) => {
@@ -303,7 +311,7 @@ spec:
     return done.length === 2 || JSON.stringify(dumps.map(({ status }) => status?.conditions));
   });
   const { status } = await getBackup(database, "snapshot");
-  t.match(status?.outcome?.location, /^main-snapshot\.backup-[\da-f]{8}\.\d{14}\.sql\.gz$/);
+  t.match(status?.outcome?.location, /^main-snapshot\.backup-[\da-f]{8}\.\d{14}\.sql\.enc$/);
   await kubectl(["-n", namespace, "delete", "mysqlbackupschedule", "dumps"]);
 
   await sql(database, primary, "DROP DATABASE test");

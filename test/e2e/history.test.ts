@@ -114,8 +114,9 @@ async function setUp(t: Test, plan: Plan): Promise<Stage & { readonly bucket: st
     within: controlPlaneNetwork(),
   });
   t.teardown(() => proxy.close());
+  const ownerOf = (what: keyof typeof KEYS) => encrypted === "both" ? what : "archive";
   const keyOf = (what: keyof typeof KEYS): string | undefined =>
-    encrypted === what || encrypted === "both" ? KEYS[what] : undefined;
+    encrypted === "nothing" ? undefined : KEYS[ownerOf(what)];
   const restorer = await LocalRestorer.create({
     port: ports.mysqld,
     storage: storage(server, "keys"),
@@ -127,7 +128,8 @@ async function setUp(t: Test, plan: Plan): Promise<Stage & { readonly bucket: st
   const database = { namespace, name: "main" };
   const placeOf = (what: keyof typeof KEYS): Place => ({
     storageProvider: storage({ ...server, endpoint: proxy.endpoint }, "keys"),
-    ...(keyOf(what) !== undefined && { encryptionKeySecret: { name: `${what}-key` } }),
+    ...(keyOf(what) !== undefined && (encrypted !== "archive" || what === "archive") &&
+      { encryptionKeySecret: { name: `${ownerOf(what)}-key` } }),
   });
   const places = { backups: placeOf("backups"), archive: placeOf("archive") };
   const history = new History({ database, members, proxy, places });

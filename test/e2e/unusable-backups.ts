@@ -32,7 +32,7 @@ export async function saysWhatIsWrong(t: Test, server: S3Server, spoilt: Spoilt)
   const encrypted = { encryptionKeySecret: { name: "encryption" } };
   const rows: [name: string, spec: object, said: RegExp][] = [
     ["damaged", from(spoilt.encrypted, server, encrypted), /data\/000000 is damaged/],
-    ["newer", from(spoilt.readable, server), /made by a newer version/],
+    ["newer", from(spoilt.readable, server, encrypted), /made by a newer version/],
     ["nothing", from("nothing", server), /there is no backup at nothing/],
     ["strange", from(spoilt.readable, strange), /certificate/],
   ];

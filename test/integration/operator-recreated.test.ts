@@ -257,7 +257,6 @@ t.test("recreated objects repeat no work", async (t) => {
       { storageProvider: { s3: { proxy: "http://other" } } },
       { storageProvider: { s3: { credentialsSecret: null } } },
       { storageProvider: { s3: null, persistentVolumeClaim: { claimName: "other" } } },
-      { encryptionKeySecret: { name: "key" } },
       { cluster: { name: "other" } },
       { executor: { physical: {} } },
     ];

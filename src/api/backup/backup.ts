@@ -66,7 +66,8 @@ const template = z.object({
   storageProvider: storageProviderSchema,
   encryptionKeySecret: localObjectReferenceSchema(
     'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. ' +
-      "The backup cannot be restored without this key. Default: not encrypted.",
+      "The backup cannot be restored without this key. Default: the key of the Cluster's " +
+      "archive if that is in the same storage, and otherwise none.",
   ).optional(),
   scheduledMember: z.string().max(253).describe(
     "Legacy field, which is ignored.",
@@ -88,6 +89,8 @@ function renderUnchanged(path: string, { shape }: { readonly shape: object }): s
   };
   return Object.keys(shape).map((field) => {
     const [now, before] = [`self${path}.${field}`, `oldSelf${path}.${field}`];
+    // The operator adds the archive's key.
+    if (field === "encryptionKeySecret") return `(has(${now}) || !has(${before}))`;
     if (field.endsWith("Secret")) return `has(${now}) == has(${before})`;
     const inner = nested[field];
     const isSame = inner ? renderUnchanged(`${path}.${field}`, inner) : `${now} == ${before}`;

@@ -22,16 +22,16 @@ export type BackupArchiveMismatch = {
 /**
  * Compares a backup's settings with those of the Cluster's binary log archive. Reports a mismatch
  * if the two use different storages (listed first, as the more serious), or if only the backup is
- * encrypted. Returns an empty list for a logical dump, or if the Cluster has no archive.
+ * encrypted. A logical dump may be in any storage.
  */
 export function findBackupArchiveMismatches(
   backup: Template | undefined,
   cluster: Cluster | undefined,
 ): BackupArchiveMismatch[] {
   const archive = cluster?.spec?.archive;
-  if (backup === undefined || archive === undefined || isLogicalDump(backup)) return [];
+  if (backup === undefined || archive === undefined) return [];
   const found: BackupArchiveMismatch[] = [];
-  if (!isSameStorage(backup.storageProvider, archive.storageProvider)) {
+  if (!isLogicalDump(backup) && !isSameStorage(backup.storageProvider, archive.storageProvider)) {
     found.push({
       reason: "ArchiveElsewhere",
       message:

@@ -14,7 +14,8 @@ import type { KubeClient } from "../../kube/client.ts";
 const RECHECK_INTERVAL_MS = 10_000;
 const RETRY_DELAY_MS = 2_000;
 
-const meansDisabled = (error: unknown): boolean => isUnknownKindError(error) || isForbidden(error);
+export const meansDisabled = (error: unknown): boolean =>
+  isUnknownKindError(error) || isForbidden(error);
 
 export type BackupLookupResult = {
   readonly backup?: Backup | undefined;

@@ -87,6 +87,9 @@ export function createBackupController(options: ControllerOptions): Controller {
         backup,
         parsed,
         jobs: own,
+        others: own.length > 0
+          ? []
+          : stores.of(backups).list().filter(({ metadata }) => metadata.namespace === namespace),
         pods: await listPodsOfJobs(client, own.slice(-1), signal),
         missing: [
           ...await describeMissingReferences(client, { namespace, references }, signal),

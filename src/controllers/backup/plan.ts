@@ -26,6 +26,7 @@ import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { describeLackOfFitMember, findUnfitMembers } from "../jobs/unfit-members.ts";
+import { describeNewClearArchivePairing, planKeyInheritance } from "./archive-key.ts";
 import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { classifyNewBackup } from "./distrust.ts";
 import { planRecreatedBackup } from "./recreated.ts";
@@ -141,6 +142,10 @@ function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const name = parsed.ok ? parsed.spec.cluster.name : "";
   const ready = checkClusterReadyForJob(snapshot, `${backup.metadata.namespace}/${name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
+  const patch = planKeyInheritance(backup, ready.cluster);
+  if (patch) return { ...wait("Running", "The backup uses the archive's encryption key"), patch };
+  const pairing = describeNewClearArchivePairing(backup.spec, ready.cluster, snapshot.others ?? []);
+  if (pairing) return { reason: "Refused", message: `${pairing}, and create another Backup` };
   const lack = describeLackOfFitMember(ready.cluster, snapshot.reports);
   if (lack !== undefined) return wait("ClusterNotReady", lack);
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));

@@ -17,6 +17,8 @@ export type BackupReconcileInput = ObservedClusterAndJobs & {
    * is created.
    */
   readonly missing: readonly string[];
+  /** The namespace's Backups. Read only before a Job is created. */
+  readonly others?: readonly Backup[];
   /** True if a recreated Backup must wait for the checks of others. */
   readonly isQueued?: boolean;
   /** The reports of the Cluster's agents, by Pod name. */

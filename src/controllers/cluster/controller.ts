@@ -93,7 +93,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       return await reconcileCluster(current, subject, signal);
     },
   });
-  for (const source of plan.featureSteps.flatMap(({ source }) => source ?? [])) {
+  for (const source of plan.featureSteps.flatMap(({ sources }) => sources ?? [])) {
     controller.follow(source);
   }
   availability.onChange(() => {

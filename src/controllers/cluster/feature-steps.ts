@@ -4,8 +4,10 @@
 // While a feature is off, the core itself keeps the members from starting on missing or partly
 // replaced data (classify.ts and operations/stop.ts).
 
-import type { ClusterSpec } from "../../api/cluster/cluster.ts";
+import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import type { ConditionReason } from "../../api/conditions.ts";
+import type { SpecIssue } from "../../api/parse-spec.ts";
+import type { KubeClient } from "../../kube/client.ts";
 import type { WatchSource } from "../../runtime/controller.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import type { ClusterSnapshot, FeatureFacts } from "./model/snapshot.ts";
@@ -26,6 +28,12 @@ export type InitialDataStep = {
 export type FullPlan = ClusterPlan & { readonly effective: EffectiveSpec };
 
 export type FeatureSteps = {
+  /** What makes a spec invalid in view of the feature's own objects. */
+  readonly fetchSpecIssues?: (
+    client: KubeClient,
+    cluster: Cluster,
+    signal: AbortSignal,
+  ) => Promise<SpecIssue[]>;
   /** Not called for a Cluster that is being deleted, or that has never had a valid spec. */
   readonly observe: (
     sources: Pick<ClusterSnapshotSources, "client" | "stores">,
@@ -39,7 +47,7 @@ export type FeatureSteps = {
   ) => InitialDataStep | undefined;
   readonly amendPlan?: (snapshot: ClusterSnapshot, plan: FullPlan) => FullPlan;
   /** Further objects whose changes cause a reconcile. The controller does not wait for their list. */
-  readonly source?: WatchSource;
+  readonly sources?: readonly WatchSource[];
 };
 
 export async function withFeatureFacts(

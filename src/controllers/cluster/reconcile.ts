@@ -64,8 +64,17 @@ export async function reconcileCluster(
     exporter: generatePassword(),
     authority: () => generateAuthority(clock.now()),
   };
+  const issues = (await Promise.all(
+    options.featureSteps.map((step) =>
+      step.fetchSpecIssues?.(reconciler.client, cluster, signal) ?? []
+    ),
+  )).flat();
   const observeAndPlan = async (mayUseSecretCache: boolean) => {
-    const read = await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal);
+    const read = await readClusterSnapshot(
+      reconciler,
+      { cluster, issues, mayUseSecretCache },
+      signal,
+    );
     const snapshot = {
       ...await withFeatureFacts(read, { sources: reconciler, steps: options.featureSteps }, signal),
       settledInputs: settled.renderInputsOf(cluster),

@@ -1,12 +1,14 @@
 // What backups add to the reconcile of a Cluster: `spec.initFrom` with a backup, the end of an
 // in-place restore, and the exclusion of its volumes from file copies.
 
+import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
-import { backups, clusters, restores } from "../../api/group.ts";
+import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { keyOf } from "../../kube/store.ts";
+import { fetchClearArchiveIssues } from "../backup/archive-key.ts";
 import { clusterOfBackupPath } from "../backup/archive-match.ts";
 import { findBackup } from "../backup/availability.ts";
 import { describeUnmarkedBackups } from "../backup/distrust.ts";
@@ -50,7 +52,13 @@ export const RESTORE_STEPS: FeatureSteps = {
     if (!needsExclusion || plan.actions.length > 0) return plan;
     return { ...plan, actions: planFileCopyExclusion(pods) };
   },
-  source: { type: backups, keys: keysOfProtectedCluster },
+  fetchSpecIssues: fetchClearArchiveIssues,
+  sources: [{ type: backups, keys: keysOfProtectedCluster }, {
+    type: backupSchedules,
+    keys: ({ metadata, spec }: BackupSchedule) => [
+      `${metadata.namespace}/${spec?.backupTemplate.cluster.name}`,
+    ],
+  }],
 };
 
 /** False once the Restore has replaced the data, has finished or has been deleted. */

@@ -19,6 +19,7 @@ import { isBaseCheckJobName, isRestoreTestJobName, scheduledBackupName } from ".
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { KubeWrite, KubeWriteResults } from "../write/apply.ts";
+import { describeNewClearArchivePairing } from "../backup/archive-key.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { planBaseCheck } from "./base-check.ts";
 import { planBase } from "./differentials.ts";
@@ -46,7 +47,7 @@ export type SchedulePlan = {
     "lastBackup" | "lastDrill" | "nextDrill" | "nextBaseCheck" | "outOfTurnFor"
   >;
   readonly nextBackup?: number | undefined;
-  /** Why the name or a cron expression is invalid. */
+  /** Why the name, a cron expression or the encryption is refused. */
   readonly refusal?: string;
   /** Why a due backup has not started or was skipped. */
   readonly late?: string;
@@ -94,6 +95,13 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
       "label of the Backups: create the BackupSchedule with a shorter name";
     return { actions: [], handled, refusal };
   }
+  // A namespace restore brings back copies, which count before they are checked.
+  const copies = snapshot.allBackups.filter(({ metadata: { labels, namespace } }) =>
+    labels?.[SCHEDULE_LABEL] === metadata.name && namespace === metadata.namespace
+  );
+  const earlier = [...snapshot.backups, ...copies];
+  const refusal = describeNewClearArchivePairing(spec.backupTemplate, snapshot.cluster, earlier);
+  if (refusal !== undefined) return { actions: [], handled, refusal };
   const since = parseTime(metadata.creationTimestamp) ?? now;
   let times: ScheduleDueTimes;
   let drills: ScheduleDueTimes | undefined;

@@ -145,12 +145,12 @@ function deriveBackupHealth(
 function deriveArchiveCondition({ cluster, parsed }: ScheduleReconcileInput): ScheduleCondition {
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
-  if (cluster?.spec?.archive === undefined || isLogicalDump(backupTemplate)) {
+  const mismatches = findBackupArchiveMismatches(backupTemplate, cluster);
+  const [mostSerious] = mismatches;
+  if (cluster?.spec?.archive === undefined || isLogicalDump(backupTemplate) && !mostSerious) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };
   }
-  const mismatches = findBackupArchiveMismatches(backupTemplate, cluster);
-  const [mostSerious] = mismatches;
   if (mostSerious === undefined) {
     const message = "The backups are in the same storage as the Cluster's archive";
     return { status: "True", reason: "AsExpected", message };

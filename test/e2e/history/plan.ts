@@ -22,7 +22,8 @@ export type Plan = {
   readonly seed: number;
   /** At the start. */
   readonly members: number;
-  readonly encrypted: "nothing" | "backups" | "archive" | "both";
+  /** With "archive", the backups inherit its key. "shared" names that key twice, "both" two keys. */
+  readonly encrypted: "nothing" | "shared" | "archive" | "both";
   readonly steps: readonly Step[];
 };
 
@@ -42,7 +43,7 @@ const operationOf = (name: OperationName): Operation => OPERATIONS[name];
 export function drawPlan(seed: number): Plan {
   const chance = new Chance(seed);
   const members = 1 + chance.below(2);
-  const encrypted = chance.pick({ nothing: 2, backups: 1, archive: 1, both: 2 });
+  const encrypted = chance.pick({ nothing: 2, shared: 1, archive: 1, both: 2 });
   const steps: Step[] = [];
   let model: Model = {
     members,

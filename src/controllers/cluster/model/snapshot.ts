@@ -9,7 +9,7 @@ import {
   type ClusterSpecParseResult,
   parseClusterSpec,
 } from "../../../api/cluster/cluster.ts";
-import { parseSpecInEffect } from "../../../api/cluster/last-valid-spec.ts";
+import { parseLastValidSpec } from "../../../api/cluster/last-valid-spec.ts";
 import type { Feature } from "../../../api/features.ts";
 import type { SpecIssue } from "../../../api/parse-spec.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
@@ -163,9 +163,16 @@ export type ClusterSnapshot = FeatureFacts & {
   readonly zones?: ReadonlyMap<string, string>;
 };
 
-export function parseSpecOf(cluster: Cluster): Pick<ClusterSnapshot, "parsed" | "specIssues"> {
+/** `issues` are those that a feature has with a spec that its schema accepts. */
+export function parseSpecOf(
+  cluster: Cluster,
+  issues: SpecIssue[] = [],
+): Pick<ClusterSnapshot, "parsed" | "specIssues"> {
   const parsed = parseClusterSpec(cluster.spec);
-  return parsed.ok ? { parsed } : { parsed: parseSpecInEffect(cluster), specIssues: parsed.issues };
+  if (parsed.ok && issues.length === 0) return { parsed };
+  const specIssues = parsed.ok ? issues : parsed.issues;
+  const spec = parseLastValidSpec(cluster);
+  return { parsed: spec ? { ok: true, spec } : { ok: false, issues: specIssues }, specIssues };
 }
 
 /** The number of members of a Cluster for which no valid spec is known. */

@@ -15,6 +15,7 @@ import {
   statefulSetName,
 } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
+import type { SpecIssue } from "../../../api/parse-spec.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { isForbidden, isUnknownKindError } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
@@ -97,13 +98,14 @@ export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
  */
 export async function readClusterSnapshot(
   observer: ClusterSnapshotSources,
-  { cluster, mayUseSecretCache }: {
+  { cluster, issues, mayUseSecretCache }: {
     readonly cluster: Cluster;
+    readonly issues?: SpecIssue[];
     readonly mayUseSecretCache: boolean;
   },
   signal: AbortSignal,
 ): Promise<ClusterSnapshot> {
-  const { parsed, specIssues } = parseSpecOf(cluster);
+  const { parsed, specIssues } = parseSpecOf(cluster, issues);
   const pods = observePods(observer, cluster);
   const seen = {
     now: observer.clock.now(),

@@ -97,6 +97,12 @@ t.test("a schedule reports that it does not match the archive", async (t) => {
     cluster: archiving("Archived", {}, { encryptionKeySecret: undefined }),
   });
   t.strictSame(open.warnings, ["ArchiveNotEncrypted"]);
+  t.equal(open.healthy?.status, "True", "a running pairing continues");
+  const refused = pass({
+    last: "2026-01-09T03:00:00Z",
+    cluster: archiving("Archived", {}, { encryptionKeySecret: undefined }),
+  });
+  t.strictSame([refused.made, refused.healthy?.reason], [[], "InvalidSpec"], "a new one does not");
   t.equal(pass({ backups, cluster: archiving("Archived") }).matches?.status, "True");
   t.strictSame(pass({ backups }).warnings, [], "without an archive");
 });
