@@ -314,7 +314,7 @@ spec:
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                     encryptionKeySecret:
                       type: object
-                      description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. The backup cannot be restored without this key. Default: not encrypted.'
+                      description: "Secret whose entry \"key\" (at least 32 characters) encrypts the backup before upload. The backup cannot be restored without this key. Default: the key of the Cluster's archive if that is in the same storage, and otherwise none."
                       required:
                         - name
                       properties:

@@ -2,6 +2,7 @@
 // Pure.
 
 import type { Container, ContainerStatus, Pod, PodSpec } from "../api/kinds.ts";
+import { withoutRelayedValues, withoutStoredValues } from "../mysql/error-text.ts";
 
 /** Waiting reasons of a normal container start. Any other reason is a problem. */
 const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"]);
@@ -64,7 +65,9 @@ export function failureCauseFromLog(log: string): string {
   const errors = lines.filter((line) => line.includes("[ERROR]"));
   const line = errors.find((line) => !GENERIC_ERRORS.test(line)) ?? errors[0] ?? lines.at(-1) ?? "";
   // Strip the timestamp, thread and severity.
-  const text = line.replace(/^.*?\[ERROR\] */, "").replace(/^\[(MY-\d+)\] *\[\w+\] */, "$1 ");
+  const bare = line.replace(/^.*?\[ERROR\] */, "").replace(/^\[(MY-\d+)\] *\[\w+\] */, "$1 ");
+  // Running Pods up to 0.6.0: those scripts and Jobs log values.
+  const text = line.includes("[MY-") ? withoutRelayedValues(bare) : withoutStoredValues(bare);
   return text.length <= MAX_CAUSE_LENGTH ? text : `${text.slice(0, MAX_CAUSE_LENGTH - 1)}…`;
 }
 

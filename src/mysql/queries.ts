@@ -10,7 +10,6 @@ import {
   DATA_CONFLICT_ERROR_SQL,
   parseApplierError,
   RELAY_LOG_ERROR_SQL,
-  withoutStatementBody,
 } from "./replication/applier.ts";
 import { HAS_CATCH_UP_CHANNEL_SQL } from "./replication/catch-up-channel.ts";
 import { HAS_SOURCE_CHANNEL_SQL } from "./replication/channel.ts";
@@ -22,6 +21,7 @@ import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 import { parseSiteRecord, SITE_RECORD_SQL, type SiteRecord } from "./standby/site-record.ts";
+import { withoutValues } from "./error-text.ts";
 
 /** One row of performance_schema.replication_group_members, as read on one server. */
 export type ViewMember = {
@@ -242,7 +242,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     userSchemas: Number(row.userSchemas),
     ...Number(row.hasApplicationTable) > 0 && { hasApplicationTable: true },
     ...update !== undefined && { serverUpdate: Number(update) },
-    conflict: withoutStatementBody(text(row.conflict)),
+    conflict: withoutValues(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},
     ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},
     creating: Number(row.creating) > 0,

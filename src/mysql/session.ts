@@ -15,6 +15,7 @@ import { NO_QUERY_LIMITS } from "./query-limits.ts";
 import { pinEncoding } from "./pin-encoding.ts";
 import { buildRawCommand } from "./raw-command.ts";
 import { ResultStream, type RowBatch } from "./result-stream.ts";
+import { withoutValues } from "./error-text.ts";
 
 export type SqlValue = string | number | bigint | null;
 export type Row = Readonly<Record<string, unknown>>;
@@ -38,6 +39,8 @@ export type SessionOptions = {
   readonly clock: Clock;
   /** Lets `stream` send any bytes, as binary text, and several statements at once. */
   readonly isBinary?: boolean | undefined;
+  /** Whether errors omit the values that they quote. By default they do if `isBinary`. */
+  readonly hidesValues?: boolean;
   /** Opens the connection, instead of TCP. */
   readonly tunnel?: () => Duplex;
 };
@@ -326,13 +329,17 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
   };
 }
 
-function toSqlError(error: QueryError, { isBinary }: SessionOptions): SqlError {
+function toSqlError(error: QueryError, options: SessionOptions): SqlError {
+  const { isBinary, hidesValues = isBinary } = options;
   // Keep `errno` only if the error came from the server, rather than from the driver or the
   // network. Server errors are recognised by their sqlState. "Too many connections" is an
   // exception: the server sends it before the handshake, without an sqlState.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
-  return new SqlError((isBinary ? fromBinaryText(error.message) : error.message) || error.code, {
+  const message = (isBinary ? fromBinaryText(error.message) : error.message) || error.code;
+  // The driver's error has the whole message and the statement, so it must not be the cause.
+  if (hidesValues && errno) return new SqlError(withoutValues(message, errno), { errno });
+  return new SqlError(message, {
     cause: error,
     refused: error.code === "ECONNREFUSED",
     timedOut: error.code === "ETIMEDOUT",

@@ -23,6 +23,7 @@ import { keepMember, verifyCluster, type VerifyIo } from "./verify.ts";
 import { VERSION_COMMAND } from "./version.ts";
 import { MOVE_VOLUMES_COMMAND } from "./volumes/move.ts";
 import { WAIT_FLAGS } from "./wait.ts";
+import { queryAsRoot } from "./row-values.ts";
 
 const MEMBER_FLAGS = {
   replica: { help: "Use a secondary instead of the primary" },
@@ -114,6 +115,7 @@ export const PLUGIN_COMMANDS: Commands = {
         read: () => getCluster(kubectl, name),
         annotate: (...annotations) => annotate(kubectl, name, ...annotations),
         progress: (line) => process.stderr.write(line),
+        query: (member, sql) => queryAsRoot(kubectl, getCluster(kubectl, name), { member, sql }),
         clock: systemClock,
       };
       return keep === undefined ? verifyCluster(io, load) : keepMember(io, keep);

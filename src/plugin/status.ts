@@ -17,6 +17,7 @@ import { formatResult, print } from "./cli/terminal.ts";
 import { LINE_WIDTH } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { createOptionalReader, isTransient, type Kubectl, KubectlError } from "./kubectl.ts";
+import { revealApplierErrors } from "./row-values.ts";
 import { columns, renderClusterStatus } from "./status-text.ts";
 import { assessCluster, type Evidence, listEventsOf } from "./status-verdict.ts";
 
@@ -120,8 +121,9 @@ function readDetails(kubectl: Kubectl, first: Cluster, flags: StatusFlags): Plug
   const events = listEventsOf(cluster, evidence).slice(-MAX_EVENTS);
   const notShown = [...lagErrors, ...evidence.notShown];
   const details = { assessment, lag, events, missing: notShown, isVerbose: flags.verbose };
+  const errors = flags.watch || flags.output ? "" : revealApplierErrors(kubectl, cluster);
   return {
-    text: renderClusterStatus(cluster, details, process.stdout.columns || LINE_WIDTH),
+    text: renderClusterStatus(cluster, details, process.stdout.columns || LINE_WIDTH) + errors,
     data: { ...cluster, assessment, lagSeconds: Object.fromEntries(lag), events, notShown },
   };
 }

@@ -22,11 +22,13 @@ import {
 import { type Clock, formatMicroTime } from "../base/clock.ts";
 import { KubectlError } from "./kubectl.ts";
 import { columns, describeVerification, renderRecoveryPlan } from "./status-text.ts";
+import { type QueryAsRoot, revealKeys } from "./verify/keys.ts";
 
 export type VerifyIo = {
   readonly read: () => Cluster;
   readonly annotate: (...annotations: string[]) => void;
   readonly progress: (line: string) => void;
+  readonly query: QueryAsRoot;
   readonly clock: Clock;
 };
 
@@ -74,6 +76,9 @@ export async function verifyCluster(
   if (result === undefined) {
     const text = `The operator has not started the comparison. ${CHECK_OPERATOR}`;
     return { text, code: EXIT_CODES.Undecided };
+  }
+  if (result.report) {
+    result.report.differences = await revealKeys(result.report.differences, io.query);
   }
   return {
     text: renderResult(metadata.name, result, spec?.archive !== undefined),

@@ -1,6 +1,7 @@
 // What the steps of one comparison share: the servers, the limit on the load, the retries, and the
 // verdict on each server. A comparison covers either the members, or one member and the source.
 
+import type { Difference } from "../api/cluster/verification.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Findings } from "./findings.ts";
@@ -114,14 +115,16 @@ export class Comparison {
   blame(
     server: Server,
     readings: Readings<Server>,
-    found: { object: string; part: "definition" | "rows"; detail: string },
+    found: Pick<Difference, "object" | "detail" | "keys"> & { part: "definition" | "rows" },
   ): void {
-    const { detail, object, part } = found;
+    const { part, ...difference } = found;
     const { right } = splitByMajority(readings);
     const differFrom = right.map(({ name }) => name).sort();
     if (!this.#mayJudge(right)) {
       return this.leaveUndecided(
-        `${object} differs between ${server.name} and ${differFrom.join(", ")}, and without the ` +
+        `${found.object} differs between ${server.name} and ${
+          differFrom.join(", ")
+        }, and without the ` +
           "unavailable members there is no majority. Compare again when all are ONLINE",
       );
     }
@@ -129,7 +132,7 @@ export class Comparison {
     if (!this.servers.some(({ isSource }) => isSource)) {
       this.options.findings.splitSides(new Map([...readings].map(([one, is]) => [one.name, is])));
     }
-    this.options.findings.addDifference(part, { object, server: server.name, differFrom, detail });
+    this.options.findings.addDifference(part, { ...difference, server: server.name, differFrom });
   }
 
   /** False if the unavailable members could outvote these servers. */

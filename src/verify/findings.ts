@@ -39,7 +39,7 @@ export class Findings {
   addDifference(part: "definition" | "rows", difference: Difference): void {
     const id = idOf(part, difference);
     if (sameJson(this.#differences.get(id), difference)) return;
-    this.#log.warn("found a difference", difference);
+    this.#log.warn("found a difference", { ...difference, keys: undefined });
     this.#differences.set(id, difference);
   }
 

@@ -6,6 +6,7 @@
 //
 // Each step changes the state only after its queries have succeeded, so it can be retried.
 
+import type { Difference } from "../api/cluster/verification.ts";
 import { sameJson } from "../base/json.ts";
 import type { Comparison } from "./comparison.ts";
 import { checksumOf, readUnderLock } from "./confirm.ts";
@@ -25,6 +26,7 @@ import {
   type Table,
 } from "../mysql/verify/table-sql.ts";
 import { readTable, type TableName } from "../mysql/verify/tables.ts";
+import { KEY_SECRET_SQL, sealKeys } from "../mysql/verify/sealed-keys.ts";
 
 /**
  * The rest of a range, to be read in pieces of `rows` rows. A split range has a `guide`, the server
@@ -196,13 +198,14 @@ export class TableComparison {
     if (table.key.length === 0) {
       const readings = await this.#confirm(table, WHOLE_TABLE);
       for (const server of splitByMajority(readings).wrong) {
-        this.#blame(server, readings, "rows differ");
+        this.#blame(server, readings);
       }
       return this.#suspects.clear();
     }
     await this.#rereadSuspects(table);
     const lists = await this.#rereadSuspects(table);
     if (this.#suspects.size === 0) return;
+    const seal = await this.#prepareSealing();
     const ids = [...this.#suspects];
     const order = await splitOffWriter(this.#servers)[0].query(sortKeysSql(table, ids.map(keyOf)));
     const sorted = order.map(({ position }) => ids[Number(position)] ?? "");
@@ -220,8 +223,8 @@ export class TableComparison {
           if (ignored.has(server)) continue;
           found.set(server, id);
           // The proof counts even if a later row stays undecided.
-          const detail = `rows differ: ${describeKeyRange(table, keyOf(id), keyOf(id))}`;
-          if (!this.#extents.has(server)) this.#blame(server, readings, detail);
+          const range = describeKeyRange(table, keyOf(id), keyOf(id));
+          if (!this.#extents.has(server)) this.#blame(server, readings, await seal(range));
         }
       }
       return found;
@@ -230,9 +233,19 @@ export class TableComparison {
     const lasts = await findFirstOnEach(sorted.toReversed());
     for (const [server, id] of new Map([...firsts, ...lasts])) {
       const range = { first: keyOf(firsts.get(server) ?? id), last: keyOf(id) };
-      this.#blame(server, proven.get(id) ?? new Map(), this.#extend(table, server, range));
+      const keys = await seal(this.#extend(table, server, range));
+      this.#blame(server, proven.get(id) ?? new Map(), keys);
     }
     this.#suspects.clear();
+  }
+
+  /** Returns the function that encrypts a key range for the report. */
+  async #prepareSealing(): Promise<(range: string) => Promise<Difference["keys"]>> {
+    const [member] = splitOffWriter(this.#servers.filter(({ isSource }) => !isSource));
+    const [row] = await member.query(KEY_SECRET_SQL);
+    return async (range) => (
+      { member: member.name, sealed: await sealKeys(range, String(row?.secret)) }
+    );
   }
 
   /** Reads the suspects after the others have caught up, and drops those that now match. */
@@ -269,11 +282,12 @@ export class TableComparison {
     const isLast = extent.batches >= MAX_DIFFERING_BATCHES;
     if (isLast) this.#ignored.add(server);
     const range = describeKeyRange(table, extent.first, last);
-    return `rows differ: ${range}${isLast ? "; later rows were not compared" : ""}`;
+    return `${range}${isLast ? "; later rows were not compared" : ""}`;
   }
 
-  #blame(server: Server, readings: Readings<Server>, detail: string): void {
-    this.#comparison.blame(server, readings, { object: this.#object, part: "rows", detail });
+  #blame(server: Server, readings: Readings<Server>, keys?: Difference["keys"]): void {
+    const found = { object: this.#object, detail: "rows differ", ...keys && { keys } };
+    this.#comparison.blame(server, readings, { ...found, part: "rows" });
   }
 }
 

@@ -115,7 +115,7 @@ export class Server {
   async #connect(): Promise<Session> {
     const { endpoint: server, login } = this.#access;
     const options = { server, login: await login(), clock: this.#clock, ...TIMEOUTS };
-    const session = await openSession(options);
+    const session = await openSession({ ...options, hidesValues: true });
     try {
       await setSessionLimitsForChecksums(session);
       await session.query(SETUP_SQL);

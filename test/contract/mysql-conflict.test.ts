@@ -95,7 +95,7 @@ await t.test("a member with conflicting rows reports the applier's error until i
   await byHand(stage, "INSERT INTO app.t VALUES (3, 30)");
   await primary.query("INSERT INTO app.t VALUES (3, 3)");
   await stage.eventuallySome(4102, HAS_FAILED);
-  t.match(await conflict(stage), /^error 1062: .*Duplicate entry '3' for key 't.PRIMARY'/);
+  t.match(await conflict(stage), /^error 1062: .*Duplicate entry \[hidden\] for key 't.PRIMARY'/);
   await member.query("STOP GROUP_REPLICATION");
   t.match(await conflict(stage), /^error 1062: /, "it is still known");
   t.equal(

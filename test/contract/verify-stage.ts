@@ -13,8 +13,9 @@ import {
 import type { Login } from "../../src/mysql/session.ts";
 import type { Endpoint } from "../../src/mysql/shell/request.ts";
 import { restartApplier } from "../../src/mysql/standby/channel.ts";
+import { revealKeys } from "../../src/plugin/verify/keys.ts";
 import { Findings } from "../../src/verify/findings.ts";
-import type { ServerAccess } from "../../src/verify/server.ts";
+import { Server, type ServerAccess } from "../../src/verify/server.ts";
 import { verifyData, type VerifyOptions } from "../../src/verify/verify.ts";
 import { login, withSession } from "./mysql-session.ts";
 import type { Stage } from "./mysqlsh-stage.ts";
@@ -63,7 +64,7 @@ export async function switchTo(member: Mysqld): Promise<void> {
   await member.query("SELECT group_replication_set_as_primary(@@server_uuid)");
 }
 
-/** The members are named m-0, m-1 and so on. */
+/** The members are named m-0, m-1 and so on. The report has the keys, as the plugin shows them. */
 export async function verify(
   members: readonly Endpoint[],
   options: Partial<VerifyOptions> = {},
@@ -71,8 +72,10 @@ export async function verify(
   const level = process.env["VERIFY_LOG"] ? "info" : "error";
   const log = createLogger({ level, format: "text", clock: systemClock, write: console.error });
   const findings = options.findings ?? new Findings(log);
+  const servers = options.members ??
+    new Map(members.map((member, ordinal) => [`m-${ordinal}`, accessTo(member)]));
   await verifyData({
-    members: new Map(members.map((member, ordinal) => [`m-${ordinal}`, accessTo(member)])),
+    members: servers,
     loadPercent: 100,
     patienceMs: 120_000,
     clock: systemClock,
@@ -81,7 +84,11 @@ export async function verify(
     findings,
     ...options,
   });
-  return findings.report;
+  const differences = await revealKeys(findings.report.differences, async (name, sql) => {
+    const server = new Server(name, servers.get(name) as ServerAccess, systemClock);
+    return String((await server.query(sql).finally(() => server.close()))[0]?.secret);
+  });
+  return { ...findings.report, differences };
 }
 
 export const linesOf = ({ differences }: VerificationReport): string[] =>

@@ -91,6 +91,17 @@ t.test("kubectl mysql verify", { timeout }, async (t) => {
   await writeUnlogged(database, odd, "UPDATE app.stock SET n = 0 WHERE id IN (17, 4711)");
   const line = new RegExp(`^table app.stock +${odd} +\\S+ +rows differ: id from 17 to 4711$`, "m");
   t.match(await verify(database, 100), { status: 1, stdout: line });
+  const jobLog = await kubectl([
+    "-n",
+    namespace,
+    "logs",
+    `job/${(await verification(database))?.job}`,
+  ]);
+  t.notMatch(
+    JSON.stringify([await verification(database), jobLog]),
+    /from 17 to 4711/,
+    "only root sees keys",
+  );
   let hash = "";
   await waitFor("DataDiffers and a plan", LIMIT_MS, async () => {
     const cluster = await getCluster(database);

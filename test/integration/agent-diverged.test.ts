@@ -90,7 +90,7 @@ t.test("diverged members", async (t) => {
     await approve(world, namespace, plan);
     const { files, list } = await savedBy(other, since);
     await untilHealthy(world, namespace, HEAL_MS);
-    t.match(list, /error 1062: .*Duplicate entry '-2'/);
+    t.match(list, /error 1062: .*Duplicate entry \[hidden\] for key/);
     for (const log of [/^binlog\./, /-group_replication_applier\./]) {
       t.ok(files.some((name) => log.test(name)), safety(`${log} is saved`));
     }

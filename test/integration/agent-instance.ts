@@ -112,6 +112,11 @@ export class Instance {
     return join(this.#root, "volume");
   }
 
+  /** The end of the log of the container `mysql`. */
+  get serverLog(): string {
+    return this.#serverOutput();
+  }
+
   async #makeFolders(): Promise<void> {
     for (const folder of ["run", "volume", "config", "bin", "tmp"]) {
       await mkdir(join(this.#root, folder), { recursive: true });

@@ -52,6 +52,7 @@ const PURE_MYSQL = [
   "config/foreign-keys.ts",
   "config/my-cnf.ts",
   "config/sizing.ts",
+  "error-text.ts",
   "replication/gtid.ts",
   "shell/group-view.ts",
   "replication/view-id.ts",

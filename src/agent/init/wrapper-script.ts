@@ -15,6 +15,7 @@ import {
   renderWaitForDrainShellFunction,
   SHUTDOWN_MARKER_FILE,
 } from "./stop-signal.ts";
+import { renderLogFilter } from "../../mysql/error-text.ts";
 
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
@@ -43,6 +44,7 @@ export function renderMysqldWrapperScript(
 restarts=${run}/restarts
 running=${run}/${RUNNING_MARKER_FILE}
 shutdown=${places.volumeDirectory}/${SHUTDOWN_MARKER_FILE}
+log=${run}/error-log
 temporary=${temporaryDirectoryOn(places.volumeDirectory)}
 stopping=
 child=
@@ -50,6 +52,11 @@ child=
 ${renderWaitForDrainShellFunction(run)}
 
 ${renderHungShutdownShellFunction(hungShutdownSeconds)}
+
+# More users may read this container's log than the rows.
+without_values() {
+${renderLogFilter(`printf '%s\\n' "$line" >&2`)}
+}
 
 stop() {
   stopping=1
@@ -102,8 +109,10 @@ done > /dev/null 2>&1 &
 
 while [ -z "$stopping" ]; do
   kills=$(oom_kills)
-  rm -rf "$running" "$temporary"
-  mkfifo "$running"
+  rm -rf "$running" "$temporary" "$log"
+  mkfifo "$running" "$log"
+  (trap '' TERM INT; without_values < "$log") &
+  filter=$!
   set --
   # The node's disk may be too small for a sort. On a full volume, the tmpdir of my.cnf applies.
   mkdir "$temporary" && set -- --tmpdir="$temporary"
@@ -113,7 +122,7 @@ while [ -z "$stopping" ]; do
   [ -f ${run}/${START_OPTIONS_FILE} ] && while read -r name value; do
     grep -Eqs "^(loose_)?$name( |$)" ${run}/my.cnf || set -- "$@" "--$name=$value"
   done < ${run}/${START_OPTIONS_FILE}
-  mysqld --defaults-file=${run}/my.cnf "$@" 9<> "$running" &
+  { mysqld --defaults-file=${run}/my.cnf "$@" 9<> "$running" & } 2> "$log"
   child=$!
   [ -n "$stopping" ] && kill -TERM "$child" 2>/dev/null
   wait "$child"
@@ -124,6 +133,7 @@ while [ -z "$stopping" ]; do
     code=$?
   done
   child=
+  wait "$filter"
   rm -f "$running"
   [ -n "$stopping" ] && [ "$code" -ne 137 ] && rm -f "$shutdown"
   [ -n "$stopping" ] && break

@@ -6,11 +6,13 @@ import type { DataFacts } from "../../mysql/queries.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import type { RecordedApplierError } from "../decide/facts.ts";
 import { StateFile } from "../init/state-file.ts";
+import { withoutValues } from "../../mysql/error-text.ts";
 
 const recordSchema = z.object({
   errno: z.number(),
   transaction: z.string(),
-  message: z.string(),
+  // Stored data up to 0.6.0: the message quotes values.
+  message: z.string().transform((message) => withoutValues(message)),
   at: z.number(),
   committedAt: z.number().optional(),
   isRepeated: z.boolean(),

@@ -10,6 +10,7 @@ import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet, formatGtid, type Gtid, GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { LogBatch } from "./download-logs.ts";
+import { withoutValues } from "../../mysql/error-text.ts";
 
 const CHANNEL = "restore";
 const POLL_INTERVAL_MS = 250;
@@ -120,9 +121,8 @@ const PERMANENT_ERRORS = [1032, 1049, 1051, 1146, 1396, 1451, 1452, 1539, 1812, 
 const MAX_QUOTED_LENGTH = 270;
 
 function applierError(errno: number, text: string): Error {
-  // Remove the SQL statement that MySQL quotes in its error. The statement may contain a password
-  // hash or user data, and this message is published in a status condition.
-  const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
+  const cause = withoutValues(text).replace(/\.? Query: '.*/, "");
+  const message = `the archived logs cannot be applied: ${cause}`;
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
   if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) {
     return new Error(`${message}. If this recurs, give the Cluster the original's spec.mysqld`);

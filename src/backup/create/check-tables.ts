@@ -9,6 +9,7 @@ import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import { type TemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
 import { checkAllPages, type CopiedTablespaces, DamagedCopyError } from "./check-pages.ts";
+import { withoutValues } from "../../mysql/error-text.ts";
 
 type CheckOptions = TemporaryServer & {
   readonly log: Logger;
@@ -104,5 +105,5 @@ async function checkTable(session: Session, table: string): Promise<string | und
   const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
     type === "error" || type === "status" && text !== "OK"
   );
-  return failure && String(failure.Msg_text);
+  return failure && withoutValues(String(failure.Msg_text));
 }

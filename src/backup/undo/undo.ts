@@ -100,12 +100,9 @@ export async function undoTransactions(
   return { ...report, ...deriveEnd(report, failure) };
 }
 
-/** MySQL quotes row values in some errors. A restore's remedy does not help an undo. */
+/** A restore's remedy does not help an undo. */
 function describeFailure(error: unknown): string {
-  const text = describeError(error).replace(
-    /(Duplicate entry|value:?|near|record) '[^]*'/,
-    "$1 '…'",
-  ).replace(/\. To restore later writes, use a later backup/, "");
+  const text = describeError(error).replace(/\. To restore later writes, use a later backup/, "");
   const errno = sqlErrno(error);
   if (errno === ER_LOCK_WAIT_TIMEOUT) {
     return "another client holds a lock that the undo needs. Find its transaction with " +

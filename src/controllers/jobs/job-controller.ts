@@ -36,6 +36,7 @@ import { withServerImageOf } from "./job-pod.ts";
 import { withJobResources } from "./job-resources.ts";
 import { planRecording } from "./recording.ts";
 import { progressOf } from "./storage-job.ts";
+import { withoutStoredValues } from "../../mysql/error-text.ts";
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
@@ -196,6 +197,12 @@ async function reconcileWithJob<
 ): Promise<ReconcileResult> {
   const { clock, recorder } = reconciler;
   if (isFinishedOrDeleting(object)) {
+    const stored = object.status?.conditions ?? [];
+    const conditions = stored.map((one) => ({ ...one, message: withoutStoredValues(one.message) }));
+    if (!sameJson(stored, conditions)) {
+      const status = { ...object.status, conditions } as T["status"];
+      await writeStatus(reconciler, { type, object, status }, signal);
+    }
     if (unrecorded !== undefined) {
       const message = `Cannot write the annotation ${RECORD_ANNOTATION}, so a namespace restore ` +
         `would run this ${type.kind} again: ${describeError(unrecorded.error)}`;

@@ -19,6 +19,7 @@ import {
   mysqlImageScriptContainer,
   type Resources,
 } from "../member-template.ts";
+import { renderLogFilter } from "../../mysql/error-text.ts";
 
 /**
  * Returns the data volume of a temporary server: an ephemeral volume with the name of a member's data
@@ -105,9 +106,10 @@ function renderScratchScript(more: readonly string[]): string {
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
   // Pass mysqld's output on to the container's log, and copy the first 20 error lines to a file.
-  const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
-    `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
-    `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${TEMP_SERVER_ERRORS_FILE};; esac; done`;
+  const copyErrors = "set --; " + renderLogFilter(
+    `printf '%s\\n' "$line" >&2; case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
+      `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${TEMP_SERVER_ERRORS_FILE};; esac`,
+  );
   // Run mysqld and pipe its output through the error filter. Then rename the exit code file to its
   // final name, which tells the backup program that mysqld has exited. Sleep until SIGTERM.
   return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +

@@ -29,6 +29,7 @@ import {
 import { backupCompletionTime } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
+import { withoutStoredValues } from "../../mysql/error-text.ts";
 
 const WEEK_MS = 7 * 86_400_000;
 
@@ -152,7 +153,8 @@ export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): Resto
       ? "Restore tests are off, because spec.drill is never or the backups are logical"
       : "No restore test has finished yet. One starts when it is due, if the schedule is not suspended, the Cluster exists, a backup is complete and no other is running",
   };
-  return { ...passed, verdict: result ?? none };
+  const verdict = result ? { ...result, message: withoutStoredValues(result.message) } : none;
+  return { ...passed, verdict };
 }
 
 function deriveLastPassedTest(

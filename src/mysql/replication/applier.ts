@@ -3,6 +3,7 @@
 import { CATCH_UP_CHANNEL } from "./catch-up-channel.ts";
 import { normaliseGtidSet } from "./gtid.ts";
 import type { Session } from "../session.ts";
+import { withoutValues } from "../error-text.ts";
 
 const IS_GROUP_CHANNEL_SQL =
   `CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery', '${CATCH_UP_CHANNEL}')`;
@@ -55,7 +56,7 @@ export const APPLIER_ERROR_SQL = `
 
 export function parseApplierError(text: string): ApplierError {
   const [errno, transaction = "", at, committedAt, ...words] = text.split(" ");
-  const message = withoutStatementBody(`error ${errno}: ${words.join(" ")}`);
+  const message = withoutValues(`error ${errno}: ${words.join(" ")}`);
   return {
     errno: Number(errno),
     transaction,
@@ -63,16 +64,6 @@ export function parseApplierError(text: string): ApplierError {
     at: Number(at),
     committedAt: Number(committedAt),
   };
-}
-
-/**
- * Cuts the statement in an applier's message before its first literal or parenthesis. The rest
- * names the object, but has no password hash or other value.
- */
-export function withoutStatementBody(message: string): string {
-  const text = message.replace(/\s+/g, " ");
-  const head = /^.*?Query: '(?:`[^`]*`|[^`('"])*/.exec(text)?.[0] ?? text;
-  return head.length + 1 < text.length ? `${head}...'` : text;
 }
 
 /**
@@ -194,7 +185,7 @@ export async function readApplierError(session: Session): Promise<string | undef
        FROM performance_schema.replication_applier_status_by_worker
       WHERE ${IS_GROUP_CHANNEL_SQL} AND LAST_ERROR_NUMBER <> 0 LIMIT 1`,
   );
-  return row && withoutStatementBody(`${row.channel}: error ${row.number}: ${row.message}`);
+  return row && withoutValues(`${row.channel}: error ${row.number}: ${row.message}`);
 }
 
 /**

@@ -3,6 +3,7 @@
 
 import { type Login, type Row, type Session, sqlErrno } from "../session.ts";
 import { normaliseGtidSet } from "./gtid.ts";
+import { withoutValues } from "../error-text.ts";
 
 /** A standby's channel from `spec.replica.source`. */
 export const SOURCE_CHANNEL = "mysql_operator_source";
@@ -62,7 +63,7 @@ export async function readChannel(
     applier: {
       isRunning: row.Replica_SQL_Running === "Yes",
       error: row.Last_SQL_Error
-        ? await readWorkerError(session, name) ?? String(row.Last_SQL_Error)
+        ? withoutValues(await readWorkerError(session, name) ?? String(row.Last_SQL_Error))
         : "",
     },
     sourceUuid: String(row.Source_UUID),

@@ -11,6 +11,7 @@
 import type { ExecResult } from "../exec.ts";
 import { parseShellOutput, type ShellOutput } from "./output.ts";
 import { formatTruncatedNameList, type UnsupportedTables } from "./reboot-check.ts";
+import { withoutRelayedValues } from "../error-text.ts";
 
 export type ShellFailureKind =
   | "alreadyMember" // the instance is already in the cluster
@@ -86,7 +87,7 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
     : owner === target
     ? "alreadyMember"
     : "incompatible";
-  return { kind, ...known, message, ...diagnose(output, code) };
+  return { kind, ...known, message: withoutRelayedValues(message), ...diagnose(output, code) };
 }
 
 function classifyFailure(

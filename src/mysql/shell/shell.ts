@@ -16,6 +16,7 @@ import {
   type ShellCall,
   type ShellPaths,
 } from "./request.ts";
+import { withoutRelayedValues } from "../error-text.ts";
 
 export type ShellOutcome =
   | { readonly ok: true; readonly output: ShellOutput }
@@ -79,9 +80,9 @@ export class Shell {
       code: failure.code,
       err: failure.message,
       said: run.output.messages.slice(-MAX_LOGGED_OUTPUT_LINES).map((line) =>
-        redact(line.text.trim())
+        redact(withoutRelayedValues(line.text.trim()))
       ),
-      stderr: run.result.stderr.slice(-2000),
+      stderr: withoutRelayedValues(run.result.stderr).slice(-2000),
     });
   }
 }

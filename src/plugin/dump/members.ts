@@ -77,6 +77,7 @@ function prepareSessions(
       connectTimeoutMs: 60_000,
       queryTimeoutMs: STATEMENT_TIMEOUT_MS,
       isBinary: true,
+      hidesValues: false,
       tunnel: () =>
         kubectl.openStream([
           "exec",

@@ -2,6 +2,7 @@
 
 import t from "tap";
 import type { Cluster } from "../../../src/api/cluster/cluster.ts";
+import { sealKeys } from "../../../src/mysql/verify/sealed-keys.ts";
 import { KubectlError } from "../../../src/plugin/kubectl.ts";
 import { keepMember, verifyCluster } from "../../../src/plugin/verify.ts";
 import { skippingClock } from "../verify/builders.ts";
@@ -11,6 +12,7 @@ const report = {
   ...{ rows: 900, comparedRows: 300, omitted: 0 },
   ...{ differences: [], undecided: [], different: [], equal: [] },
 };
+const SECRET = "0123456789abcdef".repeat(4);
 const OLD = { state: "Equal", differing: [], request: "old", message: "stale" };
 const RUNNING = { ...OLD, state: "Running", request: "new", job: "j", startedAt: "noon", report };
 
@@ -26,6 +28,7 @@ async function run(statuses: (object | undefined)[], load?: string) {
     read,
     annotate: (...given) => annotations.push(...given),
     progress: (line) => lines.push(line),
+    query: (member: string) => member === "m-0" ? SECRET : "",
     clock: skippingClock(),
   }, load);
   return { ...result, annotations, lines };
@@ -40,14 +43,19 @@ t.test("it ignores an earlier result, shows progress and outlasts an API error",
 });
 
 t.test("it prints each difference with its key range, and what was not compared", async (t) => {
-  const detail = "rows differ: id from 1 to 9";
-  const differences = [{ object: "table a.b", server: "m-2", differFrom: ["m-0", "m-1"], detail }];
+  const sealed = await sealKeys("id from 1 to 9", SECRET);
+  const difference = { server: "m-2", differFrom: ["m-0", "m-1"], detail: "rows differ" };
+  const differences = [
+    { ...difference, object: "table a.b", keys: { member: "m-0", sealed } },
+    { ...difference, object: "table a.d", keys: { member: "m-1", sealed } },
+  ];
   const found = { ...report, differences, omitted: 2, undecided: ["Table a.c: lags"] };
   const result = await run([OLD, { ...RUNNING, state: "Different", message: "m", report: found }]);
   t.equal(result.code, 1);
   t.strictSame(result.text.split("\n").filter(Boolean), [
     "OBJECT     ON   DIFFERS FROM  DETAIL",
     "table a.b  m-2  m-0,m-1       rows differ: id from 1 to 9",
+    "table a.d  m-2  m-0,m-1       rows differ: the keys need root's login on m-1",
     "2 more differences: kubectl logs job/j",
     "Not compared: Table a.c: lags",
     "Different: m",
@@ -58,6 +66,13 @@ t.test("it follows a running comparison instead of requesting another", async (t
   const result = await run([RUNNING, { ...RUNNING, state: "Undecided" }]);
   t.strictSame([result.code, result.annotations], [3, []]);
   t.strictSame(result.lines, ["Following the comparison that started at noon\n"]);
+});
+
+t.test("it does not take the result of a comparison of some tables for its own", async (t) => {
+  const limited = { ...RUNNING, request: OLD.request, scope: "generated" } as const;
+  const own = { ...RUNNING, state: "Different", request: "new" } as const;
+  const result = await run([limited, { ...limited, state: "Equal" }, own]);
+  t.strictSame([result.code, result.annotations.length], [1, 1]);
 });
 
 t.test("it fails without an answer, and refuses a wrong load", async (t) => {
@@ -90,6 +105,7 @@ t.test("--keep names the last comparison, and prints the answer", async (t) => {
       read: () => ({ metadata: { name: "m", annotations }, status }) as never,
       annotate: (...given) => written.push(...given),
       progress: () => {},
+      query: (member: string) => member === "m-0" ? SECRET : "",
       clock: skippingClock(),
     }, "m-1");
     return { ...result, written };
@@ -116,6 +132,7 @@ t.test("the effect of --keep on the recovery window is announced in advance", as
     },
     annotate: () => steps.push("annotate"),
     progress: (line: string) => steps.push(line),
+    query: (member: string) => member === "m-0" ? SECRET : "",
     clock: skippingClock(),
   });
   await keepMember(ioFor({ archive: {} }), "m-1");
@@ -149,6 +166,7 @@ t.test("it names a diverged member before it requests the comparison", async (t)
     read: () => ({ metadata: { name: "m" }, status: { instances } }) as Cluster,
     annotate: () => steps.push("request"),
     progress: (line) => steps.push(line),
+    query: (member: string) => member === "m-0" ? SECRET : "",
     clock: skippingClock(),
   }, undefined);
   t.strictSame(steps, ["m-1 cannot be compared now: Diverged\n", "request"]);

@@ -178,11 +178,10 @@ function describeAbsence(facts: SiteFacts): Description | undefined {
   );
 }
 
-/** Removes SQL text, row values and changing numbers from a replication error. */
+/** Removes SQL text and changing numbers from a replication error. */
 export function summariseChannelError(error: string): string {
   return error
-    .replace(/ Query: [\s\S]*| near '[\s\S]*|; handler error [\s\S]*/, "")
-    .replace(/(entry|value:?) '[\s\S]*' for/, "$1 for")
+    .replace(/ Query: [\s\S]*|; handler error [\s\S]*/, "")
     .replace(
       /^Worker \d+ | at (source|master) log \S*, end_log_pos \d+| This was attempt [^.]*\./g,
       "",

@@ -8,6 +8,7 @@ import { DumpError } from "../../../mysql/dump/error.ts";
 import { StatementReader } from "../../../mysql/dump/source/statement-reader.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import { EntryError } from "./references.ts";
+import { withoutValues } from "../../../mysql/error-text.ts";
 
 export type InitStatement = { readonly sql: string; readonly place: string };
 
@@ -92,6 +93,7 @@ async function readUncommittedTransaction(root: Session, connection: number): Pr
 }
 
 function describeCause(error: unknown): string {
-  // The message of a syntax error quotes the script.
-  return sqlErrno(error) === ER_PARSE_ERROR ? "syntax error" : describeError(error);
+  const errno = sqlErrno(error);
+  if (errno === undefined) return describeError(error);
+  return errno === ER_PARSE_ERROR ? "syntax error" : withoutValues(describeError(error), errno);
 }

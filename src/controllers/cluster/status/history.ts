@@ -8,6 +8,7 @@ import type {
   InstanceStatus,
 } from "../../../api/cluster/cluster.ts";
 import { formatTime } from "../../../base/clock.ts";
+import { withoutStoredValues } from "../../../mysql/error-text.ts";
 
 export const MAX_HISTORY_ENTRIES = 20;
 
@@ -35,7 +36,9 @@ export function deriveMemberStateHistory(
       ...(message !== undefined && { message }),
     }];
   });
-  return [...before?.history ?? [], ...changes].slice(-MAX_HISTORY_ENTRIES);
+  const stored = (before?.history ?? [])
+    .map((one) => one.message ? { ...one, message: withoutStoredValues(one.message) } : one);
+  return [...stored, ...changes].slice(-MAX_HISTORY_ENTRIES);
 }
 
 function describe({ state, role }: InstanceStatus): string {

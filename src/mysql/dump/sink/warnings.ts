@@ -4,6 +4,7 @@
 import type { Statement } from "../rewrite/rewriter.ts";
 import type { SqlText } from "../sql-text.ts";
 import { columnOf, listAfter, parseSubject } from "../syntax.ts";
+import { withoutValues } from "../../error-text.ts";
 
 const CHANGED_VALUE_CODES = [
   [1048, 1263, 1364], // NULL or no value for a NOT NULL column
@@ -17,12 +18,12 @@ const SKIPPED_ROW_CODES = [
   [1369, 1526, 3819], // view, partition or check constraint
 ].flat();
 /** The parts of a message that differ from row to row. */
-const ROW_DETAILS =
-  /(?<=^Duplicate entry) '.*?(?= for key '|$)|(?<= value):? ['\d-].*?(?= for column '|$)| at row \d+$|\.$/gs;
+const ROW_DETAILS = /:? \[hidden\]| at row \d+$|\.$/g;
 
 /** Returns undefined for a harmless warning. */
 export function describeChange(code: number, message: string, table: string): string | undefined {
-  const cause = `${table.endsWith(".") ? "" : ` in ${table}`}: ${message.replace(ROW_DETAILS, "")}`;
+  const text = withoutValues(message).replace(ROW_DETAILS, "");
+  const cause = `${table.endsWith(".") ? "" : ` in ${table}`}: ${text}`;
   if (SKIPPED_ROW_CODES.includes(code)) return `the server skipped rows${cause}`;
   return CHANGED_VALUE_CODES.includes(code) ? `the server changed values${cause}` : undefined;
 }
