@@ -14,7 +14,7 @@ import {
 import { deletePod } from "../../test/e2e/faults.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
 import { reportOf } from "../../test/e2e/large.ts";
-import { installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
+import { ADMITS_SYSBENCH, installSysbench, sysbench } from "../../test/e2e/sysbench.ts";
 import { withVersion } from "../../test/e2e/versions.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 import { table } from "./report.ts";
@@ -64,7 +64,7 @@ async function measure(): Promise<Result> {
   const database: Database = { namespace: "bench-rejoin", name: "main" };
   await kubectl(["create", "namespace", database.namespace]);
   const volumeClaimTemplate = { metadata: { name: "data" }, spec: VOLUME };
-  await apply(manifest(database, { volumeClaimTemplate }));
+  await apply(manifest(database, { ...ADMITS_SYSBENCH, volumeClaimTemplate }));
   await waitUntilRight(database, MEMBERS, TIMEOUT_MS);
   const primary = await primaryOf(database);
   await sql(database, primary, "CREATE DATABASE sbtest");

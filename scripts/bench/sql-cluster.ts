@@ -11,7 +11,7 @@ import {
 } from "../../test/e2e/database.ts";
 import { untilApplied } from "../../test/e2e/day-two.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
-import { sysbench } from "../../test/e2e/sysbench.ts";
+import { ADMITS_SYSBENCH, sysbench } from "../../test/e2e/sysbench.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 
 export type LoadedCluster = Database & { readonly data: Readonly<Record<string, number>> };
@@ -53,6 +53,7 @@ export async function createLoadedCluster(
   await apply(
     ...secretsOf(cluster.namespace),
     manifest(cluster, {
+      ...ADMITS_SYSBENCH,
       resources: { server: { limits: { memory: `${MEMORY_GIB}Gi` } } },
       volumeClaimTemplate: { spec: { resources: { requests: { storage: "20Gi" } } } },
       ...spec,

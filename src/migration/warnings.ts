@@ -7,6 +7,7 @@ import {
   isOperatorAccount,
 } from "../api/cluster/source-scope.ts";
 import { quoteAccount } from "../mysql/accounts/accounts.ts";
+import { REQUIRE_TLS_VARIABLE } from "../mysql/clients/clear-text.ts";
 import { isForbiddenVariable } from "../mysql/config/enforced-settings.ts";
 import {
   FOREIGN_KEY_BUG,
@@ -80,6 +81,7 @@ function describeSettingRemedy(name: string, { variables }: ServerFacts): string
   if (WITHOUT_OPTION.test(name) || isForbiddenVariable(name)) {
     return "If the applications depend on it, let them set it in their sessions.";
   }
+  if (name === REQUIRE_TLS_VARIABLE) return "Turn TLS on in those clients.";
   if (name === "init_connect") return "Set the source's value in spec.mysqld.";
   const option = name === "time_zone" ? "default_time_zone" : name;
   return `Set ${option}: ${JSON.stringify(variables[name])} in spec.mysqld.`;

@@ -1,6 +1,7 @@
 // What a comparison of two servers reads: schema objects, settings, privileged accounts and
 // heartbeats.
 
+import { createConnection } from "mysql2/promise";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { SourceWriteWatcher } from "../../src/agent/standby/source-writes.ts";
@@ -97,6 +98,27 @@ t.test("the privileges that would hide objects are named, also behind a role", a
   t.teardown(() => reader.close());
   t.strictSame(await findMissingSchemaPrivileges(reader), ["TRIGGER", "EVENT"]);
   t.strictSame(await findMissingSchemaPrivileges(session), []);
+});
+
+t.test("required TLS is a difference only while the source has clients without it", async (t) => {
+  await run("CREATE USER unencrypted");
+  const cluster = { ...await readSettings(session), require_secure_transport: "ON" };
+  t.strictSame(compareSettings(await readSettings(session), cluster), []);
+  const client = await createConnection({
+    host: server.host,
+    port: server.port,
+    user: "unencrypted",
+  });
+  t.teardown(() => client.end());
+  const source = await readSettings(session);
+  t.strictSame(compareSettings(source, cluster), [
+    {
+      name: "require_secure_transport",
+      source: "OFF, with clear text from unencrypted",
+      cluster: "ON",
+    },
+  ]);
+  t.strictSame(compareSettings(source, { ...cluster, require_secure_transport: "OFF" }), []);
 });
 
 t.test("time zones are compared by their offsets, and limits by their size", async (t) => {

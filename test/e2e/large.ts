@@ -7,6 +7,7 @@ import { type Database, getPods, manifest, primaryOf, sql } from "./database.ts"
 import { untilApplied } from "./day-two.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { cgroupFolder, limitDisks, serverPids } from "./processes.ts";
+import { ADMITS_SYSBENCH } from "./sysbench.ts";
 import { waitFor } from "./wait.ts";
 
 export const STEP_TIMEOUT_MS = 600_000;
@@ -28,7 +29,7 @@ export async function createLargeCluster(
 ): Promise<void> {
   await apply(manifest(database, {
     members,
-    mysqld: { loose_clone_max_data_bandwidth: String(mibPerSecond) },
+    mysqld: { ...ADMITS_SYSBENCH.mysqld, loose_clone_max_data_bandwidth: String(mibPerSecond) },
     resources: { server: { limits: { memory: "1Gi" } } },
     volumeClaimTemplate: { spec: { resources: { requests: { storage: "8Gi" } } } },
   }));

@@ -14,7 +14,7 @@ import { apply, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { serverPids, unreclaimableMib } from "./processes.ts";
 import { runPlugin } from "./run-plugin.ts";
-import { installSysbench, sysbench } from "./sysbench.ts";
+import { ADMITS_SYSBENCH, installSysbench, sysbench } from "./sysbench.ts";
 import { waitFor } from "./wait.ts";
 
 const LIMITS = (process.env["MEMORY_LIMITS"] ?? "1").split(" ").map((one) =>
@@ -44,6 +44,7 @@ for (const [gib = 1, transactionSizeLimit] of LIMITS) {
     const requests = { storage: `${Math.max(20, 8 * gib)}Gi` };
     const volumeClaimTemplate = { spec: { resources: { requests } } };
     const spec = {
+      ...ADMITS_SYSBENCH,
       members: 1,
       resources,
       volumeClaimTemplate,

@@ -25,6 +25,9 @@ export type SysbenchResult = {
   readonly reconnects: number;
 };
 
+/** For the Cluster's spec. Debian's sysbench uses TLS only with a client certificate. */
+export const ADMITS_SYSBENCH = { mysqld: { require_secure_transport: "OFF" } };
+
 /** Installs Debian's sysbench if it is missing. */
 export async function installSysbench(): Promise<void> {
   const script = `cd ${ROOT}/fixtures/kubernetes; . ./paths.sh; . ./say.sh; ` +

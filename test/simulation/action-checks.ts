@@ -149,7 +149,10 @@ export class Deeds {
     const isPlanned = instance === podOf(target) && completedAt === undefined &&
       this.#approvals.allowsReclone(plan, instance, "");
     this.#promised = this.#promised.filter((volume) => volume !== target.volume);
-    if (!isPlanned) return lost === "" ? waste.clones(target) : undefined;
+    // The logs may lack rows, so an empty member always needs a clone of a group's tables.
+    const isNeeded = target.volume.executed.text === "" &&
+      others.some(({ volume }) => volume.valued);
+    if (!isPlanned) return lost === "" && !isNeeded ? waste.clones(target) : undefined;
     this.#cloned = { plan, pod: instance, volume: target.volume };
   }
 

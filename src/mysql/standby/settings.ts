@@ -1,6 +1,7 @@
 // Compares the settings that change what the same statement does on two servers. Row-based
 // replication hides such a difference until applications write to the other server.
 
+import { readClearTextAccounts, REQUIRE_TLS_VARIABLE } from "../clients/clear-text.ts";
 import { withoutFenceMarker } from "../clients/fencing.ts";
 import { withoutHold } from "../clients/hold.ts";
 import type { Session } from "../session.ts";
@@ -43,11 +44,11 @@ const OFFSETS_SQL = `WITH RECURSIVE weeks (n, at) AS (
 
 /**
  * Reads the compared settings. The two zones are given as their offsets from UTC, and
- * `default_time_zone` is the name in `time_zone`.
+ * `default_time_zone` is the name in `time_zone`. `clearTextAccounts` lists the clients without TLS.
  * @throws SqlError
  */
 export async function readSettings(session: Session): Promise<Settings> {
-  const names = [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER];
+  const names = [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER, REQUIRE_TLS_VARIABLE];
   const rows = await session.query(
     `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${names.map(() => "?").join()})`,
     names,
@@ -61,6 +62,7 @@ export async function readSettings(session: Session): Promise<Settings> {
     time_zone: await readOffsets(session, settings.time_zone),
     system_time_zone: await readOffsets(session, "SYSTEM"),
     default_time_zone: settings.time_zone,
+    clearTextAccounts: (await readClearTextAccounts(session)).join(", "),
   };
 }
 
@@ -78,13 +80,18 @@ export function compareSettings(source: Settings, cluster: Settings): SettingDif
   const hasOtherSystemZone = source.default_time_zone === "SYSTEM" &&
     source.system_time_zone !== cluster.system_time_zone;
   const skipped = hasOtherSystemZone ? "time_zone" : "system_time_zone";
-  return [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER].flatMap((name) => {
+  const differences = [...MUST_BE_EQUAL, ...MUST_NOT_BE_LOWER].flatMap((name) => {
     if (name === skipped) return [];
     const [there, here] = [source, cluster].map((settings) => comparableValue(name, settings));
     if (there === undefined || here === undefined || there === here) return [];
     const isEnough = MUST_NOT_BE_LOWER.includes(name) && levelOf(here) >= levelOf(there);
     return isEnough ? [] : [{ name, source: there, cluster: here }];
   });
+  if (source.clearTextAccounts && cluster[REQUIRE_TLS_VARIABLE] === "ON") {
+    const there = `OFF, with clear text from ${source.clearTextAccounts}`;
+    differences.push({ name: REQUIRE_TLS_VARIABLE, source: there, cluster: "ON" });
+  }
+  return differences;
 }
 
 /** Pure. The text of `init_connect` is left out, because a report contains no SQL. */

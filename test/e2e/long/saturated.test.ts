@@ -14,7 +14,7 @@ import { deletePod } from "../faults.ts";
 import { apply } from "../kubectl.ts";
 import { reportOf } from "../large.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { installSysbench, sysbench } from "../sysbench.ts";
+import { ADMITS_SYSBENCH, installSysbench, sysbench } from "../sysbench.ts";
 import { waitFor } from "../wait.ts";
 
 const STEP_TIMEOUT_MS = 600_000;
@@ -29,7 +29,7 @@ t.setTimeout(0);
 
 t.test("a member returns to a saturated primary", { timeout: 0 }, async (t) => {
   const database: Database = { namespace: await restrictedNamespace(t, "saturated"), name: "main" };
-  await apply(manifest(database, { volumeClaimTemplate }));
+  await apply(manifest(database, { ...ADMITS_SYSBENCH, volumeClaimTemplate }));
   await installSysbench();
   await waitUntilRight(database, 3, STEP_TIMEOUT_MS);
   const primary = await primaryOf(database);

@@ -11,7 +11,7 @@ import { apply, kubectl, patchSpec } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { serverPids } from "../processes.ts";
 import { runPlugin } from "../run-plugin.ts";
-import { installSysbench, sysbench } from "../sysbench.ts";
+import { ADMITS_SYSBENCH, installSysbench, sysbench } from "../sysbench.ts";
 import { expectWithin, waitFor } from "../wait.ts";
 import { everyRowIsEverywhere, startWriter } from "../writer.ts";
 
@@ -27,6 +27,7 @@ const warnings = async () => JSON.stringify((await getClusterStatus(database)).w
 await installSysbench();
 await writeMyCnf(database, "");
 await apply(manifest(database, {
+  ...ADMITS_SYSBENCH,
   ...WITH_MY_CNF,
   ...withMemory("2Gi"),
   volumeAutoExpansion: { maxSize: "8Gi" },

@@ -1,7 +1,7 @@
 // Warns while a Cluster admits clients without TLS only because its data is older than that default.
-// MySQL keeps no record of ended connections, so the task collects the accounts of the open ones.
 
 import type { Finding } from "../../../api/agent/findings.ts";
+import { readClearTextAccounts, REQUIRE_TLS_VARIABLE } from "../../../mysql/clients/clear-text.ts";
 import { isSetByUser } from "../../../mysql/config/my-cnf.ts";
 import { formatTruncatedNameList } from "../../../mysql/shell/reboot-check.ts";
 import type { ContextFields } from "../../context.ts";
@@ -13,10 +13,6 @@ type ClearTextOptions = ContextFields<"requiresTls"> & {
   readonly local: Pick<LocalServerObserver, "withSession">;
   readonly pending: Pick<PendingRestartChecker, "current">;
 };
-
-const VARIABLE = "require_secure_transport";
-const ACCOUNTS_SQL = `SELECT DISTINCT PROCESSLIST_USER user FROM performance_schema.threads
-  WHERE CONNECTION_TYPE = 'TCP/IP' AND PROCESSLIST_USER IS NOT NULL AND PROCESSLIST_COMMAND <> 'Connect'`;
 
 export class ClearTextObserver implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -40,20 +36,19 @@ export class ClearTextObserver implements Task {
   async run({ actsForGroup }: TaskView): Promise<void> {
     const { local, pending, requiresTls } = this.#options;
     const user = pending.current?.user;
-    if (requiresTls || user === undefined || isSetByUser(user, VARIABLE)) {
+    if (requiresTls || user === undefined || isSetByUser(user, REQUIRE_TLS_VARIABLE)) {
       this.findings = [];
       return;
     }
-    const rows = await local.withSession((session) => session.query(ACCOUNTS_SQL));
-    for (const row of rows) this.#accounts.add(String(row.user));
+    for (const name of await local.withSession(readClearTextAccounts)) this.#accounts.add(name);
     const accounts = formatTruncatedNameList([...this.#accounts].sort());
     const seen = accounts === ""
       ? "No account was seen to do so"
       : `These accounts do: ${accounts}`;
     const message =
       `clients may connect in clear text. ${seen}; short connections can be missed. ` +
-      `Turn TLS on in every client, and then set ${VARIABLE}: "ON" in spec.mysqld, which needs ` +
-      `no restart. To keep admitting them, set "OFF"`;
+      `Turn TLS on in every client, and then set ${REQUIRE_TLS_VARIABLE}: "ON" in spec.mysqld, ` +
+      `which needs no restart. To keep admitting them, set "OFF"`;
     this.findings = actsForGroup || accounts !== "" ? [{ reason: "TlsNotRequired", message }] : [];
   }
 }
