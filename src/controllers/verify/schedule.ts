@@ -20,7 +20,7 @@ import { isActive } from "./verdict.ts";
 export type ScheduleInput = {
   readonly cluster: Cluster;
   /** One entry for each member. */
-  readonly reports?: readonly (InstanceReport | undefined)[];
+  readonly reports: readonly (InstanceReport | undefined)[];
 };
 
 export type Run = {
@@ -38,7 +38,7 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** Returns the due times for the status, and the earliest run or why the schedule is invalid. */
 export function planSchedule(
-  { cluster, reports = [] }: ScheduleInput,
+  { cluster, reports }: ScheduleInput,
   last: Verification | undefined,
   now: number,
 ): { readonly dues: VerificationNotices; readonly run: Run | string | undefined } {
