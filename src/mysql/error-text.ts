@@ -6,7 +6,7 @@
 export const HIDDEN_VALUE = "[hidden]";
 
 const NAMED = "table|column|key|index|constraint|name|database|view|trigger|function|collation|" +
-  "type|user|variable|transaction|channel|record in";
+  "type|user|definer|variable|engine|character set|transaction|channel|record in|default value for";
 const WITHOUT_VALUES = new RegExp(
   `^(?:${
     [
@@ -15,26 +15,28 @@ const WITHOUT_VALUES = new RegExp(
       "(?:on table|log) [^\\s'\"]+",
       "(?:error|error_code|worker|end_log_pos|column|row|line):? \\d+",
       // An applier quotes the error of a statement.
-      "error '|' on query",
+      "error '",
       "[a-z_][\\w$.]*(?:-\\d{6}\\b|'[st](?= ))?",
       "[^\\w'\"`-]|-(?!\\d)",
     ].join("|")
   })*`,
   "i",
 );
-const FINAL_NAME = /.*( for (?:key|column) '[^']*'(?: at row \d+)?)(?=\.?$|, Error_code|' on)/;
+const FINAL_NAME = /.*( for (?:key|column) '[^']*'(?: at row \d+)?)(?=\.?$|, Error_code)/;
+const FAILED_STATEMENT = /^(.*?)(' on query\. Default database: '[^']*'\. Query: ')(.*)$/;
+const STATEMENT_HEAD = /^(?:`[^`]*`|[a-z_][\w$]*|[ .,])*/i;
 /** SIGNAL lets an application word the whole message. */
 const SIGNAL_ERRORS = [1642, 1643, 1644];
 
 /** Keeps the words, names and error numbers of an error, and the head of a statement in it. */
 export function withoutValues(message: string, errno = 0): string {
   if (SIGNAL_ERRORS.includes(errno)) return HIDDEN_VALUE;
-  const [error = "", ...rest] = message.replace(/\s+/g, " ").split(/(?= Query: ')/);
+  const text = message.replace(/\s+/g, " ");
+  const [, error = text, intro = "", statement = ""] = FAILED_STATEMENT.exec(text) ?? [];
   const [kept = ""] = WITHOUT_VALUES.exec(error) ?? [];
-  if (kept !== error) return kept + HIDDEN_VALUE + (FINAL_NAME.exec(error)?.[1] ?? "");
-  const statement = rest.join("");
-  const [head = ""] = /^ Query: '(?:`[^`]*`|[a-z_][\w$]*|[ .,])*/i.exec(statement) ?? [];
-  return error + (head.length + 1 < statement.length ? `${head}...'` : statement);
+  const rest = kept === error ? "" : HIDDEN_VALUE + (FINAL_NAME.exec(error)?.[1] ?? "");
+  const [head = ""] = STATEMENT_HEAD.exec(statement) ?? [];
+  return kept + rest + intro + (head.length + 1 < statement.length ? `${head}...'` : statement);
 }
 
 /** Only the errors of an applier and of a scheduled event bring rows into mysqld's log. */

@@ -21,7 +21,7 @@ t.test("an error keeps its names and numbers, and nothing from its first value o
     [`${WORKER} Can't find record in 't1', Error_code: 1032; the event's source log b.000001`],
     [
       "Error 'Duplicate entry 'x\ny' for key 't.u'' on query. Default database: 'a'. Query: 'ALTER'",
-      "Error 'Duplicate entry [hidden] for key 't.u'",
+      "Error 'Duplicate entry [hidden] for key 't.u'' on query. Default database: 'a'. Query: 'ALTER'",
     ],
     [
       "Error 'Unknown table 'a.t'' on query. Default database: 'a'. Query: 'UPDATE t1 SET n = 7'",

@@ -29,6 +29,7 @@ t.test("the record outlasts restarts, until the server has the transaction or is
 });
 
 t.test("a message keeps the statement's object, but none of its literals", (t) => {
+  const intro = "Error 'It failed' on query. Default database: ''. Query:";
   for (
     const [statement, kept] of [
       ["CREATE TABLE `a(b` (\n id INT)", "CREATE TABLE `a(b` ..."],
@@ -37,8 +38,8 @@ t.test("a message keeps the statement's object, but none of its literals", (t) =
     ]
   ) {
     t.equal(
-      parseApplierError(`1 ${GTID} 1 1 Query: '${statement}'`).message,
-      `error 1: Query: '${kept}'`,
+      parseApplierError(`1 ${GTID} 1 1 ${intro} '${statement}'`).message,
+      `error 1: ${intro} '${kept}'`,
     );
   }
   t.end();
