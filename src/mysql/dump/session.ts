@@ -12,7 +12,7 @@ export const STATEMENT_TIMEOUT_MS: number = 48 * 3_600_000;
 const SETTINGS = [
   "sql_quote_show_create = ON, wait_timeout = 172800, net_read_timeout = 3600, " +
   "net_write_timeout = 3600, lock_wait_timeout = 600, group_concat_max_len = 4294967295, " +
-  "@mysql_operator_dump = 1", // for hasDumpSession
+  "@mysql_operator_dump = 1", // lets an agent recognise the session
   "show_gipk_in_create_table_and_information_schema = ON",
 ];
 
@@ -33,19 +33,6 @@ export async function withDumpSession<T>(
     signal?.removeEventListener("abort", close);
     close();
   }
-}
-
-/** Callers up to 0.6.0: an import sets no variable, but holds a lock that is named by a hash. */
-const DUMP_SESSION_SQL = `SELECT 1 FROM performance_schema.threads
-  WHERE PROCESSLIST_USER = 'root' AND THREAD_ID IN (
-    SELECT THREAD_ID FROM performance_schema.user_variables_by_thread
-      WHERE VARIABLE_NAME = 'mysql_operator_dump'
-    UNION SELECT OWNER_THREAD_ID FROM performance_schema.metadata_locks
-      WHERE OBJECT_TYPE = 'USER LEVEL LOCK' AND OBJECT_NAME REGEXP '^[0-9a-f]{64}$')`;
-
-/** Whether an import, an export or an undo is connected to the server. @throws SqlError */
-export async function hasDumpSession(session: Session): Promise<boolean> {
-  return (await session.query(DUMP_SESSION_SQL)).length > 0;
 }
 
 export type TextRow = Readonly<Record<string, string | undefined>>;
