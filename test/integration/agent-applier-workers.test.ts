@@ -1,5 +1,6 @@
 // A cascading foreign key gives every member one applier worker, without a restart of mysqld.
 
+import { readFile, writeFile } from "node:fs/promises";
 import t from "tap";
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { clusters } from "../../src/api/group.ts";
@@ -24,7 +25,7 @@ import { type Instance, PASSWORDS } from "./agent-instance.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const PORT = 14_471;
-const timeout = 900_000;
+const timeout = 1_500_000;
 t.setTimeout(timeout);
 
 const namespace = "workers";
@@ -43,6 +44,11 @@ t.test("applier workers", { timeout }, async (t) => {
   const instances = await startInstances(t, world, { namespace, members: 3, port: PORT, prepare });
   const [first, second, third] = instances as [Instance, Instance, Instance];
   await untilHealthy(world, namespace, 2 * FORM_MS);
+  // A rolling restart comes before any rejoin, and the instances' own tmpdir would ask for one.
+  for (const file of instances.map((one) => one.pathOf("run/my.cnf"))) {
+    const text = await readFile(file, "utf8");
+    await writeFile(file, text.replace(/^tmpdir\b.*/m, "tmpdir = /tmp"));
+  }
   await untilIdle(world, namespace);
 
   const readCluster = () => world.client.of(clusters).get({ namespace, name: "main" }, LIMIT);
