@@ -3,7 +3,8 @@
 # three-node cluster while clients write. It prints how many rows were acknowledged, lost and
 # duplicated, and for each kind of fault the longest write outage and the recovery time. It fails if
 # a row is lost or duplicated, if the Cluster does not become healthy after a fault and serve the
-# careless clients of test/e2e/careless again, or if `kubectl mysql verify` does not end with Equal.
+# careless clients of test/e2e/careless again, if a read through a read Service is more than 15 s
+# older than the lag limit of 10 s, or if `kubectl mysql verify` does not end with Equal.
 # By default every kind of fault is injected once. The cluster is kept after a failure, or with
 # KEEP_CLUSTER=1. PREFIX names it (default: chaos).
 set -euo pipefail

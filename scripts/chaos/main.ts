@@ -5,7 +5,7 @@ import { startCarelessClients } from "../../test/e2e/careless/on-kubernetes.ts";
 import { kubectl } from "../../test/e2e/kubectl.ts";
 import { compareMembers, describeFailure } from "./inspect.ts";
 import { faultTable, isGood, verdictText } from "./report.ts";
-import { makeCluster, runChaos } from "./run.ts";
+import { makeCluster, MAX_LAG_SECONDS, runChaos } from "./run.ts";
 import { KINDS } from "./schedule.ts";
 
 const seed = Number(process.argv[2] ?? Date.now() % 100_000);
@@ -32,14 +32,17 @@ const namespace = `chaos-${seed}`;
 await kubectl(["create", "namespace", namespace]);
 const database = await makeCluster(namespace);
 const clients = await startCarelessClients({ teardown() {} }, database, seed);
-const { outcomes, verdict } = await runChaos({ clients, database, seed, isOver, say })
+const options = { clients, database, seed, isOver, maxLagSeconds: MAX_LAG_SECONDS, say };
+const { oldReads, outcomes, verdict } = await runChaos(options)
   .finally(async () => {
     await clients.stop();
     say(`careless clients:\n${clients.describe()}`);
   });
 process.stdout.write(`\n${faultTable(outcomes)}\nseed ${seed}: ${verdictText(verdict)}\n`);
 say(`${outcomes.reduce((sum, { manual }) => sum + manual, 0)} plans needed an approval`);
-process.exitCode = verdict.unhealed === "" && await hasRightData() && isGood(verdict) ? 0 : 1;
+say(`reads beyond the lag limit: ${oldReads.join("; ") || "none"}`);
+const isClean = isGood(verdict) && oldReads.length === 0;
+process.exitCode = verdict.unhealed === "" && await hasRightData() && isClean ? 0 : 1;
 
 async function hasRightData(): Promise<boolean> {
   const differences = await clients.finish().catch((error: unknown) => [String(error)]);

@@ -3,10 +3,20 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { approve, offerOf } from "../../test/e2e/approval.ts";
 import type { CarelessClients } from "../../test/e2e/careless/clients.ts";
-import { type Database, getPods, manifest, waitUntilRight } from "../../test/e2e/database.ts";
+import { FreshReads } from "../../test/e2e/careless/fresh-reads.ts";
+import { LOGIN } from "../../test/e2e/careless/kinds.ts";
+import {
+  type Database,
+  getPods,
+  manifest,
+  rootPassword,
+  secondariesOf,
+  waitUntilRight,
+} from "../../test/e2e/database.ts";
 import { type Healed, wholeAt } from "../../test/e2e/healing.ts";
 import { apply } from "../../test/e2e/kubectl.ts";
-import { startWriterOutside } from "../../test/e2e/outside-writer.ts";
+import { connect } from "../../test/e2e/mysql.ts";
+import { serviceAddress, startWriterOutside } from "../../test/e2e/outside-writer.ts";
 import { isExternal } from "../../test/e2e/testbed.ts";
 import {
   countOf,
@@ -27,6 +37,9 @@ const LOAD = { clients: 4, number: 1, pauseMs: 40 };
 const HEAL_MS = 400_000;
 /** Every third round starts with blocked appliers. In the others, chance decides. */
 const BLOCKED_EVERY = 3;
+/** makeCluster's spec.replicationLag.maxSeconds. It is low, so that a round can exceed it. */
+export const MAX_LAG_SECONDS = 10;
+const DEFAULT_MAX_LAG_SECONDS = 60;
 const VOLUME = {
   metadata: { name: "data" },
   spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "4Gi" } } },
@@ -42,6 +55,8 @@ export type ChaosOptions = Choice & {
   readonly isOver: (faults: number) => boolean;
   /** Waits until the Cluster is healthy again. The default needs a running operator. */
   readonly healed?: Healed;
+  /** The Cluster's lag limit, if it has one. Secondaries are then made to exceed it. */
+  readonly maxLagSeconds?: number;
   readonly say: (text: string) => void;
 };
 
@@ -50,7 +65,8 @@ export async function makeCluster(namespace: string): Promise<Database> {
   const database: Database = { namespace, name: "main" };
   // The application creates triggers.
   const mysqld = { log_bin_trust_function_creators: "ON" };
-  await apply(manifest(database, { mysqld, volumeClaimTemplate: VOLUME }));
+  const replicationLag = { maxSeconds: MAX_LAG_SECONDS };
+  await apply(manifest(database, { mysqld, replicationLag, volumeClaimTemplate: VOLUME }));
   await waitUntilRight(database, MEMBERS, 240_000);
   return database;
 }
@@ -90,8 +106,8 @@ export async function startChecker(
 /** Runs rounds until `isOver`, or until the Cluster fails to recover in time. */
 export async function runChaos(
   options: ChaosOptions,
-): Promise<{ outcomes: Outcome[]; verdict: Verdict }> {
-  const { database, seed } = options;
+): Promise<{ outcomes: Outcome[]; verdict: Verdict; oldReads: string[] }> {
+  const { database, maxLagSeconds, seed } = options;
   const ends: (() => Promise<unknown>)[] = [];
   try {
     const t = { teardown: (end: () => Promise<unknown>) => void ends.push(end) };
@@ -99,7 +115,12 @@ export async function runChaos(
       hasStrictReader: true,
       say: options.say,
     });
+    const reads = await startFreshReads(database, maxLagSeconds ?? DEFAULT_MAX_LAG_SECONDS);
+    t.teardown(() => reads.stop());
     await options.clients.untilEachRan(0);
+    if (maxLagSeconds !== undefined && !await provokeLag(database, reads, MEMBERS - 1)) {
+      throw new Error("no secondary exceeded the lag limit, so the check of reads proves nothing");
+    }
     const outcomes: Outcome[] = [];
     let faults = 0;
     let unhealed = "";
@@ -110,7 +131,12 @@ export async function runChaos(
       const title = round.map(({ kind, target }) => `${kind} (${target})`).join(" and ");
       options.say(isBlocked ? `${title}, with blocked appliers` : title);
       await writer.lap();
-      const healed = await runRound(round, isBlocked, options).catch((error: Error) => error);
+      // The round's own fault may end this lag early.
+      const lag = maxLagSeconds !== undefined && outcomes.length % BLOCKED_EVERY === 1 &&
+        provokeLag(database, reads, 1).catch(() => false);
+      const healed = await runRound(round, isBlocked, { ...options, reads })
+        .catch((error: Error) => error);
+      if (await lag) options.say("  meanwhile, a secondary lagged beyond the bound for reads");
       if (healed instanceof Error) {
         unhealed = healed.message;
         options.say(`  ${unhealed}\n${await describeFailure(database).catch(String)}`);
@@ -125,10 +151,35 @@ export async function runChaos(
           `${stale} stale reads, ${splits} splits`,
       );
     }
-    return { outcomes, verdict: { ...await verdict(), faults, unhealed } };
+    const { summary, violations: oldReads } = await reads.stop();
+    options.say(`reads through the read Services:\n${summary}`);
+    return { outcomes, verdict: { ...await verdict(), faults, unhealed }, oldReads };
   } finally {
     for (const end of ends) await end();
   }
+}
+
+async function startFreshReads(database: Database, maxSeconds: number): Promise<FreshReads> {
+  const addresses = {
+    primary: await serviceAddress(database, "primary"),
+    readable: await serviceAddress(database, "readable"),
+    replicas: await serviceAddress(database, "replicas"),
+  };
+  return new FreshReads(
+    maxSeconds,
+    (service) => connect({ ...LOGIN, address: addresses[service] }, () => {}),
+  );
+}
+
+/** Makes `count` secondaries lag. Returns whether one of them exceeded the bound for reads. */
+async function provokeLag(database: Database, reads: FreshReads, count: number): Promise<boolean> {
+  const password = await rootPassword(database);
+  const names = (await secondariesOf(database)).slice(0, count);
+  const addresses = (await getPods(database))
+    .flatMap(({ metadata, status }) => names.includes(metadata.name) ? status.podIP ?? [] : []);
+  return await reads.provokeLag(
+    addresses.map((address) => () => connect({ address, password }, () => {})),
+  );
 }
 
 /**
@@ -138,9 +189,13 @@ export async function runChaos(
 async function runRound(
   round: Round,
   isBlocked: boolean,
-  { clients, database, healed = waitUntilRight, say }: ChaosOptions,
+  { clients, database, healed = waitUntilRight, reads, say }: ChaosOptions & { reads: FreshReads },
 ): Promise<Pick<Outcome, "recoveryMs" | "manual">> {
-  const injectAll = () => Promise.allSettled(round.map((fault) => inject(database, fault)));
+  const injectAll = () =>
+    Promise.allSettled(round.map(async (fault) => {
+      await inject(database, fault);
+      if (fault.kind === "freeze mysqld (SIGSTOP)") reads.noteThaw();
+    }));
   const made = await (isBlocked ? clients.whileAppliersBlocked(injectAll) : injectAll());
   for (const [index, one] of made.entries()) {
     if (one.status === "rejected") {

@@ -54,4 +54,5 @@ export { WarmUpObserver } from "./tasks/warm-up.ts";
 export { WriteLimitObserver } from "./tasks/write-limit/observer.ts";
 export { WriteLimitRequester } from "./tasks/write-limit/requester.ts";
 export { LockOutRecovery } from "./tasks/accounts/lock-out.ts";
+export { StaleReadFence } from "./tasks/stale-reads.ts";
 export { StalledPrimaryKiller } from "./tasks/stalled-primary.ts";

@@ -14,12 +14,12 @@ export const OPERATOR_VERSION_LABEL = "v1alpha1.mysql.oracle.com/version";
 export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 /**
  * Set by the agents on ONLINE members. NAME-readable selects "true". "spare" is a trusted member
- * that leaves the reads to others, because it is the primary or lags. "false" is not trusted.
+ * that leaves the reads to others, for example because it is the primary. "false" is not trusted.
  */
 export const READABLE_LABEL = "mysql.oracle.com/readable";
 /**
  * Written together with READABLE_LABEL. NAME-replicas selects "true", in addition to the role. It
- * needs a label of its own, because it can keep a lagging member that NAME-readable drops.
+ * needs a label of its own, because it keeps the secondaries while a generated column is unsafe.
  */
 export const REPLICA_READS_LABEL = "mysql.oracle.com/replica-reads";
 

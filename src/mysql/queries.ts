@@ -16,6 +16,7 @@ import { HAS_SOURCE_CHANNEL_SQL } from "./replication/channel.ts";
 import { HAS_CLONE_MARK_SQL, readCloneStatus } from "./replication/clone.ts";
 import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
+import { HAS_LAG_FENCE_SQL } from "./clients/lag-fence.ts";
 import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
@@ -51,6 +52,8 @@ export type MemberFacts = {
   readonly refusing: boolean;
   /** True if `init_connect` makes new clients wait for a switchover (see clients/hold.ts). */
   readonly holdsClients?: boolean;
+  /** True if `init_connect` refuses new clients because of lag (see clients/lag-fence.ts). */
+  readonly hasLagFence?: boolean;
   /**
    * The Group Replication view ID, which changes when a member joins or leaves. "" outside a group.
    */
@@ -139,6 +142,7 @@ const MEMBER_SQL = `
   SELECT @@server_uuid uuid, @@version version, @@server_id serverId,
          @@global.super_read_only superReadOnly, @@global.offline_mode offlineMode,
          ${HAS_FENCE_MARKER_SQL} refusing, ${HAS_HOLD_SQL} holdsClients,
+         ${HAS_LAG_FENCE_SQL} hasLagFence,
          m.MEMBER_ID memberId, m.MEMBER_HOST host, m.MEMBER_PORT port, m.MEMBER_STATE state,
          m.MEMBER_ROLE role, m.MEMBER_VERSION memberVersion, s.VIEW_ID viewId,
          s.COUNT_TRANSACTIONS_IN_QUEUE + s.COUNT_TRANSACTIONS_REMOTE_IN_APPLIER_QUEUE queued
@@ -172,6 +176,7 @@ export async function readMemberFacts(session: Session, attempts = 3): Promise<M
     offlineMode: Number(first.offlineMode) === 1,
     refusing: Number(first.refusing) === 1,
     holdsClients: Number(first.holdsClients) === 1,
+    ...Number(first.hasLagFence) === 1 && { hasLagFence: true },
     ...rows.some((row) => row.memberVersion !== first.memberVersion) && { hasMixedVersions: true },
     viewId: text(localRow?.viewId),
     members: members.sort((a, b) => a.host < b.host ? -1 : a.host > b.host ? 1 : a.port - b.port),

@@ -47,7 +47,7 @@ export async function eachOnce(
   database: Database,
   { clients, healed, kinds }: { clients: CarelessClients; healed: Healed; kinds: readonly Kind[] },
 ): Promise<Outcome[]> {
-  const { outcomes, verdict } = await runChaos({
+  const { oldReads, outcomes, verdict } = await runChaos({
     ...{ clients, database, healed, kinds },
     seed: CHAOS_SEED,
     isOver: (faults) => faults >= kinds.length,
@@ -59,6 +59,7 @@ export async function eachOnce(
   t.equal(verdict.faults, kinds.length);
   t.ok(verdict.strictReads > 0, `${verdict.strictReads} reads with BEFORE`);
   t.equal(verdict.strictStale, 0, safety("no read with BEFORE is stale"));
+  t.strictSame(oldReads, [], "the read Services keep the lag limit");
   nothingIsWrong(t, verdict);
   return outcomes;
 }

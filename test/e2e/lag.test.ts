@@ -1,5 +1,5 @@
-// An ALTER TABLE holds up both secondaries while the operator is deleted. New connections to
-// main-readable are never refused, and read data that is at most 15 s older than the limit.
+// An ALTER TABLE waits for dumps on both secondaries while the operator is deleted. New connections
+// to main-readable are never refused, and read data that is at most 15 s older than the limit.
 
 import t from "tap";
 import { manifest, primaryOf, secondariesOf, sql, waitUntilRight } from "./database.ts";
@@ -56,7 +56,8 @@ t.test("reads stay fresh and available during a long ALTER TABLE", { timeout }, 
   try {
     // sql() keeps one connection to each member, so the transactions stay open.
     for (const pod of secondaries) {
-      await waitFor(`an idle reader on ${pod}`, LIMIT_MS, async () => {
+      await waitFor(`a dump on ${pod}`, LIMIT_MS, async () => {
+        await sql(database, pod, "SET @mysql_operator_dump = 1");
         await sql(database, pod, "BEGIN");
         await sql(database, pod, "SELECT * FROM app.items");
         return true;
@@ -70,11 +71,7 @@ t.test("reads stay fresh and available during a long ALTER TABLE", { timeout }, 
       async () => !await probe() && Date.now() > end || "not yet",
       300,
     );
-    t.strictSame(
-      await read("main-replicas"),
-      { isSecondary: true, rows: 0 },
-      "main-replicas keeps a member",
-    );
+    await t.rejects(read("main-replicas"), /ERROR 2003/, "main-replicas has no member");
 
     for (const pod of secondaries) await sql(database, pod, "COMMIT");
     let streak = 0;

@@ -166,13 +166,13 @@ t.test("blocking clients", async (t) => {
     await stage.settle();
   });
 
-  await t.test("a secondary's client is closed only with the option", async (t) => {
+  await t.test("a secondary's client is closed sooner with the option", async (t) => {
     const [primary, member] = await roles();
     const lock = await stage.run(member, LOCK);
     await untilManyWritten();
     t.notOk(lock.isOver());
     await patchSpec({ replicationLag: { closeBlockingClientsAfterSeconds: 2 } });
-    await untilWarning(member, lock.id, "closeBlockingClientsAfterSeconds");
+    await untilWarning(member, lock.id, "spec.replicationLag allows");
     await untilApplied(primary, [member]);
   });
 

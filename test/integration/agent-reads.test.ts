@@ -97,6 +97,23 @@ await t.test("a member that differs leaves the Services, and loses its pooled co
   await t.resolves(intact.query("DO 0"));
 });
 
+await t.test("with unsafe generated columns, main-readable and its pools move to the primary", async (t) => {
+  const setWarnings = (warnings: object[]) =>
+    world.client.of(clusters).patch({ namespace, name: "main" }, {
+      body: { status: { warnings } },
+      subresource: "status",
+    }, LIMIT);
+  const pooled = await third.connection(APP);
+  await setWarnings([{ reason: "GeneratedColumnsUnsafe", message: "app.t.day" }]);
+  await untilEndpoints("0", "2");
+  await pooled.ended;
+  const replica = await third.connection(APP);
+  await t.resolves(replica.query("DO 0"), "a client of main-replicas can return");
+  replica.end();
+  await setWarnings([]);
+  await untilEndpoints("2", "2");
+});
+
 await t.test("the primary serves reads while the last trusted secondary's agent is dead", async () => {
   await third.stopAgent();
   await setReady(third, false);

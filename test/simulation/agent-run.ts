@@ -39,7 +39,7 @@ const NEVER = {
 } as unknown as AbortSignal;
 
 /** To save time, these run only if the schedule has a blocked or lagging applier. */
-const LAG_TASKS = ["blocking-clients", "read-endpoints"];
+const LAG_TASKS = ["blocking-clients", "read-endpoints", "stale-reads"];
 
 const LOGIN = { user: AGENT_USER, password: new Secret("secret") };
 const ACCOUNT = {

@@ -67,7 +67,7 @@ export const LAG_DAYS: readonly Day[] = [
     guards: [
       "a lagging member keeps its election weight",
       "a lagging member ranks with unfit ones",
-      "a secondary's clients are closed by default",
+      "a secondary's clients are closed too early",
     ],
     replicationLag: {},
     faults: [
@@ -80,7 +80,9 @@ export const LAG_DAYS: readonly Day[] = [
       "a lagging member serves reads",
       "a lagging member is not reported",
       "a member that has caught up stays out",
-      "NAME-replicas ignores the spec's lag limit",
+      "a lagging member stays in NAME-replicas",
+      "a lagging member admits clients",
+      "a member that has caught up refuses clients",
     ],
     replicationLag: { maxSeconds: 10 },
     faults: [
@@ -88,11 +90,15 @@ export const LAG_DAYS: readonly Day[] = [
       ["lag", { at: 6_000, ordinal: 2, forMs: 80_000, dice: LOW_RATE }],
     ],
   },
+  {
+    guards: ["a blocking client is never closed by default"],
+    replicationLag: { maxSeconds: 10 },
+    faults: [["blockApplier", { at: 12_000, ordinal: 1, forMs: 40_000, dice: ADMINISTRATOR }]],
+  },
   // A long ALTER TABLE delays all secondaries at once.
   {
     guards: [
       "lagging members leave before the primary serves",
-      "NAME-replicas loses its last member",
     ],
     replicationLag: {},
     faults: [

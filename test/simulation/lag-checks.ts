@@ -1,5 +1,5 @@
 // Checks what the agents do about a blocked or lagging applier: closing clients, the election
-// weight, the warning and the read Services.
+// weight, the warning, the read Services and the lag fence.
 
 import { READABLE_LABEL, REPLICA_READS_LABEL } from "../../src/api/labels.ts";
 import type { Incarnation } from "./instance.ts";
@@ -15,7 +15,7 @@ const DEFAULT_WEIGHT = 50;
 const UNFIT_WEIGHT = 1;
 /** An agent notices a change within this time, and acts on it. */
 const REACTION_MS = 8_000;
-/** How much older than the limit the data of a new connection may be. */
+/** How much older than the limit the data of a new transaction may be. */
 const STALE_READ_MS = 15_000;
 /** A member that left NAME-readable for its lag stays out for at least this long. */
 const MIN_ABSENCE_MS = 5_000;
@@ -61,7 +61,8 @@ export class LagChecks {
   ): void {
     const { idleSince, replicationLag } = this.#world;
     const { server, server: { address, group, lockHolder } } = instance;
-    const allowedMs = (replicationLag?.closeBlockingClientsAfterSeconds ?? Infinity) * 1_000;
+    const allowedMs = (replicationLag?.closeBlockingClientsAfterSeconds ?? this.#limitMs / 1_000) *
+      1_000;
     if (idleSince !== undefined) this.#pausedAt = this.#now;
     const mayClose = canAct && server.active && server.slowMs === 0 &&
       this.#now - this.#pausedAt > RETURN_MS;
@@ -74,7 +75,10 @@ export class LagChecks {
     if (lockHolder) this.#holders.set(server, { id: lockHolder.id, since: this.#now });
     else this.#holders.delete(server);
     const isEarly = known !== undefined && this.#now - known.since < allowedMs - 1_000;
-    if (isEarly && isCalm && !this.#isChanging && group.view?.primary !== server.uuid) {
+    if (
+      isEarly && isCalm && !server.hasLagFence && !this.#isChanging &&
+      group.view?.primary !== server.uuid
+    ) {
       this.#world.blame("for nothing", `a client of ${address} is closed`);
     }
   }
@@ -98,12 +102,27 @@ export class LagChecks {
     const isStale = isSecondary && lagMs > this.#limitMs;
     const isReadable = this.#has(instance, READABLE_LABEL);
     this.#limit(address, "serves stale reads", isStale && isReadable, STALE_READ_MS);
-    const isReplica = !this.#keepsLastReplica && this.#has(instance, REPLICA_READS_LABEL);
+    const isReplica = this.#has(instance, REPLICA_READS_LABEL);
     this.#limit(address, "stays in NAME-replicas", isStale && isReplica, STALE_READ_MS);
+    const isPaused = this.#now - this.#pausedAt <= RETURN_MS;
+    const hasClients = !server.hasLagFence || server.lockHolder?.isAdministrator === false;
+    this.#limit(address, "lags and has clients", isStale && hasClients && !isPaused, STALE_READ_MS);
+    const isCurrent = this.#fineFor(instance) > 0 && lagMs < 1_000;
+    this.#limit(
+      address,
+      "is current and refuses clients",
+      isCurrent && server.hasLagFence,
+      RETURN_MS,
+    );
     const isSilent = isStale &&
       !this.#world.reportOf(ordinal)?.findings?.some(({ reason }) => reason === "MemberLagging");
     this.#limit(address, "lags without a warning", isSilent, STALE_READ_MS);
-    this.#limit(address, "lags and is unready", isStale && !agent?.ready, STALE_READ_MS);
+    this.#limit(
+      address,
+      "lags and is unready",
+      isStale && !agent?.ready && !this.#world.multiPrimary,
+      STALE_READ_MS,
+    );
     const mayServe = isCalm && isSecondary && !this.#world.hasDamagedData;
     const isOut = mayServe && lagMs < 1_000 && !isReadable;
     this.#limit(address, "is current and serves no reads", isOut, RETURN_MS);
@@ -119,11 +138,6 @@ export class LagChecks {
     const hasPrimary = isCalm && !multiPrimary && !this.#isChanging;
     const isEmpty = !instances.some((one) => this.#has(one, READABLE_LABEL));
     this.#limit("NAME-readable", "has no member", hasPrimary && isEmpty, 0);
-    const hasReplica = instances.some((one) =>
-      this.#has(one, REPLICA_READS_LABEL) && this.#world.podLabel(one.ordinal) === "secondary"
-    );
-    const isDropped = hasPrimary && this.#keepsLastReplica && !hasReplica;
-    this.#limit("NAME-replicas", "has no member", isDropped, REACTION_MS);
   }
 
   /** Whether a Pod is being drained, or a plan may take a member out of the group. */
@@ -146,10 +160,6 @@ export class LagChecks {
   #fineFor(instance: Incarnation): number {
     const { since = this.#now } = instance.agent ?? {};
     return this.#now - Math.max(since, this.#disturbedAt.get(instance) ?? 0);
-  }
-
-  get #keepsLastReplica(): boolean {
-    return this.#world.replicationLag?.maxSeconds === undefined;
   }
 
   get #limitMs(): number {

@@ -20,7 +20,7 @@ export function holdLock(world: World, ordinal: number, isAdministrator: boolean
     if (server === undefined || now < retryAt || !server.active || server.volume.rows === 0) return;
     // On the only writable server, the lock would block the application instead of the applier.
     const isReplica = server.superReadOnly || world.multiPrimary;
-    if (!isReplica || !(server.open || isAdministrator)) return;
+    if (!isReplica || !(server.open && !server.hasLagFence || isAdministrator)) return;
     server.lockHolder = { id: FIRST_HOLDER_ID + Math.floor(now), isAdministrator };
     retryAt = now + RECONNECT_MS;
     world.note(`a client locks a table on ${server.address}`);

@@ -177,6 +177,8 @@ export class Mysqld {
   refusing = true;
   /** Its init_connect makes new clients wait for a switchover. */
   holding = false;
+  /** Its init_connect turns clients away because it lags. */
+  hasLagFence = false;
   /** The last value of gtid_next. Only the exclusion mark sets it. */
   gtidNext = "";
   /** group_replication_member_weight */
@@ -270,6 +272,7 @@ export class Mysqld {
     this.offlineMode = STARTS_OFFLINE;
     this.refusing = STARTS_REFUSING;
     this.holding = false;
+    this.hasLagFence = false;
     this.weight = 50;
     this.clone = undefined;
     this.channel = { isApplying: false, isReceiving: false, error: "" };

@@ -62,6 +62,15 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     server.holding ||= !server.refusing;
     answer([]);
   }],
+  [/^SET @@global.init_connect =\s+IF/, ({ server }, answer) => {
+    server.hasLagFence ||= !server.refusing;
+    answer([]);
+  }],
+  [/^SET @@global.init_connect = REGEXP_REPLACE/, ({ server }, answer) => {
+    server.hasLagFence = false;
+    answer([]);
+  }],
+  [/user_variables_by_thread/, (_, answer) => answer([])],
   [/^SET GLOBAL init_connect = REGEXP_REPLACE/, ({ server }, answer) => {
     server.holding = false;
     answer([]);
@@ -280,6 +289,7 @@ function memberRows(server: Mysqld, world: SqlWorld): Row[] {
     offlineMode: server.offlineMode ? 1 : 0,
     refusing: server.refusing ? 1 : 0,
     holdsClients: server.holding ? 1 : 0,
+    hasLagFence: server.hasLagFence ? 1 : 0,
   };
   const rowOf = (of: Mysqld, state: string, role: string): Row => {
     const { host, port } = of;

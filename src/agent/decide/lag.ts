@@ -12,8 +12,8 @@ type Sample = { readonly at: number; readonly queue: MemberQueue | undefined };
 export type LagState = {
   /** The member lags by a few seconds or more, and should lose elections. */
   readonly isBehind: boolean;
-  /** The member has exceeded the limit, and has not stayed well below it since. */
-  readonly isStale: boolean;
+  /** When the member exceeded the limit, unless it has stayed well below it since. */
+  readonly staleSince?: number;
   /** False while transactions wait that arrived before the agent started. The lag may be higher. */
   readonly isExact: boolean;
   /** The samples that are not yet applied in full, oldest first. */
@@ -25,11 +25,13 @@ export type LagState = {
 export type LagOption = { readonly lag?: { readonly state: LagState } };
 
 export const DEFAULT_MAX_LAG_SECONDS = 60;
-export const NO_LAG: LagState = { isBehind: false, isStale: false, isExact: true, samples: [] };
+export const NO_LAG: LagState = { isBehind: false, isExact: true, samples: [] };
 export const UNMEASURED_LAG: LagState = { ...NO_LAG, isExact: false };
 
 const BEHIND_MS = 2_500;
 const RECOVERY_MS = 15_000;
+/** The time that the read Services get to move to other members, before a stale one is fenced. */
+const LAG_FENCE_DELAY_MS = 10_000;
 /** Samples that are closer than this part of the lag are merged, which bounds their number. */
 const RESOLUTION = 0.01;
 
@@ -42,14 +44,23 @@ export type LagInput = {
 export function deriveLag(before: LagState, { limitMs, now, queue }: LagInput): LagState {
   const samples = queue === "empty" ? [] : updateSamples(before, now, queue);
   const oldestAt = samples[0]?.at ?? now;
-  const lagMs = now - oldestAt;
   const isExact = before.isExact || samples.length === 0 ||
     (before.samples[0]?.at ?? oldestAt) < oldestAt;
+  // Only the committing member's clock tells how long a transaction waited before the agent started.
+  const earlierMs = !isExact && typeof queue === "object" ? queue.committedMs : 0;
+  const lagMs = Math.max(now - oldestAt, earlierMs);
   const measured = { isBehind: lagMs > BEHIND_MS, isExact, samples };
-  if (lagMs > (before.isStale ? limitMs / 2 : limitMs)) return { ...measured, isStale: true };
-  const { recoveredAt = now } = before;
-  const isStale = before.isStale && now - recoveredAt < RECOVERY_MS;
-  return { ...measured, isStale, ...isStale && { recoveredAt } };
+  const { recoveredAt = now, staleSince } = before;
+  if (staleSince === undefined) return { ...measured, ...lagMs > limitMs && { staleSince: now } };
+  if (lagMs > limitMs / 2) return { ...measured, staleSince };
+  return now - recoveredAt < RECOVERY_MS ? { ...measured, staleSince, recoveredAt } : measured;
+}
+
+/** Whether the member must refuse applications. */
+export function decideLagFence(lag: LagState, now: number, isFenced: boolean): boolean {
+  // A restarted agent keeps its predecessor's verdict until it has measured the lag.
+  if (lag.staleSince === undefined) return isFenced && !lag.isExact;
+  return isFenced || now - lag.staleSince >= LAG_FENCE_DELAY_MS;
 }
 
 function updateSamples(
@@ -89,18 +100,18 @@ function isUncertified(earlier: MemberQueue, current: MemberQueue): boolean {
 export type LagCause =
   | { readonly type: "clients"; readonly clients: string }
   | { readonly type: "transaction"; readonly transaction: string }
-  | { readonly type: "disk" | "rate" | "unknown" };
+  | { readonly type: "disk" | "rate" | "worker" | "unknown" };
 
 export function describeLag(limitSeconds: number, cause: LagCause): string {
-  return `fell more than ${limitSeconds} s behind the group, so reads go to other members where ` +
-    `possible. ${describeCause(cause)}`;
+  return `fell more than ${limitSeconds} s behind the group, so it serves no applications. ` +
+    describeCause(cause);
 }
 
 function describeCause(cause: LagCause): string {
   switch (cause.type) {
     case "clients":
-      return `Replication waits for the locks of ${cause.clients}. Use KILL on this member, or ` +
-        "set spec.replicationLag.closeBlockingClientsAfterSeconds";
+      return `Replication waits for the locks of ${cause.clients}. Wait if that is a dump or a ` +
+        "clone. Otherwise use KILL on this member";
     case "transaction":
       return `The member is applying a long ${cause.transaction}. Wait for it to finish`;
     case "disk":
@@ -108,6 +119,11 @@ function describeCause(cause: LagCause): string {
     case "rate":
       return "The member applies transactions too slowly for the write load. Give it more CPU or " +
         "a faster volume, or set spec.groupReplication.flowControl.maxQuota";
+    case "worker":
+      return "The member's single applier worker, which a cascading foreign key needs, is too slow " +
+        "for the write load. Give it a faster volume or CPU, or set " +
+        "spec.groupReplication.flowControl.maxQuota. Raising replica_parallel_workers in " +
+        "spec.mysqld risks applier errors, and rows that differ silently between the members";
     case "unknown":
       return "mysqld does not answer the agent's queries about the cause. See its log";
   }

@@ -26,7 +26,7 @@ export type TrustInput = {
 export type ReadPlan = {
   /** Null removes the label. */
   readonly value: ReadableValue | null;
-  /** The trusted secondaries. A "spare" member serves reads while none of their Pods does. */
+  /** A "spare" member serves NAME-readable while none of these Pods does. */
   readonly relief: readonly string[];
 };
 
@@ -50,8 +50,13 @@ export function decideReads(
 ): ReadPlan {
   if (local.server !== "up" || !isOnline(local.member)) return { value: null, relief: [] };
   if (findLocalRefusal("read", local, input)) return { value: "false", relief: [] };
-  if (input.multiPrimary || !isPrimary(local.member)) return { value: "true", relief: [] };
+  if (input.multiPrimary) return { value: "true", relief: [] };
   const evidence = withCurrentPrimary(local, input);
+  // Only the primary is known to have the right values in unsafe generated columns.
+  if (evidence.hasUnsafeColumns && !isPrimary(local.member)) {
+    return { value: "spare", relief: evidence.primary ? [evidence.primary] : [] };
+  }
+  if (evidence.hasUnsafeColumns || !isPrimary(local.member)) return { value: "true", relief: [] };
   const relief = listOnlinePods(local, input.identity)
     .filter((pod) => pod !== input.identity.podName && !findRefusal("read", pod, evidence));
   return { value: relief.length === 0 ? "true" : "spare", relief };
@@ -63,20 +68,18 @@ export type ReadLabels = {
   readonly replicas: "true" | null;
 };
 
-/** The read Services that select a Pod, or would if it were ready. */
 export type Membership = {
+  /** Whether NAME-readable selects the Pod, or would if it were ready. */
   readonly inReadable: boolean;
-  readonly inReplicas: boolean;
   /** Whether the Pod reports MemberLagging. */
   readonly lags: boolean;
 };
 
 export type StaleReadsInput = {
   readonly own: Membership;
-  /** The other ONLINE members whose Pods are ready, read after `own`. */
-  readonly peers: readonly Membership[];
+  /** Whether NAME-readable has another ready member that does not lag. Read after `own`. */
+  readonly isRelieved: boolean;
   readonly staleForMs: number;
-  readonly keepsLastReplica: boolean;
 };
 
 /** Longer than the primary's agent needs to notice that it must serve reads. */
@@ -84,21 +87,12 @@ const FALLBACK_WAIT_MS = 9_000;
 
 /**
  * The labels of a trusted member that lags beyond the limit. It leaves NAME-readable after another
- * member has entered, so that no connection is refused. Lagging members never replace each other in
- * NAME-replicas.
+ * member has entered, so that no connection is refused.
  */
-export function decideStaleReads(input: StaleReadsInput): ReadLabels {
-  const { keepsLastReplica, own, peers, staleForMs } = input;
-  const mayWait = own.inReadable && staleForMs < FALLBACK_WAIT_MS;
-  // Two members that exceed the limit together would otherwise each rely on the other.
-  if (mayWait && !own.lags) return deriveReadLabels("true");
-  const current = peers.filter(({ inReadable, lags }) => inReadable && !lags);
-  const awaitsFallback = mayWait && current.length === 0;
-  const isLast = !(own.inReplicas ? current : peers).some(({ inReplicas }) => inReplicas);
-  return {
-    readable: awaitsFallback ? "true" : "spare",
-    replicas: keepsLastReplica && isLast ? "true" : null,
-  };
+export function decideStaleReads({ isRelieved, own, staleForMs }: StaleReadsInput): ReadLabels {
+  // It first publishes its lag, or two members that exceed the limit together would rely on each other.
+  const stays = own.inReadable && staleForMs < FALLBACK_WAIT_MS && !(own.lags && isRelieved);
+  return { readable: stays ? "true" : "spare", replicas: null };
 }
 
 /** The labels of any other member. NAME-replicas leaves out the only primary by its role. */

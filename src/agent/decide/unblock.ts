@@ -15,7 +15,7 @@ export type UnblockingInput = {
   readonly isSiteChanging: boolean;
   /** True while the group has other members than the spec asks for, or this agent changes it. */
   readonly isGroupChanging: boolean;
-  /** spec.replicationLag.closeBlockingClientsAfterSeconds */
+  /** The limit of spec.replicationLag. Undefined while no applier can be blocked. */
   readonly limitSeconds: number | undefined;
 };
 
@@ -32,7 +32,7 @@ const CAUSES = {
   cutover: "delayed the cut-over",
   membership: "blocked this primary while a member was missing, joining or leaving",
   join: "blocked replication while another member was joining",
-  limit: "blocked replication for longer than spec.replicationLag.closeBlockingClientsAfterSeconds",
+  limit: "blocked replication for longer than spec.replicationLag allows",
 };
 
 /** Lets a short lock end by itself. The agent's statements wait for a lock for three seconds. */
@@ -40,7 +40,7 @@ const GRACE_MS = 1_000;
 /** A joining member may have chosen this one as its donor. Otherwise it is usually ONLINE by then. */
 const DONOR_GRACE_MS = 5_000;
 
-/** Returns undefined if clients may block this server for as long as they like. */
+/** Returns undefined if there is no need to look for blocking clients. */
 export function decideUnblocking(input: UnblockingInput): Unblocking | undefined {
   const { isLeaving, isNewlyElected, isSiteChanging, limitSeconds, member } = input;
   if (isLeaving || !isOnline(member)) return { cause: "recovery", afterMs: GRACE_MS };

@@ -16,6 +16,7 @@ import {
   isPrimary,
   type LocalServerState,
   MAX_OBSERVATION_AGE_MS,
+  primariesOf,
   rejectsClients,
 } from "../decide/facts.ts";
 
@@ -81,6 +82,10 @@ function checkMemberReady({ isFrozenAsPrimary, local, now }: HealthProbeInput): 
   }
   if (local.server === "up" && isOnline(local.member)) {
     if (rejectsClients(local.member)) return "the member is fenced and does not accept clients yet";
+    // In multi-primary mode, the primary Service selects every ready member.
+    if (local.member.hasLagFence && primariesOf(local.member).length > 1) {
+      return "the member lags, and refuses clients until it has caught up";
+    }
     if (isFrozenAsPrimary && !isPrimary(local.member)) {
       return "the member is no longer the primary, and its agent cannot tell the API server";
     }

@@ -9,6 +9,7 @@ import { type Client, readClientConnections } from "../../mysql/clients/activity
 import {
   readApplierBlockers,
   readBackupLockHolders,
+  withoutOwnCopies,
 } from "../../mysql/clients/applier-blockers.ts";
 import { killConnection } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
@@ -18,6 +19,7 @@ import type { ActionRunner } from "../act/actor.ts";
 import { ClosedClients } from "../act/closed-clients.ts";
 import type { ContextFields } from "../context.ts";
 import { isOnline, isPrimary, primariesOf } from "../decide/facts.ts";
+import { DEFAULT_MAX_LAG_SECONDS, type LagOption } from "../decide/lag.ts";
 import { decideUnblocking, type Unblocking } from "../decide/unblock.ts";
 import type { LocalServerObserver, MemberStateObservation } from "../observe/local.ts";
 import {
@@ -28,7 +30,7 @@ import {
   type TaskView,
 } from "./task.ts";
 
-type Options = ContextFields<"clock" | "identity" | "log"> & {
+type Options = ContextFields<"clock" | "identity" | "log"> & LagOption & {
   readonly local: Pick<LocalServerObserver, "anySession" | "open">;
   readonly actor: Pick<ActionRunner, "history" | "performing" | "running">;
   readonly site: { readonly role: SiteRole; readonly mayHaveChannel: boolean };
@@ -84,6 +86,8 @@ export class BlockingClientCloser implements Task {
   /** Closed connections keep their locks until they have rolled back. */
   #closing = new Set<number>();
   #closedAt = -Infinity;
+  /** When a poll last found no blocking client. */
+  #unblockedAt = -Infinity;
   readonly #closed: ClosedClients;
 
   constructor(options: Options) {
@@ -168,13 +172,18 @@ export class BlockingClientCloser implements Task {
       ...await readApplierBlockers(session, AGENT_USER, { includesAdministration }),
       ...this.#mustStopApplier(cause) ? await readBackupLockHolders(session, AGENT_USER) : [],
     ];
-    const blockers = new Map(found.map((client) => [client.id, client]));
+    // A dump or a clone may finish. The member meanwhile serves no reads (stale-reads.ts).
+    const closable = cause === "limit" ? await withoutOwnCopies(session, found) : found;
+    const blockers = new Map(closable.map((client) => [client.id, client]));
     if (blockers.size === 0) {
+      this.#unblockedAt = this.#options.clock.monotonic();
       if (this.#msSince(this.#closedAt) >= RETURNING_CLIENT_MS) this.#blocked = undefined;
       return;
     }
     const since = this.#options.clock.monotonic();
-    const { firstAt = since } = this.#blocked ?? {};
+    // The polls may have begun only when the member was already behind.
+    const behindSince = this.#options.lag?.state.samples[0]?.at ?? since;
+    const { firstAt = Math.max(this.#unblockedAt, behindSince) } = this.#blocked ?? {};
     if (this.#blocked?.cause !== cause) this.#blocked = { cause, since, firstAt };
     if (this.#msSince(cause === "limit" ? firstAt : this.#blocked.since) < afterMs) return;
     const open = [...blockers.values()].filter(({ id }) => !this.#closing.has(id));
@@ -237,7 +246,11 @@ export class BlockingClientCloser implements Task {
   }
 
   #decide(): Unblocking | undefined {
-    const { actor, identity, site } = this.#options;
+    const { actor, identity, lag, site } = this.#options;
+    const { closeBlockingClientsAfterSeconds, maxSeconds = DEFAULT_MAX_LAG_SECONDS } =
+      this.#spec?.replicationLag ?? {};
+    // The default limit costs a current member no queries.
+    const mayBeBlocked = lag?.state.isBehind || site.mayHaveChannel;
     const wantedRole = this.#spec?.replica?.enabled ? "standby" : "active";
     const online = this.#member?.members.filter(({ state }) => state === "ONLINE").length;
     return this.#member && decideUnblocking({
@@ -248,7 +261,7 @@ export class BlockingClientCloser implements Task {
       isGroupChanging: online !== (this.#wantedMembers ?? online) ||
         actor.performing === "reboot-cluster" || actor.running?.type === "remove-member",
       isSiteChanging: site.mayHaveChannel && this.#spec !== undefined && site.role !== wantedRole,
-      limitSeconds: this.#spec?.replicationLag?.closeBlockingClientsAfterSeconds,
+      limitSeconds: closeBlockingClientsAfterSeconds ?? (mayBeBlocked ? maxSeconds : undefined),
     });
   }
 

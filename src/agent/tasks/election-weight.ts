@@ -81,8 +81,8 @@ export class ElectionWeightAdjuster implements Task {
 
   #loweredWeight(): number | undefined {
     if (this.#mustBeLow) return LOWERED_WEIGHTS.unfit;
-    const { isBehind, isStale } = this.#options.lag?.state ?? NO_LAG;
-    return isBehind ? LOWERED_WEIGHTS[isStale ? "stale" : "behind"] : undefined;
+    const { isBehind, staleSince } = this.#options.lag?.state ?? NO_LAG;
+    return isBehind ? LOWERED_WEIGHTS[staleSince === undefined ? "behind" : "stale"] : undefined;
   }
 
   #isUnfit({ cluster, local }: TaskView, now: number): boolean {

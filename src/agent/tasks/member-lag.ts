@@ -1,4 +1,4 @@
-// Measures the member's lag (decide/lag.ts) for the election weight and the read Services, and warns
+// Measures the member's lag (decide/lag.ts) for the election weight and for reads, and warns
 // with its cause. It sends no query while the main loop sees an empty queue.
 
 import type { Finding } from "../../api/agent/findings.ts";
@@ -9,6 +9,7 @@ import {
   readMemberQueue,
   readOldestTransaction,
 } from "../../mysql/replication/member-queue.ts";
+import { readWorkers } from "../../mysql/replication/workers.ts";
 import { KeptSession } from "../../mysql/kept-session.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
@@ -52,6 +53,7 @@ export class MemberLagObserver implements Task {
   readonly #options: Options;
   /** Not the main loop's session, because a stalled disk can block the query. */
   readonly #session = new KeptSession();
+  #canLag = false;
   #hasQueue = false;
   #queueSeenAt = -Infinity;
   #limitSeconds = DEFAULT_MAX_LAG_SECONDS;
@@ -68,10 +70,15 @@ export class MemberLagObserver implements Task {
   observe({ local, spec }: TaskView): void {
     const { clock, multiPrimary } = this.#options;
     this.#limitSeconds = spec?.replicationLag?.maxSeconds ?? DEFAULT_MAX_LAG_SECONDS;
-    if (local.server === "unusable") return;
+    if (local.server === "unusable") {
+      // Open connections may still read from a server that does not answer the agent.
+      if (this.#canLag) this.#record(undefined);
+      return;
+    }
     // The only primary becomes writable when it has applied everything.
     const canLag = local.server === "up" && stateOf(local.member) === "ONLINE" &&
       (multiPrimary || !isPrimary(local.member) || local.member.superReadOnly);
+    this.#canLag = canLag;
     this.#hasQueue = canLag && (ownMemberRow(local.member)?.queued ?? 0) > 0;
     if (!canLag) this.state = NO_LAG;
     if (this.#hasQueue) this.#queueSeenAt = clock.monotonic();
@@ -119,12 +126,13 @@ export class MemberLagObserver implements Task {
   #record(queue: LagInput["queue"]): void {
     const now = this.#options.clock.monotonic();
     this.state = deriveLag(this.state, { limitMs: this.#limitSeconds * 1_000, now, queue });
-    if (!this.state.isStale) this.#warning = undefined;
+    if (this.state.staleSince === undefined) this.#warning = undefined;
   }
 
   /** A member that has recovered keeps its last warning until it returns to the Services. */
   #needsCause(): boolean {
-    const { isStale, recoveredAt } = this.state;
+    const { recoveredAt, staleSince } = this.state;
+    const isStale = staleSince !== undefined;
     if (!isStale || this.#warning === undefined) return isStale;
     return recoveredAt === undefined &&
       this.#options.clock.monotonic() - this.#warning.at >= CAUSE_INTERVAL_MS;
@@ -135,5 +143,7 @@ async function readCause(session: Session, { applyingMs }: MemberQueue): Promise
   const clients = await readApplierBlockers(session, AGENT_USER);
   if (clients.length > 0) return { type: "clients", clients: describeClients(clients) };
   const transaction = applyingMs >= LONG_TRANSACTION_MS && await readOldestTransaction(session);
-  return transaction ? { type: "transaction", transaction } : { type: "rate" };
+  if (transaction) return { type: "transaction", transaction };
+  const { chosen, running } = await readWorkers(session);
+  return { type: running === 1 && chosen === undefined ? "worker" : "rate" };
 }

@@ -5,18 +5,14 @@
 // takes out members that the group has lost, because their agents may be cut off.
 //
 // A lagging member first reports MemberLagging. The primary sees that in the member's Pod and takes
-// over, and only then does the member leave.
+// over, and only then does the member leave. stale-reads.ts closes its connections.
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import { reportsLag } from "../../api/agent/lag.ts";
+import { isRejoinRequested } from "../../api/agent/switchover.ts";
 import { type Pod, pods } from "../../api/kinds.ts";
 import { isServingPod } from "../../api/cluster/sidecars.ts";
-import {
-  AGENT_REPORT_ANNOTATION,
-  READABLE_LABEL,
-  REPLICA_READS_LABEL,
-  ROLE_LABEL,
-} from "../../api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, READABLE_LABEL, REPLICA_READS_LABEL } from "../../api/labels.ts";
 import { AGENT_USER, podName } from "../../api/names.ts";
 import { pollUntil, startDeadline } from "../../base/clock.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
@@ -64,7 +60,10 @@ export class ReadEndpointTask implements Task {
     name: "read-endpoints",
     runsOn: "any",
     whilePaused: "run",
-    writes: ["the labels that the read Services select", "the connections of an unfit member"],
+    writes: [
+      "the labels that the read Services select",
+      "the connections of a member with doubtful data",
+    ],
     intervalMs: RESYNC_INTERVAL_MS,
     retryMs: FAST_INTERVAL_MS,
     isEarly: true,
@@ -82,8 +81,8 @@ export class ReadEndpointTask implements Task {
   #lost: readonly string[] = [];
   /** The other ONLINE members' Pods. */
   #peers: readonly string[] = [];
-  #keepsLastReplica = true;
-  #staleSince: number | undefined;
+  /** True once this secondary has left NAME-readable to the primary. It stays out in a failover. */
+  #hasYielded = false;
   #isOnlyPrimary = false;
   #mustCloseClients = false;
   #change = { key: "", at: -Infinity };
@@ -96,14 +95,13 @@ export class ReadEndpointTask implements Task {
     this.#startedAt = options.clock.monotonic();
   }
 
-  observe({ cluster = this.#cluster, local, spec }: TaskView): void {
+  observe({ cluster = this.#cluster, local }: TaskView): void {
     const { clock, identity, multiPrimary } = this.#options;
     this.#cluster = cluster;
     this.#plan = decideReads(local, { evidence: cluster, identity, multiPrimary });
     const isUp = local.server === "up";
     const online = isUp ? listOnlinePods(local, identity) : [];
     this.#peers = online.filter((pod) => pod !== identity.podName);
-    this.#keepsLastReplica = spec?.replicationLag?.maxSeconds === undefined;
     this.#lost = [];
     if (isUp && isCoordinatingPrimary(local.member)) {
       this.#lost = Array.from(
@@ -113,8 +111,13 @@ export class ReadEndpointTask implements Task {
         .filter((pod) => !online.includes(pod));
     }
     this.#isOnlyPrimary = isUp && !multiPrimary && isPrimary(local.member);
+    const isLeaving = isUp && !this.#isOnlyPrimary &&
+      isRejoinRequested(cluster?.switchover, identity.podName, local.member.viewId);
+    if (isLeaving) this.#plan = { value: null, relief: [] };
+    if (this.#isOnlyPrimary || !cluster?.hasUnsafeColumns) this.#hasYielded = false;
     // The writers on the only primary have nowhere else to go.
-    this.#mustCloseClients = this.#plan.value === "false" && !cluster?.paused &&
+    this.#mustCloseClients = (this.#plan.value === "false" || this.#hasYielded) &&
+      !cluster?.paused &&
       !this.#isOnlyPrimary;
     if (!this.#mustCloseClients) this.#closeAt = undefined;
     const key = `${this.#plan.value} ${this.#plan.relief} ${this.#lost} ${this.#mustCloseClients}`;
@@ -127,8 +130,8 @@ export class ReadEndpointTask implements Task {
   }
 
   rerunKey(): string {
-    const { isExact, isStale } = this.#options.lag?.state ?? NO_LAG;
-    return `${this.#change.key} ${isExact} ${isStale}`;
+    const { isExact, staleSince } = this.#options.lag?.state ?? NO_LAG;
+    return `${this.#change.key} ${isExact} ${staleSince}`;
   }
 
   isExpected(error: unknown): boolean {
@@ -146,13 +149,17 @@ export class ReadEndpointTask implements Task {
     const mayWrite = () =>
       Promise.resolve(this.#plan.value === null || !roles.isServiceMoving(this.#isOnlyPrimary));
     await pollUntil(mayWrite, { ...SERVICE_MOVE_WAIT, clock, signal });
-    const { relief, value } = this.#plan;
+    const { value } = this.#plan;
+    const relief = this.#hasYielded ? [] : this.#plan.relief;
+    const [mayYield, mustCloseClients] = [!this.#isOnlyPrimary, this.#mustCloseClients];
     const serving = await this.#findServing(relief, signal);
+    if (serving && mayYield) this.#hasYielded = true;
     // A primary with an outdated view may remove the label of a member that has just joined.
     const isRecent = clock.monotonic() - this.#change.at < RESYNC_INTERVAL_MS;
     const recheckMs = isRecent ? INTERVAL_MS : RESYNC_INTERVAL_MS;
     const stale = await this.#planStaleLabels(signal);
-    const labels = stale ?? deriveReadLabels(value === "spare" && !serving ? "true" : value);
+    const fillsIn = value === "spare" && !serving && !this.#hasYielded;
+    const labels = stale ?? deriveReadLabels(fillsIn ? "true" : value);
     await this.#labelOwnPod(labels, recheckMs, signal);
     for (const name of this.#lost) {
       const pod = await readMemberPod(this.#options, name, signal);
@@ -160,7 +167,7 @@ export class ReadEndpointTask implements Task {
         await this.#label(pod, deriveReadLabels(null), signal);
       }
     }
-    if (value === "false" && this.#mustCloseClients) await this.#closeClients();
+    if (mustCloseClients && this.#mustCloseClients) await this.#closeClients();
     if (stale) return FAST_INTERVAL_MS;
     if (relief.length === 0) return recheckMs;
     return serving === undefined || serving === relief.at(-1) ? FAST_INTERVAL_MS : INTERVAL_MS;
@@ -169,7 +176,7 @@ export class ReadEndpointTask implements Task {
   async #findServing(names: readonly string[], signal: AbortSignal): Promise<string | undefined> {
     for (const name of names) {
       const pod = await readMemberPod(this.#options, name, signal);
-      const membership = pod && isServingPod(pod) ? this.#membershipOf(pod) : undefined;
+      const membership = pod && isServingPod(pod) ? membershipOf(pod) : undefined;
       if (membership?.inReadable && !membership.lags) return name;
     }
     return undefined;
@@ -178,31 +185,22 @@ export class ReadEndpointTask implements Task {
   /** Undefined unless the member is trusted, and must give up reads because of its lag. */
   async #planStaleLabels(signal: AbortSignal): Promise<ReadLabels | undefined> {
     const { clock, identity, lag } = this.#options;
-    const { isExact, isStale } = lag?.state ?? NO_LAG;
-    const now = clock.monotonic();
-    this.#staleSince = isStale ? this.#staleSince ?? now : undefined;
-    if (this.#plan.value !== "true" || this.#isOnlyPrimary || isExact && !isStale) return undefined;
+    const { isExact, staleSince } = lag?.state ?? NO_LAG;
+    const isTrusted = this.#plan.value === "true" || this.#plan.value === "spare";
+    if (!isTrusted || isExact && staleSince === undefined) return undefined;
     const pod = await readMemberPod(this.#options, identity.podName, signal);
-    // A restarted agent keeps its predecessor's verdict until it has measured the lag.
-    if (!pod || !isStale && pod.metadata.labels?.[READABLE_LABEL] !== "spare") return undefined;
-    const others = await Promise.all(
-      this.#peers.map((name) => readMemberPod(this.#options, name, signal)),
-    );
+    if (pod === undefined) return undefined;
+    if (staleSince === undefined) {
+      // A restarted agent keeps its predecessor's verdict until it has measured the lag.
+      const { [READABLE_LABEL]: readable, [REPLICA_READS_LABEL]: replicas } = pod.metadata.labels ??
+        {};
+      return readable === "spare" && !replicas ? { readable, replicas: null } : undefined;
+    }
     return decideStaleReads({
-      own: this.#membershipOf(pod),
-      peers: others.flatMap((one) => one && isServingPod(one) ? this.#membershipOf(one) : []),
-      staleForMs: now - (this.#staleSince ?? now),
-      keepsLastReplica: this.#keepsLastReplica,
+      own: membershipOf(pod),
+      isRelieved: await this.#findServing(this.#peers, signal) !== undefined,
+      staleForMs: clock.monotonic() - staleSince,
     });
-  }
-
-  #membershipOf({ metadata: { annotations, labels = {} } }: Pod): Membership {
-    const role = this.#options.multiPrimary ? "primary" : "secondary";
-    return {
-      inReadable: labels[READABLE_LABEL] === "true",
-      inReplicas: labels[REPLICA_READS_LABEL] === "true" && labels[ROLE_LABEL] === role,
-      lags: reportsLag(parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])),
-    };
   }
 
   async #labelOwnPod(
@@ -234,13 +232,20 @@ export class ReadEndpointTask implements Task {
   }
 
   // A pool keeps its connections when their Pod leaves a Service. They are closed only once, because
-  // later ones do not come through the read Services.
+  // later ones do not come through the Services that it has left.
   async #closeClients(): Promise<void> {
     const { clock, local, log } = this.#options;
     this.#closeAt ??= clock.monotonic() + ROUTING_DELAY_MS;
     if (clock.monotonic() < this.#closeAt) return;
     const closed = await local.withSession((session) => killClientConnections(session, AGENT_USER));
     this.#closeAt = Infinity;
-    log.info("closed the applications' connections to an unfit member", { closed });
+    log.info("closed the applications' connections to a member with doubtful data", { closed });
   }
+}
+
+function membershipOf({ metadata: { annotations, labels } }: Pod): Membership {
+  return {
+    inReadable: labels?.[READABLE_LABEL] === "true",
+    lags: reportsLag(parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])),
+  };
 }

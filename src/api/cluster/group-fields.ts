@@ -22,13 +22,12 @@ export const recoveryPolicySchema = z.object({
 
 export const replicationLagSchema = z.object({
   maxSeconds: z.int().min(5).max(86_400).describe(
-    "A member that is further behind its group leaves the read Services, and NAME-readable " +
-      "falls back to the primary. Default: 60, except that NAME-replicas keeps its last member.",
+    "A member that is further behind its group leaves the read Services and disconnects " +
+      "applications. NAME-readable falls back to the primary. Default: 60.",
   ).optional(),
   closeBlockingClientsAfterSeconds: z.int().min(0).max(86_400).describe(
     "Closes client connections whose locks have kept a member from applying transactions for " +
-      "this long. Default: they are closed only if they delay an election, a recovery, a join, " +
-      "a scale-down or a cut-over.",
+      "this long. The operator's own dumps and clones may finish. Default: maxSeconds.",
   ).optional(),
 }).describe("How to handle a member that lags behind its group. Needs no restart.");
 

@@ -66,6 +66,11 @@ const BACKUP_LOCKS_SQL = `
     STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
    WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED' AND PROCESSLIST_COMMAND <> 'clone'`;
 
+/** dump/session.ts sets this variable. */
+const OWN_COPIES_SQL = `
+  SELECT PROCESSLIST_ID id FROM performance_schema.user_variables_by_thread
+    JOIN performance_schema.threads USING (THREAD_ID) WHERE VARIABLE_NAME = 'mysql_operator_dump'`;
+
 const MAX_DESCRIBED_CLIENTS = 5;
 
 /**
@@ -97,6 +102,13 @@ export async function readBackupLockHolders(
   const ids = new Set((await session.query(BACKUP_LOCKS_SQL)).map(({ id }) => Number(id)));
   if (ids.size === 0) return [];
   return (await readClientConnections(session, agentUser)).filter(({ id }) => ids.has(id));
+}
+
+/** Leaves out clones and the operator's own dumps. @throws SqlError */
+export async function withoutOwnCopies(session: Session, clients: Client[]): Promise<Client[]> {
+  if (clients.length === 0) return clients;
+  const own = new Set((await session.query(OWN_COPIES_SQL)).map(({ id }) => Number(id)));
+  return clients.filter(({ id, statement }) => !own.has(id) && statement !== "CLONE");
 }
 
 /** The IDs of the connections for whose locks this connection waits. @throws SqlError */

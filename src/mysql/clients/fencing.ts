@@ -32,12 +32,12 @@ export const ADD_FENCE_MARKER_SQL =
   `GLOBAL init_connect = CONCAT('${FENCE_MARKER}', ${USER_INIT_CONNECT})`;
 export const REMOVE_FENCE_MARKER_SQL = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;
 
-/**
- * Removes FENCE_MARKER, the invalid statement that blocks clients, from an `init_connect` value.
- * The user's own SQL remains.
- */
+/** Matches the statement of lag-fence.ts, in SQL and in JavaScript. */
+export const LAG_FENCE_PATTERN = "/[*]lag[*]/[^;]*;";
+
+/** Removes the statements that refuse clients from an `init_connect` value. */
 export function withoutFenceMarker(value: string): string {
-  return value.replace(FENCE_MARKER, "");
+  return value.replace(FENCE_MARKER, "").replace(new RegExp(LAG_FENCE_PATTERN), "");
 }
 
 /**

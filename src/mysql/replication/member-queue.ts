@@ -1,5 +1,5 @@
 // Reads what a member has received from its group and not yet applied. No client's lock blocks these
-// queries, and they use no timestamp of another server.
+// queries.
 
 import type { Session } from "../session.ts";
 import { GtidSet } from "./gtid.ts";
@@ -13,6 +13,8 @@ export type MemberQueue = {
   readonly certified: number;
   /** For how long the applier has worked on its oldest transaction. */
   readonly applyingMs: number;
+  /** That transaction's age by the committing member's clock. 0 if it is from a standby's source. */
+  readonly committedMs: number;
 };
 
 const QUEUE_SQL = `
@@ -20,7 +22,10 @@ const QUEUE_SQL = `
          GTID_SUBTRACT(c.RECEIVED_TRANSACTION_SET, @@global.gtid_executed) unapplied,
          (SELECT 1000 * (UNIX_TIMESTAMP(NOW(6)) - MIN(UNIX_TIMESTAMP(APPLYING_TRANSACTION_START_APPLY_TIMESTAMP)))
             FROM performance_schema.replication_applier_status_by_worker
-           WHERE CHANNEL_NAME = 'group_replication_applier' AND APPLYING_TRANSACTION <> '') applyingMs
+           WHERE CHANNEL_NAME = 'group_replication_applier' AND APPLYING_TRANSACTION <> '') applyingMs,
+         (SELECT 1000 * (UNIX_TIMESTAMP(NOW(6)) - MIN(NULLIF(UNIX_TIMESTAMP(APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP), 0)))
+            FROM performance_schema.replication_applier_status_by_worker
+           WHERE CHANNEL_NAME = c.CHANNEL_NAME AND LOCATE(c.GROUP_NAME, APPLYING_TRANSACTION) = 1) committedMs
     FROM performance_schema.replication_connection_status c
     JOIN performance_schema.replication_group_member_stats s USING (CHANNEL_NAME)
    WHERE CHANNEL_NAME = 'group_replication_applier' AND s.MEMBER_ID = @@server_uuid`;
@@ -33,6 +38,7 @@ export async function readMemberQueue(session: Session): Promise<MemberQueue> {
     uncertified: Number(row?.uncertified ?? 0),
     certified: Number(row?.certified ?? 0),
     applyingMs: Math.max(0, Number(row?.applyingMs ?? 0)),
+    committedMs: Number(row?.committedMs ?? 0),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import t, { type Test } from "tap";
 import { BlockingClientCloser } from "../../../../src/agent/tasks/blocking-clients.ts";
+import { NO_LAG } from "../../../../src/agent/decide/lag.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
 import type { MemberFacts } from "../../../../src/mysql/queries.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
@@ -16,6 +17,8 @@ function world(t: Test, cluster: object = {}) {
   const clock = new FakeClock();
   const server = { member: a.member(1), holder: 7, isWaiting: true, queries: 0, isFull: false };
   const closed: number[] = [];
+  const dumps: number[] = [];
+  const lag = { state: NO_LAG };
   const rowsOf = ({ members, ...own }: MemberFacts): object[] =>
     members.map((row) => ({ ...row, memberId: row.uuid, ...own }));
   const answer = (sql: string): object[] => {
@@ -23,6 +26,7 @@ function world(t: Test, cluster: object = {}) {
     const type = "SHARED_READ_ONLY";
     server.queries++;
     if (/group_members/.test(sql)) return rowsOf(member);
+    if (/user_variables/.test(sql)) return dumps.map((id) => ({ id }));
     if (/^KILL/.test(sql)) closed.push(Number(sql.split(" ").at(-1)));
     if (closed.includes(holder) || /data_lock_waits|events_statements/.test(sql)) return [];
     if (/isApplier/.test(sql)) {
@@ -37,6 +41,7 @@ function world(t: Test, cluster: object = {}) {
   const open = async () => server.isFull ? Promise.reject(new Error("full")) : session;
   const task = new BlockingClientCloser({
     clock,
+    lag,
     log,
     identity: a.identity(1),
     local: { open, anySession: session } as never,
@@ -57,7 +62,7 @@ function world(t: Test, cluster: object = {}) {
       await clock.advance(1_000);
     }
   };
-  return { clock, closed, pass, server, task };
+  return { clock, closed, dumps, lag, pass, server, task };
 }
 
 t.test("a healthy or paused member gets no query", async (t) => {
@@ -85,6 +90,23 @@ t.test("the limit counts for as long as the applier is blocked", async (t) => {
   );
   await clock.advance(300_000);
   t.strictSame(task.findings, []);
+});
+
+t.test("by default, the limit is maxSeconds, and a dump may exceed it", async (t) => {
+  for (const [maxSeconds, seconds] of [[undefined, 60], [60, 60], [10, 10]] as const) {
+    const spec = { replicationLag: { maxSeconds } };
+    const { clock, closed, dumps, lag, pass, server } = world(t, { spec });
+    const samples = [{ at: clock.monotonic(), queue: undefined }];
+    await pass(3);
+    lag.state = { ...NO_LAG, isBehind: true, samples };
+    await pass(seconds - 3);
+    t.strictSame(closed, []);
+    await pass(1);
+    t.strictSame(closed, [7]);
+    dumps.push(server.holder = 8);
+    await pass(2 * seconds);
+    t.strictSame(closed, [7]);
+  }
 });
 
 t.test("an election is noticed without the main loop, also at max_connections", async (t) => {

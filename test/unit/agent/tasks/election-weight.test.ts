@@ -101,7 +101,7 @@ t.test("a lagging member ranks between the current and the unfit ones", async (t
   lag.state = { ...NO_LAG, isBehind: true };
   t.equal(await pass(1), 3);
   t.equal(await pass(1, undefined, LISTED), 1);
-  lag.state = { ...lag.state, isStale: true };
+  lag.state = { ...lag.state, staleSince: 0 };
   t.equal(await pass(1, undefined, { cluster: a.cluster() }), 2);
   lag.state = NO_LAG;
   t.equal(await pass(1), 70);

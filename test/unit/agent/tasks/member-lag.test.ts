@@ -16,6 +16,7 @@ function start({ multiPrimary = false, ordinal = 1 } = {}) {
     certified: 0,
     applied: 0,
     applyingMs: 0,
+    committedMs: 0,
     miscounted: 0,
     queries: 0,
     answers: true,
@@ -23,11 +24,11 @@ function start({ multiPrimary = false, ordinal = 1 } = {}) {
   const query = async (sql: string) => {
     server.queries++;
     if (!server.answers) throw new Error("timeout");
-    const { applied, applyingMs, certified, received } = server;
+    const { applied, applyingMs, certified, committedMs, received } = server;
     if (sql.includes("APPLYING_TRANSACTION gtid")) return [{ kind: "ALTER TABLE", gtid: "g:1" }];
     if (!sql.includes("uncertified")) return [];
     const unapplied = applied < certified ? `${a.uuidOf(0)}:${applied + 1}-${certified}` : "";
-    return [{ applyingMs, certified, unapplied, uncertified: received - certified }];
+    return [{ applyingMs, certified, committedMs, unapplied, uncertified: received - certified }];
   };
   const local = { open: async () => ({ broken: false, close: () => {}, query }) };
   const task = new MemberLagObserver({ clock, local, multiPrimary } as never);
@@ -43,7 +44,11 @@ function start({ multiPrimary = false, ordinal = 1 } = {}) {
       await settle();
       await clock.advance(1_000);
     }
-    return task.state.isStale ? "stale" : task.state.isBehind ? "behind" : "current";
+    return task.state.staleSince !== undefined
+      ? "stale"
+      : task.state.isBehind
+      ? "behind"
+      : "current";
   };
   return { pass, server, task };
 }
@@ -108,6 +113,32 @@ t.test("a restarted agent counts the time that the applier has already waited", 
   t.notOk(task.state.isExact);
   await pass(1, { apply: 10 });
   t.ok(task.state.isExact);
+});
+
+t.test("another member's clock counts only for transactions that are older than the agent", async (t) => {
+  const restarted = start();
+  restarted.server.committedMs = 61_000;
+  t.equal(await restarted.pass(1, BLOCKED), "stale");
+  const { pass, server } = start();
+  await pass(1);
+  server.committedMs = 3_600_000;
+  t.equal(await pass(10, BLOCKED), "behind");
+});
+
+t.test("lag that cannot be measured grows, except on the only primary", async (t) => {
+  for (const [ordinal, expected] of [[1, "stale"], [0, "current"]] as const) {
+    const { pass } = start({ ordinal });
+    await pass(1);
+    t.equal(await pass(62, {}, { local: { server: "unusable", isSlow: true } }), expected);
+  }
+});
+
+t.test("a new primary lags until it has applied its backlog", async (t) => {
+  const { pass } = start({ ordinal: 0 });
+  const members = a.THREE.map((row) => ({ ...row, queued: 1 }));
+  const local = a.up(a.member(0, { members, superReadOnly: true }));
+  t.equal(await pass(65, BLOCKED, { local }), "stale");
+  t.equal(await pass(1), "current");
 });
 
 t.test("a primary lags only in multi-primary mode, and no member outside the group", async (t) => {

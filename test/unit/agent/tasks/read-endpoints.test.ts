@@ -4,7 +4,7 @@ import t from "tap";
 import { NO_LAG, UNMEASURED_LAG } from "../../../../src/agent/decide/lag.ts";
 import { decideStaleReads } from "../../../../src/agent/decide/reads.ts";
 import { ReadEndpointTask } from "../../../../src/agent/tasks/read-endpoints.ts";
-import { READABLE_LABEL } from "../../../../src/api/labels.ts";
+import { READABLE_LABEL, REPLICA_READS_LABEL } from "../../../../src/api/labels.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import * as a from "../builders.ts";
@@ -49,7 +49,7 @@ function start(ordinal: number, { label = "true", multiPrimary = false } = {}) {
     }
     return pods[ordinal]?.metadata.labels[READABLE_LABEL];
   };
-  return { lag, pass, pods, roles, server };
+  return { clock, lag, pass, pods, roles, server };
 }
 
 t.test("the primary serves reads once the secondaries' Pods are being deleted", async (t) => {
@@ -109,15 +109,32 @@ t.test("a member outside the group removes its label, but not that of a replacem
   t.equal(await pass(1, view), "true");
 });
 
-t.test("a lagging member leaves without losing its connections, unless it is the only primary", async (t) => {
-  for (const [multiPrimary, expected] of [[true, "spare"], [false, "true"]] as const) {
-    const { lag, pass, server } = start(0, { label: "spare", multiPrimary });
+t.test("a lagging primary leaves after a deadline, also if it has just been elected", async (t) => {
+  for (const multiPrimary of [true, false]) {
+    const { clock, lag, pass } = start(0, { label: "spare", multiPrimary });
     t.equal(await pass(1), "true");
-    lag.state = { ...NO_LAG, isStale: true };
+    lag.state = { ...NO_LAG, staleSince: clock.monotonic() };
     t.equal(await pass(8), "true", "it waits for another member to take over");
-    t.equal(await pass(3), expected);
-    t.equal(server.closings, 0);
+    t.equal(await pass(3), "spare");
   }
+});
+
+t.test("with unsafe generated columns, only the primary serves NAME-readable", async (t) => {
+  const view = { cluster: a.cluster({ hasUnsafeColumns: true }) };
+  t.equal(await start(0).pass(1, view), "true");
+  t.equal(await start(1, { multiPrimary: true }).pass(1, view), "true", "all are primaries");
+  const { pass, pods, server } = start(1);
+  const primary = pods[0]!.metadata.labels;
+  primary[READABLE_LABEL] = "spare";
+  t.equal(await pass(20, view), "true", "the secondary waits for the primary");
+  primary[READABLE_LABEL] = "true";
+  t.equal(await pass(2, view), "spare");
+  t.match(pods[1]!.metadata.labels, { [REPLICA_READS_LABEL]: "true" });
+  t.equal(server.closings, 0);
+  Object.assign(pods[0]!.metadata, { deletionTimestamp: "now" });
+  t.equal(await pass(60, view), "spare", "it does not return in a failover");
+  t.equal(server.closings, 1);
+  t.equal(await pass(1), "true");
 });
 
 t.test("a restarted agent keeps the label until it has measured the lag", async (t) => {
@@ -130,21 +147,16 @@ t.test("a restarted agent keeps the label until it has measured the lag", async 
   }
 });
 
-t.test("which Services a lagging member stays in", async (t) => {
-  const both = { inReadable: true, inReplicas: true, lags: false };
-  const neither = { inReadable: false, inReplicas: false, lags: false };
-  const [fallback, lagging] = [{ ...both, inReplicas: false }, { ...both, lags: true }];
+t.test("a lagging member leaves NAME-replicas at once, and NAME-readable once relieved", async (t) => {
+  const lagging = { inReadable: true, lags: true };
   const cases = [
-    ["its own lag is not published yet", both, [neither, both], true, "true", "true"],
-    ["another secondary is current", lagging, [neither, both], true, "spare", null],
-    ["the primary has not taken over", lagging, [neither, lagging], true, "true", "true"],
-    ["the primary has taken over", lagging, [fallback, lagging], true, "spare", "true"],
-    ["the user has set the limit", lagging, [fallback, lagging], false, "spare", null],
-    ["the other secondary lags too, later", neither, [neither, lagging], true, "spare", null],
-    ["the other secondary is lost", neither, [fallback], true, "spare", "true"],
+    ["its own lag is not published yet", { ...lagging, lags: false }, true, "true"],
+    ["no other member has taken over", lagging, false, "true"],
+    ["another member is current", lagging, true, "spare"],
+    ["it has left before", { ...lagging, inReadable: false }, false, "spare"],
   ] as const;
-  for (const [name, own, peers, keepsLastReplica, readable, replicas] of cases) {
-    const labels = decideStaleReads({ keepsLastReplica, own, peers, staleForMs: 0 });
-    t.strictSame(labels, { readable, replicas }, name);
+  for (const [name, own, isRelieved, readable] of cases) {
+    const labels = decideStaleReads({ isRelieved, own, staleForMs: 0 });
+    t.strictSame(labels, { readable, replicas: null }, name);
   }
 });
