@@ -41,6 +41,7 @@ t.test("alerts fire for their faults", async (t) => {
   await sql(database, primary, "DROP DATABASE keyless");
   const [late = "", stuck = ""] = await secondariesOf(database);
   await server.destroy();
+  await sql(database, late, "SET @mysql_operator_dump = 1"); // the agent lets a dump block
   await sql(database, late, "FLUSH TABLES WITH READ LOCK");
   await sql(database, primary, "CREATE DATABASE waits");
   await signalServer(database, stuck, "STOP");

@@ -11,6 +11,7 @@ import {
 import * as a from "../builders.ts";
 
 const minority = [a.row(0), ...[1, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))];
+const PRIMARIES = [0, 1, 2].map((n) => a.row(n, { role: "PRIMARY" }));
 const state = (changes: Partial<HealthProbeInput> = {}): HealthProbeInput => ({
   now: a.NOW,
   tickAt: a.NOW,
@@ -29,6 +30,20 @@ const TABLE: readonly [
   ready: number,
 ][] = [
   ["ONLINE secondary", state(), 200, 200, 200],
+  [
+    "a lagging secondary",
+    state({ local: a.up(a.member(1, { hasLagFence: true })) }),
+    200,
+    200,
+    200,
+  ],
+  [
+    "one of several primaries lags",
+    state({ local: a.up(a.member(1, { hasLagFence: true, members: PRIMARIES })) }),
+    200,
+    200,
+    503,
+  ],
   ["ONLINE primary", state({ local: a.up(a.member(0)) }), 200, 200, 200],
   ["a former primary cannot report", state({ isFrozenAsPrimary: true }), 200, 200, 503],
   [

@@ -20,12 +20,14 @@ function start({ multiPrimary = false, ordinal = 1 } = {}) {
     miscounted: 0,
     queries: 0,
     answers: true,
+    workers: { running: 4 } as object,
   };
   const query = async (sql: string) => {
     server.queries++;
     if (!server.answers) throw new Error("timeout");
     const { applied, applyingMs, certified, committedMs, received } = server;
     if (sql.includes("APPLYING_TRANSACTION gtid")) return [{ kind: "ALTER TABLE", gtid: "g:1" }];
+    if (sql.includes(" isUsers")) return [server.workers];
     if (!sql.includes("uncertified")) return [];
     const unapplied = applied < certified ? `${a.uuidOf(0)}:${applied + 1}-${certified}` : "";
     return [{ applyingMs, certified, committedMs, unapplied, uncertified: received - certified }];
@@ -87,6 +89,17 @@ t.test("a slow member does not flap around the limit", async (t) => {
   await pass(20, { receive: 10, apply: 20 });
   t.equal(await pass(100, { receive: 10, apply: 10 }), "stale", "about 40 s behind");
   t.equal(await pass(32, { receive: 10, apply: 20 }), "behind");
+});
+
+t.test("the warning names a single worker, unless the user has chosen it", async (t) => {
+  for (
+    const [isUsers, message] of [[0, /single applier worker.*risks/], [1, /too slowly/]] as const
+  ) {
+    const { pass, server, task } = start();
+    server.workers = { running: 1, next: 1, isUsers };
+    await pass(125, { receive: 10, apply: 5 });
+    t.match(task.findings, [{ message }]);
+  }
 });
 
 for (const answers of [true, false]) {
