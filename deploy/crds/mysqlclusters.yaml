@@ -1153,13 +1153,13 @@ spec:
                   properties:
                     maxSeconds:
                       type: integer
-                      description: "A member that is further behind its group leaves the read Services, and NAME-readable falls back to the primary. Default: 60, except that NAME-replicas keeps its last member."
+                      description: "A member that is further behind its group leaves the read Services and disconnects applications. NAME-readable falls back to the primary. Default: 60."
                       format: int64
                       minimum: 5
                       maximum: 86400
                     closeBlockingClientsAfterSeconds:
                       type: integer
-                      description: "Closes client connections whose locks have kept a member from applying transactions for this long. Default: they are closed only if they delay an election, a recovery, a join, a scale-down or a cut-over."
+                      description: "Closes client connections whose locks have kept a member from applying transactions for this long. The operator's own dumps and clones may finish. Default: just under maxSeconds."
                       format: int64
                       minimum: 0
                       maximum: 86400

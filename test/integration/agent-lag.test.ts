@@ -141,7 +141,7 @@ await t.test("a reader that idles in a migration's way is closed at the limit", 
   const start = Date.now();
   await client.ended;
   const tookMs = Date.now() - start;
-  t.ok(tookMs > 9_000 && tookMs < 15_000, `closed after ${tookMs} ms`);
+  t.ok(tookMs > 7_000 && tookMs < 15_000, `closed after ${tookMs} ms`);
   await first.sql("INSERT app.t (price) VALUES (4711)");
   await untilApplied(first, instances);
   await untilEndpoints("1,2", "1,2");
@@ -219,11 +219,14 @@ await t.test("the bound holds without the API server", async (t) => {
 });
 
 // The elections need clients that may block for longer. A restarted agent reads the spec at once.
-await world.client.of(clusters).patch(ref, { body: { spec: { replicationLag: null } } }, LIMIT);
-for (const instance of instances) {
-  await instance.stopAgent();
-  await instance.startAgent();
-}
+await t.test("the limit returns to its default", async () => {
+  await world.client.of(clusters).patch(ref, { body: { spec: { replicationLag: null } } }, LIMIT);
+  for (const instance of instances) {
+    await instance.stopAgent();
+    await instance.startAgent();
+  }
+  await untilEndpoints("1,2", "1,2");
+});
 
 for (let round = 0; round < ELECTIONS; round++) {
   const statements = LOCKS[round % LOCKS.length] ?? GLOBAL_LOCK;

@@ -61,7 +61,8 @@ export class LagChecks {
   ): void {
     const { idleSince, replicationLag } = this.#world;
     const { server, server: { address, group, lockHolder } } = instance;
-    const allowedMs = (replicationLag?.closeBlockingClientsAfterSeconds ?? this.#limitMs / 1_000) *
+    const allowedMs =
+      (replicationLag?.closeBlockingClientsAfterSeconds ?? this.#limitMs / 1_000 - 2) *
       1_000;
     if (idleSince !== undefined) this.#pausedAt = this.#now;
     const mayClose = canAct && server.active && server.slowMs === 0 &&

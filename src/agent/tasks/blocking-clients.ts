@@ -48,6 +48,8 @@ const ROUTING_DELAY_MS = 5_000;
 const FAST_ELECTION_MS = 60_000;
 /** The retry of a failed action starts within this time after it is due. */
 const RETRY_MS = 10_000;
+/** Closing a client this much before the lag limit usually keeps the member in the read Services. */
+const CATCH_UP_SECONDS = 2;
 
 type Election = {
   readonly at: number;
@@ -251,6 +253,7 @@ export class BlockingClientCloser implements Task {
       this.#spec?.replicationLag ?? {};
     // The default limit costs a current member no queries.
     const mayBeBlocked = lag?.state.isBehind || site.mayHaveChannel;
+    const defaultSeconds = mayBeBlocked ? maxSeconds - CATCH_UP_SECONDS : undefined;
     const wantedRole = this.#spec?.replica?.enabled ? "standby" : "active";
     const online = this.#member?.members.filter(({ state }) => state === "ONLINE").length;
     return this.#member && decideUnblocking({
@@ -261,7 +264,7 @@ export class BlockingClientCloser implements Task {
       isGroupChanging: online !== (this.#wantedMembers ?? online) ||
         actor.performing === "reboot-cluster" || actor.running?.type === "remove-member",
       isSiteChanging: site.mayHaveChannel && this.#spec !== undefined && site.role !== wantedRole,
-      limitSeconds: closeBlockingClientsAfterSeconds ?? (mayBeBlocked ? maxSeconds : undefined),
+      limitSeconds: closeBlockingClientsAfterSeconds ?? defaultSeconds,
     });
   }
 

@@ -27,7 +27,7 @@ export const replicationLagSchema = z.object({
   ).optional(),
   closeBlockingClientsAfterSeconds: z.int().min(0).max(86_400).describe(
     "Closes client connections whose locks have kept a member from applying transactions for " +
-      "this long. The operator's own dumps and clones may finish. Default: maxSeconds.",
+      "this long. The operator's own dumps and clones may finish. Default: just under maxSeconds.",
   ).optional(),
 }).describe("How to handle a member that lags behind its group. Needs no restart.");
 

@@ -92,8 +92,8 @@ t.test("the limit counts for as long as the applier is blocked", async (t) => {
   t.strictSame(task.findings, []);
 });
 
-t.test("by default, the limit is maxSeconds, and a dump may exceed it", async (t) => {
-  for (const [maxSeconds, seconds] of [[undefined, 60], [60, 60], [10, 10]] as const) {
+t.test("by default, a client is closed just before maxSeconds, and a dump is not", async (t) => {
+  for (const [maxSeconds, seconds] of [[undefined, 58], [60, 58], [10, 8]] as const) {
     const spec = { replicationLag: { maxSeconds } };
     const { clock, closed, dumps, lag, pass, server } = world(t, { spec });
     const samples = [{ at: clock.monotonic(), queue: undefined }];
