@@ -164,7 +164,8 @@ t.test("the tables with cascading keys are compared once all members have one wo
 });
 
 t.test("a standby's source is compared only on request", async (t) => {
-  const replica = { enabled: true, source: { host: "old", credentialsSecret: { name: "login" } } };
+  const source = { host: "old", credentialsSecret: { name: "login" }, insecureSkipTLSVerify: true };
+  const replica = { enabled: true, source };
   const timeline = new Timeline({ replica }, { replica: { role: "Standby", state: "Following" } });
   t.match(timeline.pass(8 * DAY), [{ scope: "members", replica: undefined }]);
   t.match(timeline.result, { state: "Equal", equalAt: undefined });
