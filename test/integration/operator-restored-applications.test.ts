@@ -184,4 +184,31 @@ t.test("restored Users and Databases", async (t) => {
       ({ metadata }) => !metadata.annotations?.[DROPPED_AT_ANNOTATION],
     );
   });
+
+  await t.test("ChangeCapture with a database is refused only for a new User", async (t) => {
+    const namespace = await createCluster("capture");
+    const create = (name: string, grants: object[], annotations = {}) => {
+      const spec = { cluster: { name: "main" }, grants };
+      const user = { ...savedUser, metadata: { name, namespace, annotations }, spec };
+      return client.of(users).create({ ...user, status: undefined } as never, LIMIT);
+    };
+    const narrow = [{ database: "shop", access: "ChangeCapture" }];
+    await create("new", narrow);
+    await create("restored", narrow, { [SECRET_WRITTEN_ANNOTATION]: "earlier" });
+    await create("wide", [{ access: "ChangeCapture" }]);
+    await t.rejects(create("bare", [{ access: "ReadOnly" }]), { message: /need a database/ });
+    const { status } = await until(users, [namespace, "new"], hasReason("InvalidSpec"));
+    t.match(
+      findCondition(status?.conditions, "Ready")?.message,
+      "{ access: ChangeCapture } beside",
+    );
+    const listed = ({ data }: { data?: Record<string, string> | undefined }) =>
+      parseWantedApplications(data?.[APPLICATIONS_KEY])?.users.map(({ name }) => name) ?? [];
+    const list = await until(
+      configMaps,
+      [namespace, "main-applications"],
+      (one) => listed(one).includes("wide"),
+    );
+    t.strictSame(listed(list), ["restored", "wide"]);
+  });
 });
