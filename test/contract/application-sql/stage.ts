@@ -23,7 +23,7 @@ import { parseOptionFile } from "../../../src/mysql/config/option-file.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { waitFor } from "../../e2e/wait.ts";
 import { connectWithFixedEncoding } from "../../fixed-encoding.ts";
-import { out } from "../../unit/agent/decide/case-builders.ts";
+import { facts } from "../../unit/agent/builders.ts";
 import { openTestSession } from "../mysql-session.ts";
 import { installServerRoot } from "../other-series.ts";
 import { run } from "../verify-stage.ts";
@@ -121,7 +121,7 @@ export async function alignWorkersAsAgent(member: Mysqld): Promise<void> {
     log: { warn: (_: string, { err }: { err: string }) => assert.fail(err) },
     serverFiles: () => Promise.resolve({ written: { text: "" } }),
   };
-  await alignWorkers({ type: "start-group-replication" }, out({ peers: [] }), options as never)
+  await alignWorkers({ type: "start-group-replication" }, facts(0, { peers: [] }), options as never)
     .finally(() => session.close());
 }
 
