@@ -5,6 +5,8 @@ import { HIDDEN_VALUE } from "../mysql/error-text.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { prepareMysqlClient } from "./mysql-client.ts";
 
+/** The status must not wait for a member whose node is down. */
+const TIMEOUT_MS = 10_000;
 const APPLIER_ERRORS_SQL = `SELECT DISTINCT LAST_ERROR_MESSAGE
   FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER <> 0`;
 
@@ -29,7 +31,10 @@ export function revealApplierErrors(kubectl: Kubectl, cluster: Cluster): string 
   if (!JSON.stringify([instances, replica, warnings]).includes(HIDDEN_VALUE)) return "";
   return instances.filter(({ role, state }) => state !== "Online" || role === "primary")
     .map(({ name: member }) => {
-      const error = queryAsRoot(kubectl, cluster, { member, sql: APPLIER_ERRORS_SQL });
+      const error = queryAsRoot(kubectl.withTimeout(TIMEOUT_MS), cluster, {
+        member,
+        sql: APPLIER_ERRORS_SQL,
+      });
       // A value must not control the terminal.
       return error &&
         `\nThe applier's full error on ${member}: ${error.replace(/\p{Cc}/gu, " ")}\n`;

@@ -141,4 +141,20 @@ t.test("no value of a row is published", { timeout }, async (t) => {
   await untilPublished("mysqld's logs", /on table app.tokens; Duplicate entry.*MY-001062/);
 
   t.strictSame([...leaks], []);
+
+  await t.test("the values that release 0.6.0 has stored disappear", async () => {
+    const { status } = await world.cluster(namespace);
+    const differences = findings.report.differences
+      .map((one) => ({ ...one, keys: undefined, detail: "rows differ: id = 424242424" }));
+    const message = "the applier stopped with Duplicate entry 'planted-3' for key 'k'. Restart it";
+    const stored = {
+      verification: { report: { ...findings.report, differences } },
+      history: status?.history?.map((one) => ({ ...one, message })),
+    };
+    await api.patch(ref, { subresource: "status", body: { status: stored } }, LIMIT);
+    await waitFor("a status without markers", HEAL_MS, async () => {
+      const text = JSON.stringify((await world.cluster(namespace)).status);
+      return text.includes("[hidden] for key 'k'. Restart it") && !text.match(MARKERS) || text;
+    });
+  });
 });

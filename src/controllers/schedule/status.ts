@@ -146,7 +146,8 @@ function deriveArchiveCondition({ cluster, parsed }: ScheduleReconcileInput): Sc
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
   const mismatches = findBackupArchiveMismatches(backupTemplate, cluster);
-  const [mostSerious] = mismatches;
+  // Another storage needs no action while the archive has a backup, but clear logs always do.
+  const mostSerious = mismatches.at(lacksBackupForLogReplay(cluster) ? 0 : -1);
   if (cluster?.spec?.archive === undefined || isLogicalDump(backupTemplate) && !mostSerious) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };

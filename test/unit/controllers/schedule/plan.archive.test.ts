@@ -98,6 +98,8 @@ t.test("a schedule reports that it does not match the archive", async (t) => {
   });
   t.strictSame(open.warnings, ["ArchiveNotEncrypted"]);
   t.equal(open.healthy?.status, "True", "a running pairing continues");
+  const clearAndFar = archiving("Archived", {}, { ...ELSEWHERE, encryptionKeySecret: undefined });
+  t.equal(pass({ backups, cluster: clearAndFar }).matches?.reason, "ArchiveNotEncrypted");
   const refused = pass({
     last: "2026-01-09T03:00:00Z",
     cluster: archiving("Archived", {}, { encryptionKeySecret: undefined }),
