@@ -21,6 +21,7 @@ import {
 } from "./backups.ts";
 import { type Database, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
+import { deletePod } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { FOLLOWING, waitForCopy, waitForReplica } from "./replica/standby.ts";
@@ -127,6 +128,8 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   await runsOn({ overlay: "deploy", image: FULL_IMAGE });
   const cat = ["exec", "main-0", "-c", "mysql", "--", "cat", "/run/mysql-operator/members-ca.crt"];
   t.match(await kubectl(["-n", database.namespace, ...cat]), /CERTIFICATE/, "the agents verify");
+  // A single member keeps its agent until its Pod is recreated.
+  await deletePod(standby, "reports-0");
   await haveAgentsOf({ image: FULL_IMAGE }, standby);
   await waitUntilRight(standby, 1);
   await t.resolves(waitForReplica(standby, FOLLOWING), "a standby without caBundle continues");

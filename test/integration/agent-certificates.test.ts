@@ -145,9 +145,9 @@ await t.test("a verifying Cluster heals after each change of its CA", TIMEOUT, a
     caDirectory: zero.pathOf("ca"),
   };
   const login = await rootLogin(place as never);
-  const logInAsJob = async (ordinal: number): Promise<void> => {
+  const logInAsJob = async (ordinal: number, as = login): Promise<void> => {
     const timeouts = { connectTimeoutMs: 10_000, queryTimeoutMs: 10_000 };
-    (await openSession({ server: serverAt(ordinal), login, clock, ...timeouts })).close();
+    (await openSession({ server: serverAt(ordinal), login: as, clock, ...timeouts })).close();
   };
 
   for (const instance of instances) await mount(instance, first, second);
@@ -209,6 +209,8 @@ await t.test("a verifying Cluster heals after each change of its CA", TIMEOUT, a
   });
   t.ok(seen.connections > 2, "the agents have connected to it");
   t.notMatch(seen.received, /mysqlagent|root/, "nobody has begun a login there");
+  await t.rejects(logInAsJob(2, { ...login, ca: undefined }));
+  t.match(seen.received, /root/, "a client that does not verify would have");
 });
 
 for (const hasAuthority of [true, false]) {
