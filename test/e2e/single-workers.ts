@@ -1,7 +1,10 @@
-// Waits for the rejoins that a cascading foreign key causes, so that they add no fault to a test's own.
+// Waits for the rejoins and comparisons that a cascading foreign key causes, so that they add no
+// fault to a test's own.
 
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
+import { noticesOf, verificationOf } from "../../src/api/cluster/verification.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import { getClusterStatus } from "./backups.ts";
 import { type Database, getPods, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { waitFor } from "./wait.ts";
 
@@ -19,4 +22,11 @@ export async function untilSingleWorkers(database: Database): Promise<void> {
     return appliers.every((applier) => applier === "single") || appliers.join();
   });
   await waitUntilRight(database, pods.length);
+  if (pods.length === 1) return;
+  await waitFor("the last comparison has found them equal", REJOINS_MS, async () => {
+    const status = await getClusterStatus(database);
+    const isEqual = noticesOf(status).comparedCascades === "all" &&
+      verificationOf(status)?.state === "Equal";
+    return isEqual || JSON.stringify(status.verification);
+  });
 }

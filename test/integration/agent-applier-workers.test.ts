@@ -41,7 +41,9 @@ t.test("applier workers", { timeout }, async (t) => {
   world.operator(t);
   const prepare = ({ pod }: Instance) =>
     world.pretendOnline(namespace, pod, { state: "Starting", quorum: false, hasData: false });
-  const instances = await startInstances(t, world, { namespace, members: 3, port: PORT, prepare });
+  // No Job runs here, and the primary would wait for its comparison.
+  const place = { namespace, members: 3, port: PORT, spec: { verifySchedule: "never" } };
+  const instances = await startInstances(t, world, { ...place, prepare });
   const [first, second, third] = instances as [Instance, Instance, Instance];
   await untilHealthy(world, namespace, 2 * FORM_MS);
   // A rolling restart comes before any rejoin, and the instances' own tmpdir would ask for one.

@@ -198,9 +198,9 @@ t.test("a Cluster is compared by default, and an equal result ends the old defau
     return JSON.stringify((await world.client.of(configMaps).get(ref, LIMIT))?.data);
   };
   /** Makes the comparison due, and reports for its Job that the members are equal. */
-  const compare = async (field: string) => {
-    await patchStatus({ verification: { [field]: "2020-01-01T00:00:00Z" } });
-    const { job = "" } = await until(field, (one) => verificationOf(one)?.state === "Running");
+  const compare = async (field?: string) => {
+    if (field) await patchStatus({ verification: { [field]: "2020-01-01T00:00:00Z" } });
+    const { job = "" } = await until("a run", (one) => verificationOf(one)?.state === "Running");
     const created = await world.client.of(jobs).get({ namespace, name: job }, LIMIT);
     const report = {
       ...{ isComplete: true, phase: "members", tables: 1, comparedTables: 1, omitted: 0 },
@@ -226,19 +226,18 @@ t.test("a Cluster is compared by default, and an equal result ends the old defau
   await world.pretendOnline(namespace, "main-0", { ...report, role: "primary", findings });
   await world.pretendOnline(namespace, "main-1", { ...report, role: "secondary" });
   const first = await until("the due times", (status) => {
-    const { cascadesDueAt, generatedDueAt, membersDueAt } = noticesOf(status);
-    return cascadesDueAt && generatedDueAt && membersDueAt && status?.onlineMembers === 2;
+    const { generatedDueAt, membersDueAt } = noticesOf(status);
+    return generatedDueAt && membersDueAt && status?.onlineMembers === 2;
   });
   t.ok(Date.parse(first.membersDueAt ?? "") > clock.now() + 23 * 3_600_000, "not on the first day");
-  t.strictSame(await world.list(jobs, namespace), []);
 
-  t.equal(await compare("cascadesDueAt"), "cascades");
+  t.equal(await compare(), "cascades");
   t.equal(await compare("generatedDueAt"), "generated");
   t.notMatch(await settings(), "nativeForeignKeys");
   t.equal(await compare("membersDueAt"), "all");
   const last = await until("the new default", (status) => status?.nativeForeignKeys);
   t.match(await settings(), "nativeForeignKeys");
-  t.match(last, { hasComparedCascades: true, cascadesDueAt: undefined });
+  t.match(last, { comparedCascades: "all" });
   t.equal((await world.list(jobs, namespace)).length, 3);
 
   const body = { spec: { verifySchedule: "never" } };

@@ -116,9 +116,8 @@ const noticesSchema = z.object({
   /** When each automatic comparison is due next. */
   membersDueAt: z.string().optional(),
   generatedDueAt: z.string().optional(),
-  cascadesDueAt: z.string().optional(),
-  /** True once the comparison that follows the change to one applier worker has started. */
-  hasComparedCascades: z.boolean().optional(),
+  /** Which members had one applier worker when the tables with cascading keys were last compared. */
+  comparedCascades: z.enum(["secondaries", "all"]).optional(),
 });
 
 /** The field in the CRD. It leaves out the properties, so readers must parse the value. */

@@ -33,8 +33,7 @@ export type Run = {
   readonly started?: VerificationNotices;
 };
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+const DAY_MS = 86_400_000;
 
 /** Returns the due times for the status, and the earliest run or why the schedule is invalid. */
 export function planSchedule(
@@ -48,16 +47,17 @@ export function planSchedule(
   // A known difference already asks for a repair, whose approval a new result would void.
   const isOn = text !== NO_SCHEDULE && status?.bootstrap?.at !== undefined &&
     (status.members ?? 0) > 1 && !last?.differing.length && !last?.tie;
-  const hasComparedCascades = stored.hasComparedCascades &&
-    reports.every((report) => report?.applier !== "outdated");
-  const isSerial = reports.length > 1 && reports.every((report) => report?.applier === "single");
   const routines = [
     { name: "members", periodMs: 7 * DAY_MS, isWanted: !text },
-    { name: "cascades", periodMs: HOUR_MS, isWanted: isSerial && !hasComparedCascades },
     { name: "generated", periodMs: DAY_MS, isWanted: trustEvidenceOf(status).hasUnsafeColumns },
   ] as const;
-  const dues: VerificationNotices = { hasComparedCascades: hasComparedCascades || undefined };
+  const serial = classifySerialMembers(reports, spec?.multiPrimary === true);
+  const dues: VerificationNotices = serial === "some" ? { comparedCascades: undefined } : {};
   const runs: Run[] = [];
+  if (isOn && serial !== "some" && serial !== undefined && serial !== stored.comparedCascades) {
+    const started = { comparedCascades: serial };
+    runs.push({ scope: "cascades", startAt: now, lateAt: Infinity, started });
+  }
   for (const { isWanted, name, periodMs } of routines) {
     const field = `${name}DueAt` as const;
     dues[field] = undefined;
@@ -70,10 +70,8 @@ export function planSchedule(
       // A source is not ours to load or lock unasked.
       scope: name === "members" && isActive(cluster) ? "all" : name,
       startAt: name === "members" ? fitIntoWindow(cluster, dueAt, now) : dueAt,
-      lateAt: dueAt + Math.max(periodMs, DAY_MS),
-      started: name === "cascades"
-        ? { [field]: undefined, hasComparedCascades: true }
-        : { [field]: formatTime(nextSpreadTime(uid, periodMs, now)) },
+      lateAt: dueAt + periodMs,
+      started: { [field]: formatTime(nextSpreadTime(uid, periodMs, now)) },
     });
   }
   if (text && text !== NO_SCHEDULE) {
@@ -84,6 +82,20 @@ export function planSchedule(
     runs.push(run);
   }
   return { dues, run: runs.toSorted((a, b) => a.startAt - b.startAt)[0] };
+}
+
+/**
+ * Which members have the one applier worker that cascading keys need; undefined if none needs it.
+ * The primary's data is right, so the secondaries are compared with it before it hands over.
+ */
+function classifySerialMembers(
+  reports: ScheduleInput["reports"],
+  multiPrimary: boolean,
+): "some" | "secondaries" | "all" | undefined {
+  const outdated = reports.filter((report) => report?.applier === "outdated");
+  if (outdated.some((report) => multiPrimary || report?.role !== "primary")) return "some";
+  if (!reports.some((report) => report?.applier === "single")) return undefined;
+  return outdated.length > 0 ? "secondaries" : "all";
 }
 
 /** Clusters that share a window start at different times in its first half. */

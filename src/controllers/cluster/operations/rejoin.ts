@@ -3,6 +3,7 @@
 
 import { reportsLag } from "../../../api/agent/lag.ts";
 import { clusters } from "../../../api/group.ts";
+import { NO_SCHEDULE, noticesOf, verificationOf } from "../../../api/cluster/verification.ts";
 import { REJOIN_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
@@ -32,7 +33,7 @@ export function planRejoins(
   }
   const members = outdated.flatMap(({ pod }) => pod ? [{ pod, why: REJOIN_CAUSE }] : []);
   const wait = findReasonToDelayRestart(snapshot, statefulSet, instances, first) ??
-    findReasonToDelayRejoin(first, staying);
+    findReasonToDelayRejoin(first, staying) ?? findReasonToKeepPrimary(snapshot, first);
   const rejoin = `${first.name} ${first.report?.viewId}`;
   return { members, rejoin, ...wait && { blocker: waitingRestartBlocker(wait) } };
 }
@@ -47,6 +48,19 @@ function findReasonToDelayRejoin(first: Instance, all: readonly Instance[]): str
   }
   const isMigrating = first.report?.role === "primary" && first.report.busyWith === "ddl";
   return isMigrating ? `Waiting at most 10 minutes for the DDL on ${first.name} to end` : undefined;
+}
+
+/** A primary applies nothing, so it can wait. Its successor may have applied a cascade wrongly. */
+function findReasonToKeepPrimary(
+  { cluster: { spec, status }, features }: ClusterSnapshot,
+  first: Instance,
+): string | undefined {
+  const isCompared = spec?.verifySchedule !== NO_SCHEDULE && !spec?.multiPrimary &&
+    features.has("verify");
+  if (first.report?.role !== "primary" || !isCompared) return undefined;
+  const isEqual = noticesOf(status).comparedCascades === "secondaries" &&
+    verificationOf(status)?.state === "Equal";
+  return isEqual ? undefined : "Waiting until a comparison finds the members' data equal";
 }
 
 /** Keeps the annotation on the member that may rejoin now. A request that must wait is withdrawn. */

@@ -53,7 +53,9 @@ class Timeline {
       const status = { ...HEALTHY, ...this.status, verification: this.verification };
       const plain = aCluster({ ...DATA_VOLUME, ...this.spec }, status as never);
       const cluster = { ...plain, metadata: { ...plain.metadata, annotations: this.annotations } };
-      const reports = this.appliers.map((applier) => aReport(applier && { applier }));
+      const reports = this.appliers.map((applier, ordinal) =>
+        aReport({ role: ordinal === 0 ? "primary" : "secondary", ...applier && { applier } })
+      );
       const { create, next, notices, recheckAfterMs = HOUR } = planVerification(
         { cluster, statefulSet, reports, jobs: [], pods: [] },
         this.now,
@@ -142,12 +144,13 @@ t.test("a wait is reported once a whole period is missed", async (t) => {
   t.equal(timeline.result.scheduleWarning, undefined);
 });
 
-t.test("the tables with cascading keys are compared once all members have one worker", async (t) => {
+t.test("the tables with cascading keys are compared before and after the primary rejoins", async (t) => {
   const timeline = new Timeline({ verifySchedule: "0 0 29 2 *" });
   const steps: [InstanceReport["applier"][], number][] = [
     [["parallel", "parallel", "parallel"], 0],
+    [["outdated", "outdated", "single"], 0],
+    [["outdated", "single", "single"], 1],
     [["outdated", "single", "single"], 0],
-    [[undefined, "single", "single"], 0],
     [["single", "single", "single"], 1],
     [[undefined, "single", "single"], 0],
     [["single", "single", "single"], 0],
@@ -157,7 +160,7 @@ t.test("the tables with cascading keys are compared once all members have one wo
   ];
   for (const [appliers, cascades] of steps) {
     timeline.appliers = appliers;
-    t.strictSame(timeline.count(3 * HOUR), cascades ? { cascades } : {}, appliers.join());
+    t.strictSame(timeline.count(HOUR / 30), cascades ? { cascades } : {}, appliers.join());
   }
   t.match(timeline.result, { message: /^The tables with cascading keys are equal/ });
   t.equal(timeline.result.equalAt, undefined, "which proves nothing about the other tables");

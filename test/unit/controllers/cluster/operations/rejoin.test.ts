@@ -22,8 +22,11 @@ const DONE: Report = { applier: "single" };
 const LAGS: Report = { ...OLD, findings: [{ reason: "MemberLagging", message: "" }] };
 
 /** The first report is the primary's. */
-function plan(reports: readonly Report[], spec = {}, request?: string) {
-  const plain = aCluster({ ...DATA_VOLUME, members: reports.length, ...spec }, bootstrapped());
+function plan(reports: readonly Report[], spec = {}, request?: string, verification?: object) {
+  const plain = aCluster(
+    { ...DATA_VOLUME, members: reports.length, ...spec },
+    bootstrapped(verification && { verification: { ...verification } }),
+  );
   const annotations = request === undefined ? {} : { [REJOIN_ANNOTATION]: request };
   const cluster = { ...plain, metadata: { ...plain.metadata, annotations } };
   const live = liveObjects({ ...cluster, spec: { ...cluster.spec, paused: false } });
@@ -44,10 +47,26 @@ t.test("the secondaries come first, and no Pod is evicted or tested", async (t) 
   t.strictSame(plan([OLD, OLD, OLD]).writes, requesting("main-2 1:3"));
   t.strictSame(plan([OLD, OLD, OLD], {}, "main-2 1:3").writes, []);
   t.strictSame(plan([OLD, OLD, DONE], {}, "main-2 1:1").writes, requesting("main-1 1:3"));
-  t.strictSame(plan([OLD, DONE, DONE]).writes, requesting("main-0 1:3"));
   t.strictSame(plan([DONE, DONE, DONE], {}, "main-0 1:1").writes, requesting(null));
   t.strictSame(plan([OLD, OLD, LAGS]).writes, requesting("main-2 1:3"), "its own lag is no reason");
   t.strictSame(plan([{ ...OLD, busyWith: "ddl" }, OLD]).writes, requesting("main-1 1:3"));
+});
+
+t.test("the primary hands over only to members that were found equal", async (t) => {
+  const compared = { comparedCascades: "secondaries", differing: [] };
+  const rows: [string, object, object | undefined, boolean][] = [
+    ["no comparison yet", {}, undefined, false],
+    ["an earlier result", {}, { state: "Equal", differing: [] }, false],
+    ["a running comparison", {}, { ...compared, state: "Running" }, false],
+    ["no result", {}, { ...compared, state: "Undecided" }, false],
+    ["a difference", {}, { ...compared, state: "Different" }, false],
+    ["equal members", {}, { ...compared, state: "Equal" }, true],
+    ["comparisons turned off", { verifySchedule: "never" }, undefined, true],
+  ];
+  for (const [name, spec, verification, mayRejoin] of rows) {
+    const { writes } = plan([OLD, DONE, DONE], spec, undefined, verification);
+    t.strictSame(writes, mayRejoin ? requesting("main-0 1:3") : [], name);
+  }
 });
 
 t.test("a request that must wait is withdrawn", async (t) => {
