@@ -61,5 +61,6 @@ t.test("only the exceptions in deploy/docs/operations.md write during a pause", 
     "replica",
     "schema-comparison",
     "slow-queries",
+    "stale-reads",
   ]);
 });

@@ -138,7 +138,7 @@ t.test("create-cluster overwrites only the intent that its decision saw", async 
   }
 });
 
-const CONFLICT = "error 1062: Duplicate entry '1' for key 'PRIMARY'";
+const CONFLICT = "error 1062: Duplicate entry [hidden] for key 'PRIMARY'";
 
 /**
  * Starts a reboot whose plan discards transaction 11 on a server that received `unapplied`. Returns

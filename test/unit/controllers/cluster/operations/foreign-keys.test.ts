@@ -3,7 +3,11 @@
 import t from "tap";
 import type { ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim } from "../../../../../src/api/kinds.ts";
-import { NATIVE_FOREIGN_KEYS_ANNOTATION, selectorLabels } from "../../../../../src/api/labels.ts";
+import {
+  NATIVE_FOREIGN_KEYS_ANNOTATION,
+  selectorLabels,
+  UNVERIFIED_SOURCE_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
 import { changedSettingNames } from "../../../../../src/agent/tasks/settings/pending.ts";
 import { formatTime } from "../../../../../src/base/clock.ts";
 import { renderMyCnfWithoutUserSettings } from "../../../../../src/mysql/config/my-cnf.ts";
@@ -32,7 +36,7 @@ type Given = {
 
 const [EARLIER, CREATED] = ["2025-01-01T00:00:00Z", "2026-01-01T00:00:00Z"];
 const record = (value: boolean) => ({
-  annotations: { [NATIVE_FOREIGN_KEYS_ANNOTATION]: `${value}` },
+  annotations: { [NATIVE_FOREIGN_KEYS_ANNOTATION]: `${value}`, [UNVERIFIED_SOURCE_ANNOTATION]: "" },
 });
 const claim = (metadata: object = {}, phase = "Bound") => ({
   kind: "PersistentVolumeClaim",

@@ -8,6 +8,7 @@ import {
   NATIVE_FOREIGN_KEYS_ANNOTATION,
   SERVER_IMAGE_ANNOTATION,
   SERVER_VERSION_ANNOTATION,
+  UNVERIFIED_SOURCE_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import {
@@ -49,6 +50,7 @@ function plan(version: string, given: Given) {
       name: `data-main-${ordinal}`,
       annotations: {
         [NATIVE_FOREIGN_KEYS_ANNOTATION]: "true",
+        [UNVERIFIED_SOURCE_ANNOTATION]: "",
         ...recorded && { [SERVER_VERSION_ANNOTATION]: recorded },
       },
     },
