@@ -8,7 +8,7 @@ import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { EffectiveSpec } from "./effective-spec.ts";
 import type { Rollout } from "./rolling-restart.ts";
-import { annotationRemovalPatch } from "./switchover.ts";
+import { annotationPatch } from "./switchover.ts";
 import { hasOutdatedAgents } from "./upgrade-agents.ts";
 
 type Input = {
@@ -29,7 +29,7 @@ export function planMaintenance(
   if (gate === undefined && !isRequested) return { actions: [] };
   const isDone = isFinished(input);
   const removal = isDone && isRequested
-    ? [annotationRemovalPatch(cluster, [START_MAINTENANCE_ANNOTATION], "no maintenance is left")]
+    ? [annotationPatch(cluster, { [START_MAINTENANCE_ANNOTATION]: null }, "no maintenance is left")]
     : [];
   if (gate === undefined) return { actions: removal };
   let begunFor = isDone ? undefined : cluster.status?.maintenance?.begunFor;

@@ -10,13 +10,13 @@ import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { clusters } from "../../../api/group.ts";
 import { GROUP_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { annotationRemovalPatch } from "./switchover.ts";
+import { annotationPatch } from "./switchover.ts";
 
 export function planRecreationWrites(cluster: Cluster): KubeWrite[] {
   const waivers = listInheritedWaivers(cluster);
   if (waivers.length === 0) return planGroupRecord(cluster);
   const reason = `an earlier Cluster has left ${waivers.join(", ")}`;
-  return [annotationRemovalPatch(cluster, waivers, reason)];
+  return [annotationPatch(cluster, Object.fromEntries(waivers.map((one) => [one, null])), reason)];
 }
 
 function planGroupRecord(cluster: Cluster): KubeWrite[] {
@@ -46,7 +46,6 @@ function planGroupRecord(cluster: Cluster): KubeWrite[] {
   };
   const value = JSON.stringify(record);
   if (metadata.annotations?.[GROUP_ANNOTATION] === value) return [];
-  const body = { metadata: { annotations: { [GROUP_ANNOTATION]: value } } };
   const reason = "its annotations do not record its group";
-  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
+  return [annotationPatch(cluster, { [GROUP_ANNOTATION]: value }, reason)];
 }

@@ -2,7 +2,6 @@
 // and under the rules of a rolling restart. mysqld keeps running.
 
 import { reportsLag } from "../../../api/agent/lag.ts";
-import { clusters } from "../../../api/group.ts";
 import { NO_SCHEDULE, noticesOf, verificationOf } from "../../../api/cluster/verification.ts";
 import { REJOIN_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
@@ -13,7 +12,7 @@ import {
   type Rollout,
   waitingRestartBlocker,
 } from "./rolling-restart.ts";
-import { annotationRemovalPatch } from "./switchover.ts";
+import { annotationPatch } from "./switchover.ts";
 import { hasOutdatedAgents } from "./upgrade-agents.ts";
 
 const REJOIN_CAUSE = "a cascading foreign key needs a single applier worker";
@@ -71,9 +70,9 @@ export function planRejoinRequest(
   const wanted = rollout?.blocker === undefined ? rollout?.rejoin : undefined;
   if (wanted === cluster.metadata.annotations?.[REJOIN_ANNOTATION]) return [];
   if (wanted === undefined) {
-    return [annotationRemovalPatch(cluster, [REJOIN_ANNOTATION], "no member may rejoin now")];
+    return [annotationPatch(cluster, { [REJOIN_ANNOTATION]: null }, "no member may rejoin now")];
   }
-  const body = { metadata: { annotations: { [REJOIN_ANNOTATION]: wanted } } };
   const reason = `${rollout?.members[0]?.pod.metadata.name} rejoins the group: ${REJOIN_CAUSE}`;
-  return [{ type: "patch", resource: clusters, object: cluster, body, reason, event: "Rejoining" }];
+  const patch = annotationPatch(cluster, { [REJOIN_ANNOTATION]: wanted }, reason);
+  return [{ ...patch, event: "Rejoining" }];
 }

@@ -5,7 +5,7 @@ import { RESTORE_ANNOTATION } from "../../../api/labels.ts";
 import { podName } from "../../../api/names.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
-import { annotationRemovalPatch } from "./switchover.ts";
+import { annotationPatch } from "./switchover.ts";
 
 type RestoreInput = Pick<ClusterSnapshot, "cluster" | "hasRestoreEnded">;
 
@@ -37,5 +37,5 @@ export function planRestoreAnnotationRemoval(snapshot: RestoreInput): KubeWrite[
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (name === undefined || activeRestoreName(snapshot) !== undefined) return [];
   const reason = `Restore ${name} no longer needs the members to stay stopped`;
-  return [annotationRemovalPatch(cluster, [RESTORE_ANNOTATION], reason)];
+  return [annotationPatch(cluster, { [RESTORE_ANNOTATION]: null }, reason)];
 }

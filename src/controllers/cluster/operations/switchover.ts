@@ -45,7 +45,7 @@ export function planSwitchoverRequestRemoval(
   const wasForced = ended.includes(SET_PRIMARY_ANNOTATION) &&
     annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
   if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);
-  return [annotationRemovalPatch(cluster, ended, reason)];
+  return [annotationPatch(cluster, Object.fromEntries(ended.map((name) => [name, null])), reason)];
 }
 
 /** The fit secondaries. Those that lag count only if all of them do. */
@@ -75,10 +75,9 @@ export function planTakeOverFromStrandedPrimary(
   const requested = requestedPrimary(cluster, best);
   const candidate = requested ?? best[0];
   if (primary === undefined || candidate === undefined) return [];
-  const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: candidate.name } } };
   const reason = `the primary Service does not lead to the primary ${primary.name}: ` +
     `switching over to ${candidate.name}`;
-  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
+  return [annotationPatch(cluster, { [UPGRADE_SWITCHOVER_ANNOTATION]: candidate.name }, reason)];
 }
 
 /**
@@ -91,27 +90,19 @@ export function planSwitchoverCheckRequest(
 ): KubeWrite[] {
   const primary = rollout?.checking;
   if (primary === cluster.metadata.annotations?.[NEXT_POD_TO_RESTART_ANNOTATION]) return [];
-  if (primary === undefined) {
-    return [
-      annotationRemovalPatch(
-        cluster,
-        [NEXT_POD_TO_RESTART_ANNOTATION],
-        "no switchover check is needed, because the primary is not next to restart",
-      ),
-    ];
-  }
-  const body = { metadata: { annotations: { [NEXT_POD_TO_RESTART_ANNOTATION]: primary } } };
-  const reason = `${primary} is next to restart and must check that a switchover is possible`;
-  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
+  const reason = primary === undefined
+    ? "no switchover check is needed, because the primary is not next to restart"
+    : `${primary} is next to restart and must check that a switchover is possible`;
+  return [annotationPatch(cluster, { [NEXT_POD_TO_RESTART_ANNOTATION]: primary ?? null }, reason)];
 }
 
-/** A patch that removes the named annotations from the Cluster. */
-export function annotationRemovalPatch(
+/** A patch of the Cluster's annotations. Null removes one. */
+export function annotationPatch(
   cluster: SwitchoverInput["cluster"],
-  names: readonly string[],
+  annotations: Readonly<Record<string, string | null>>,
   reason: string,
 ): KubeWrite {
-  const body = { metadata: { annotations: Object.fromEntries(names.map((name) => [name, null])) } };
+  const body = { metadata: { annotations } };
   return { type: "patch", resource: clusters, object: cluster, body, reason };
 }
 

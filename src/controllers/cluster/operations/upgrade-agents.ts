@@ -8,7 +8,6 @@
 import { findUnfitness } from "../../../api/agent/fitness.ts";
 import { reportsLag } from "../../../api/agent/lag.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
-import { clusters } from "../../../api/group.ts";
 import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds.ts";
 import {
   AGENT_BEFORE_UPGRADE_ANNOTATION,
@@ -23,6 +22,7 @@ import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { containerStatusOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { annotationPatch } from "./switchover.ts";
 
 const AGENT_CONTAINER_NAME = "agent";
 
@@ -164,9 +164,8 @@ function agentContainerIdAndImage(pod: Pod): string {
 function requestSwitchover(name: string, { cluster }: ClusterSnapshot): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
   if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[UPGRADE_SWITCHOVER_ANNOTATION]) return [];
-  const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: name } } };
   const reason = `the primary's agent is upgraded next: switching over to ${name}`;
-  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
+  return [annotationPatch(cluster, { [UPGRADE_SWITCHOVER_ANNOTATION]: name }, reason)];
 }
 
 /** True while the old agent container is still running or the new one is not ready. */
