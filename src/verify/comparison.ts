@@ -121,10 +121,9 @@ export class Comparison {
     const { right } = splitByMajority(readings);
     const differFrom = right.map(({ name }) => name).sort();
     if (!this.#mayJudge(right)) {
+      const others = differFrom.join(", ");
       return this.leaveUndecided(
-        `${found.object} differs between ${server.name} and ${
-          differFrom.join(", ")
-        }, and without the ` +
+        `${found.object} differs between ${server.name} and ${others}, and without the ` +
           "unavailable members there is no majority. Compare again when all are ONLINE",
       );
     }

@@ -131,11 +131,8 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
   const ca = findMountedCa(options);
   if (ca !== undefined) {
-    await replaceFile(
-      caBundlePath(agentDirectoryOf(options)),
-      await readFile(ca.file, "utf8"),
-      0o644,
-    );
+    const bundle = await readFile(ca.file, "utf8");
+    await replaceFile(caBundlePath(agentDirectoryOf(options)), bundle, 0o644);
   }
   await writeClientOptionFile(options, agentPassword);
   log.info("instance files written", {

@@ -2,6 +2,7 @@
 // the operator requests a rejoin. It also lowers the variable, which an automatic rejoin reads.
 
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { hasDumpSession } from "../../mysql/clients/dump-sessions.ts";
 import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
 import { hasCascadingKeys, readWorkers, setWorkers } from "../../mysql/replication/workers.ts";
@@ -70,8 +71,7 @@ export class ApplierWorkerLimiter implements Task {
   async #hasKeys(session: Session): Promise<boolean> {
     const { clock } = this.#options;
     if (clock.monotonic() < this.#scan.pauseUntil) return this.#scan.hasKeys;
-    const [row] = await session.query("SELECT @@GLOBAL.gtid_executed executed");
-    const executed = String(row?.executed);
+    const executed = await readExecutedGtids(session);
     if (executed === this.#scan.executed) return this.#scan.hasKeys;
     const timer = new ScanTimer(clock);
     const hasKeys = await timer.time(() => hasCascadingKeys(session));

@@ -192,9 +192,9 @@ export class ReadEndpointTask implements Task {
     if (pod === undefined) return undefined;
     if (staleSince === undefined) {
       // A restarted agent keeps its predecessor's verdict until it has measured the lag.
-      const { [READABLE_LABEL]: readable, [REPLICA_READS_LABEL]: replicas } = pod.metadata.labels ??
-        {};
-      return readable === "spare" && !replicas ? { readable, replicas: null } : undefined;
+      const { labels = {} } = pod.metadata;
+      const hasLeft = labels[READABLE_LABEL] === "spare" && !labels[REPLICA_READS_LABEL];
+      return hasLeft ? { readable: "spare", replicas: null } : undefined;
     }
     return decideStaleReads({
       own: membershipOf(pod),

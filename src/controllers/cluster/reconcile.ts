@@ -70,11 +70,8 @@ export async function reconcileCluster(
     ),
   )).flat();
   const observeAndPlan = async (mayUseSecretCache: boolean) => {
-    const read = await readClusterSnapshot(
-      reconciler,
-      { cluster, issues, mayUseSecretCache },
-      signal,
-    );
+    const request = { cluster, issues, mayUseSecretCache };
+    const read = await readClusterSnapshot(reconciler, request, signal);
     const snapshot = {
       ...await withFeatureFacts(read, { sources: reconciler, steps: options.featureSteps }, signal),
       settledInputs: settled.renderInputsOf(cluster),

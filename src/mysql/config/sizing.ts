@@ -46,7 +46,7 @@ const SMALLEST_TRANSACTION_SIZE_LIMIT = 16 * MIB;
 /** MySQL's default for replica_parallel_workers. */
 export const DEFAULT_WORKERS = 4;
 /** More workers commit more transactions with each disk sync. */
-export const CATCH_UP_WORKERS = 16;
+const CATCH_UP_WORKERS = 16;
 
 /** How long after mysqld's start other operations wait for the buffer pool to be reloaded. */
 export const WARM_UP_MINUTES = 5;
