@@ -1,4 +1,5 @@
-// Sets the number of workers before an action starts the group's applier (mysql/replication/workers.ts).
+// Sets the number of workers before an action starts the group's applier
+// (mysql/replication/workers.ts).
 
 import { describeError } from "../../base/errors.ts";
 import { DEFAULT_WORKERS } from "../../mysql/config/sizing.ts";

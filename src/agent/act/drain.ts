@@ -127,7 +127,8 @@ export class SwitchoverAndShutdownHandler {
   }
 
   // Waits until the Services have dropped this Pod, then closes connections between transactions.
-  // That applies only to a Pod that rejoins or is being deleted, because the others stay in them.
+  // That applies only to a Pod that rejoins or is being deleted, because the Services keep the
+  // others.
   async #moveClientsAway(startedAt: number, signal: AbortSignal, isRejoin = false): Promise<void> {
     const { clock, closerOf, multiPrimary, observe } = this.#options;
     const local = await observe(signal);

@@ -46,7 +46,8 @@ export function deriveLag(before: LagState, { limitMs, now, queue }: LagInput): 
   const oldestAt = samples[0]?.at ?? now;
   const isExact = before.isExact || samples.length === 0 ||
     (before.samples[0]?.at ?? oldestAt) < oldestAt;
-  // Only the committing member's clock tells how long a transaction waited before the agent started.
+  // Only the committing member's clock shows how long a transaction waited before the agent
+  // started.
   const earlierMs = !isExact && typeof queue === "object" ? queue.committedMs : 0;
   const lagMs = Math.max(now - oldestAt, earlierMs);
   const measured = { isBehind: lagMs > BEHIND_MS, isExact, samples };

@@ -90,7 +90,8 @@ const FALLBACK_WAIT_MS = 9_000;
  * member has entered, so that no connection is refused.
  */
 export function decideStaleReads({ isRelieved, own, staleForMs }: StaleReadsInput): ReadLabels {
-  // It first publishes its lag, or two members that exceed the limit together would rely on each other.
+  // It first publishes its lag, or two members that exceed the limit together would rely on each
+  // other.
   const stays = own.inReadable && staleForMs < FALLBACK_WAIT_MS && !(own.lags && isRelieved);
   return { readable: stays ? "true" : "spare", replicas: null };
 }

@@ -9,7 +9,9 @@ export type TrustPlace = {
   readonly configDirectory?: string | undefined;
 };
 
-/** The mounted ca.crt, of spec.sslSecret or of the generated CA. Undefined if the Pod has neither. */
+/**
+ * The mounted ca.crt, of spec.sslSecret or of the generated CA. Undefined if the Pod has neither.
+ */
 export function findMountedCa(
   { caDirectory, tlsDirectory }: TrustPlace,
 ): { readonly file: string; readonly source: CertificateSource } | undefined {

@@ -48,7 +48,9 @@ const ROUTING_DELAY_MS = 5_000;
 const FAST_ELECTION_MS = 60_000;
 /** The retry of a failed action starts within this time after it is due. */
 const RETRY_MS = 10_000;
-/** Closing a client this much before the lag limit usually keeps the member in the read Services. */
+/**
+ * Closing a client this much before the lag limit usually keeps the member in the read Services.
+ */
 const CATCH_UP_SECONDS = 2;
 
 type Election = {

@@ -1,5 +1,6 @@
-// Closes a member to applications while it lags beyond the limit. This needs neither the API server
-// nor kube-proxy, so it bounds stale reads whatever becomes of the labels (read-endpoints.ts).
+// Fences a member against applications while it lags beyond the limit. This needs neither the API
+// server nor kube-proxy, so it bounds stale reads whatever becomes of the labels
+// (read-endpoints.ts).
 
 import { AGENT_USER, EXPORTER_USER } from "../../api/names.ts";
 import { closeClients } from "../../mysql/clients/connections.ts";
@@ -22,7 +23,7 @@ export class StaleReadFence implements Task {
     writes: ["the lag fence in `init_connect`", "the connections of a lagging member"],
     intervalMs: 1_000,
     isEarly: true,
-    activity: "closing this lagging member to applications",
+    activity: "fencing this lagging member",
     testedBy: "integration/agent-lag.test.ts",
   };
   readonly isExpected = isLostConnection;

@@ -37,9 +37,13 @@ export const POD_PATHS = {
 
 /** Where a member's certificate comes from: spec.sslSecret, the Cluster's CA, or mysqld itself. */
 export type CertificateSource = "given" | "generated" | "self-signed";
-/** In `config`, only while a member's source differs from the spec's: the sources of all members. */
+/**
+ * In `config`, only while a member's source differs from the spec's: the sources of all members.
+ */
 export const CERTIFICATE_SOURCES_FILE = "certificate-sources";
-/** In `run`: the CAs that the agent trusts, for the plugin. Empty if the agent verifies no member. */
+/**
+ * In `run`: the CAs that the agent trusts, for the plugin. Empty if the agent verifies no member.
+ */
 export const MEMBERS_CA_FILE = "members-ca.crt";
 
 export const HOSTS_VOLUME_NAME = "operator-hosts";

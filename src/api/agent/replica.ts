@@ -67,7 +67,9 @@ export function formatSourceAddress(
   return `${host}:${port}`;
 }
 
-/** True if the spec says neither how to verify the source, nor that any server may get the password. */
+/**
+ * True if the spec says neither how to verify the source, nor that any server may get the password.
+ */
 export function lacksTrust({ caBundle, insecureSkipTLSVerify }: ReplicaSpec["source"]): boolean {
   return caBundle === undefined && !insecureSkipTLSVerify;
 }

@@ -116,7 +116,9 @@ const noticesSchema = z.object({
   /** When each automatic comparison is due next. */
   membersDueAt: z.string().optional(),
   generatedDueAt: z.string().optional(),
-  /** Which members had one applier worker when the tables with cascading keys were last compared. */
+  /**
+   * Which members had one applier worker when the tables with cascading keys were last compared.
+   */
   comparedCascades: z.enum(["secondaries", "all"]).optional(),
 });
 

@@ -175,9 +175,9 @@ function refuseSecretName(user: Accepted<UserSpec> | Verdict): Accepted<UserSpec
 }
 
 /**
- * MySQL cannot limit the binary log to one database, so a new ChangeCapture grant must not name one.
- * A grant is not new if the agents have it, or if its User has worked before it lost its entry, as
- * in a restored namespace.
+ * MySQL cannot limit the binary log to one database, so a new ChangeCapture grant must not name
+ * one. A grant is not new if the agents have it, or if its User has worked before it lost its
+ * entry, as in a restored namespace.
  */
 function refuseNarrowCapture(
   user: Accepted<UserSpec> | Verdict,

@@ -21,8 +21,8 @@ export type BackupArchiveMismatch = {
 
 /**
  * Compares a backup's settings with those of the Cluster's binary log archive. Reports a mismatch
- * if the two use different storages (listed first), or if only the backup is
- * encrypted. A logical dump may be in any storage.
+ * if the two use different storages (listed first), or if only the backup is encrypted. A
+ * logical dump may be in any storage.
  */
 export function findBackupArchiveMismatches(
   backup: Template | undefined,

@@ -1,6 +1,6 @@
-// Pure: decides which comparison starts without a request. `spec.verifySchedule` replaces the weekly
-// one. Only the API server checks that text's form, because agents stop healing while the spec is
-// invalid.
+// Pure: decides which comparison starts without a request. `spec.verifySchedule` replaces the
+// weekly one. Only the API server checks that text's form, because agents stop healing while the
+// spec is invalid.
 
 import { trustEvidenceOf } from "../../api/agent/fitness.ts";
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
@@ -86,7 +86,7 @@ export function planSchedule(
 
 /**
  * Which members have the one applier worker that cascading keys need; undefined if none needs it.
- * The primary's data is right, so the secondaries are compared with it before it hands over.
+ * The primary's data is right, so the secondaries are compared with it before the switchover.
  */
 function classifySerialMembers(
   reports: ScheduleInput["reports"],

@@ -152,7 +152,10 @@ export function renderInitSql(options: AccountsOptions): string {
   ]);
 }
 
-/** Like `renderInitSql`, for existing data: sets this Cluster's passwords, runs `more`, and shuts down. */
+/**
+ * Like `renderInitSql`, for existing data: sets this Cluster's passwords, runs `more`, and shuts
+ * down.
+ */
 export function renderRestoredAccountsSql(options: AccountsOptions, more = ""): string {
   return `${renderInitSql(options)}${more}SHUTDOWN;\n`;
 }

@@ -1,6 +1,6 @@
 // The lag fence makes `init_connect` fail, so that a lagging member refuses new clients. Unlike the
-// fence of fencing.ts, it admits the exporter, and it ends by itself when a secondary has become the
-// only primary and has applied its backlog.
+// fence of fencing.ts, it admits the exporter, and it ends by itself when a secondary has become
+// the only primary and has applied its backlog.
 
 import type { Session } from "../session.ts";
 import { HAS_FENCE_MARKER_SQL, LAG_FENCE_PATTERN } from "./fencing.ts";

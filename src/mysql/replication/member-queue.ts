@@ -13,7 +13,9 @@ export type MemberQueue = {
   readonly certified: number;
   /** For how long the applier has worked on its oldest transaction. */
   readonly applyingMs: number;
-  /** That transaction's age by the committing member's clock. 0 if it is from a standby's source. */
+  /**
+   * That transaction's age by the committing member's clock. 0 if it is from a standby's source.
+   */
   readonly committedMs: number;
 };
 

@@ -1,4 +1,5 @@
-// The number of applier workers. The variable is global, but a channel reads it only when it starts.
+// The number of applier workers. The variable is global, but a channel reads it only when it
+// starts.
 //
 // The group orders transactions by the rows that they log, and knows nothing of a foreign key's
 // cascade. Parallel workers can therefore run a cascade before or after the wrong transaction, so
@@ -35,7 +36,10 @@ export type Workers = {
   readonly chosen: number | undefined;
 };
 
-/** Needs the agents' account. `myCnf` has the user's number after an agent's change. @throws SqlError */
+/**
+ * Needs the agents' account. `myCnf` has the user's number after an agent's change.
+ * @throws SqlError
+ */
 export async function readWorkers(session: Session, myCnf = ""): Promise<Workers> {
   const [{ isUsers, next, persisted, running } = {}] = await session.query(WORKERS_SQL);
   const chosen = Number(isUsers) === 1 ? next : persisted ?? parseOptionValues(myCnf).get(VARIABLE);

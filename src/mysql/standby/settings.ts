@@ -44,7 +44,8 @@ const OFFSETS_SQL = `WITH RECURSIVE weeks (n, at) AS (
 
 /**
  * Reads the compared settings. The two zones are given as their offsets from UTC, and
- * `default_time_zone` is the name in `time_zone`. `clearTextAccounts` lists the clients without TLS.
+ * `default_time_zone` is the name in `time_zone`. `clearTextAccounts` lists the clients without
+ * TLS.
  * @throws SqlError
  */
 export async function readSettings(session: Session): Promise<Settings> {

@@ -1,5 +1,6 @@
 // Reports accounts that a User of an earlier Cluster or of a standby's source has left in the data.
-// They are not locked, because a User that was deleted looks the same as one that has yet to be applied.
+// They are not locked, because a User that was deleted looks the same as one that has yet to be
+// applied.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import {

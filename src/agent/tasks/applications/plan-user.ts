@@ -174,8 +174,8 @@ function settingClauses(wanted: WantedUser, record: AccountRecord): string[] {
 }
 
 /**
- * True for a rotation or an adoption. A password gets no overlap if it was set by hand, has expired,
- * or belongs to a locked account, as after a restore.
+ * True for a rotation or an adoption. A password gets no overlap if it was set by hand, has
+ * expired, or belongs to a locked account, as after a restore.
  */
 function keepsOldPassword(
   { clusterUid, wanted: { adopt, passwordOverlapMinutes, uid } }: AccountPlanInput,

@@ -1,4 +1,5 @@
-// Warns while a Cluster admits clients without TLS only because its data is older than that default.
+// Warns while a Cluster admits clients without TLS only because its data is older than that
+// default.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { readClearTextAccounts, REQUIRE_TLS_VARIABLE } from "../../../mysql/clients/clear-text.ts";

@@ -27,7 +27,10 @@ export function certificateSourceOf({ spec: { volumes = [] } }: Pod): Certificat
   return volumes.some(({ name }) => name === CA_VOLUME_NAME) ? "generated" : "self-signed";
 }
 
-/** The text of CERTIFICATE_SOURCES_FILE. Undefined if every Pod has the source that the spec asks for. */
+/**
+ * The text of CERTIFICATE_SOURCES_FILE. Undefined if every Pod has the source that the spec asks
+ * for.
+ */
 export function describeCertificateSources(
   pods: readonly Pod[],
   { hasAuthority, spec }: { readonly hasAuthority?: boolean; readonly spec: ClusterSpec },

@@ -2,7 +2,8 @@
 //
 // It is ON, unless the data has run on MySQL 9.7 under an operator without that default: change
 // capture may then rely on cascaded rows in the binary log. lasting-defaults.ts records the choice.
-// OFF becomes ON once that is safe. A changed default restarts nothing (agent/tasks/settings/pending.ts).
+// OFF becomes ON once that is safe. A changed default restarts nothing
+// (agent/tasks/settings/pending.ts).
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { coversAllTables, verificationOf } from "../../../api/cluster/verification.ts";

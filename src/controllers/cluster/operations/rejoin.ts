@@ -62,7 +62,9 @@ function findReasonToKeepPrimary(
   return isEqual ? undefined : "Waiting until a comparison finds the members' data equal";
 }
 
-/** Keeps the annotation on the member that may rejoin now. A request that must wait is withdrawn. */
+/**
+ * Keeps the annotation on the member that may rejoin now. A request that must wait is withdrawn.
+ */
 export function planRejoinRequest(
   { cluster }: Pick<ClusterSnapshot, "cluster">,
   rollout: Rollout | undefined,
