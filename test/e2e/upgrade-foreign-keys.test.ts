@@ -22,6 +22,7 @@ import { restrictedNamespace } from "./namespace.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { makePrimary } from "./shared-cluster.ts";
 import { createSharedClaim } from "./shared-volume.ts";
+import { untilSingleWorkers } from "./single-workers.ts";
 import { mysqlVersion } from "./testbed.ts";
 import { haveAgentsOf, lives, TODAY, withVersion } from "./versions.ts";
 import { waitFor } from "./wait.ts";
@@ -36,6 +37,7 @@ t.test("a new Cluster runs REPLACE and IGNORE like MySQL 8.4", { skip }, async (
   const database = { namespace: await restrictedNamespace(t, "keys-new"), name: "main" };
   await create(database);
   for (const statement of PARENT_WRITES) await sql(database, await primaryOf(database), statement);
+  await untilSingleWorkers(database);
   await makePrimary(database, (await secondariesOf(database))[0] ?? "");
   await t.resolves(
     allAnswer(database, SELECT_CHILDREN, RIGHT_CHILDREN),
@@ -59,6 +61,7 @@ t.test("a Cluster of 0.4.0 keeps its value", { skip }, async (t) => {
   });
   const keepsValue = async (event: string): Promise<void> => {
     await waitUntilRight(database, 3, TIMEOUT_MS);
+    await untilSingleWorkers(database);
     await t.resolves(allAnswer(database, SETTING, "0"), `OFF after ${event}`);
     await waitForWarning(database, true);
   };

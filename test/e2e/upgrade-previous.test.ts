@@ -69,6 +69,7 @@ async function startUnverifiedStandby(source: Database): Promise<Database> {
     manifest(standby, {
       members: 1,
       baseServerId: 3000,
+      repository: "localhost/mysql-server",
       generateCertificates: false,
       initFrom: { source: {} },
       replica: {
