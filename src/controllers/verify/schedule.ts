@@ -94,8 +94,9 @@ function classifySerialMembers(
 ): "some" | "secondaries" | "all" | undefined {
   const outdated = reports.filter((report) => report?.applier === "outdated");
   if (outdated.some((report) => multiPrimary || report?.role !== "primary")) return "some";
-  if (!reports.some((report) => report?.applier === "single")) return undefined;
-  return outdated.length > 0 ? "secondaries" : "all";
+  const appliers = reports.map((report) => report?.applier);
+  if (outdated.length === 0) return appliers.includes("single") ? "all" : undefined;
+  return appliers.includes("single") || appliers.includes("user") ? "secondaries" : undefined;
 }
 
 /** Clusters that share a window start at different times in its first half. */

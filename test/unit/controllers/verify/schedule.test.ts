@@ -157,6 +157,7 @@ t.test("the tables with cascading keys are compared before and after the primary
     [["single", "outdated", "single"], 0],
     [["single", "single", "single"], 1],
     [["user", "user", "user"], 0],
+    [["outdated", "user", "user"], 1],
   ];
   for (const [appliers, cascades] of steps) {
     timeline.appliers = appliers;
