@@ -14,6 +14,7 @@ import {
   readSchemaObjectChecksums,
   setSessionLimitsForChecksums,
 } from "../../src/mysql/schemas.ts";
+import { readInventoryAccounts } from "../../src/mysql/standby/inventory.ts";
 import { readReadOnlyOverriders } from "../../src/mysql/standby/overriders.ts";
 import { compareSettings, readSettings } from "../../src/mysql/standby/settings.ts";
 import { readSourceState } from "../../src/mysql/standby/source-state.ts";
@@ -119,6 +120,18 @@ t.test("required TLS is a difference only while the source has clients without i
     },
   ]);
   t.strictSame(compareSettings(source, { ...cluster, require_secure_transport: "OFF" }), []);
+});
+
+t.test("a retained password has the digest that it had before, whatever its salt", async (t) => {
+  const read = async () =>
+    (await readInventoryAccounts(session)).find(({ user }) => user === "turn");
+  await run("CREATE USER turn IDENTIFIED BY 'first'");
+  for (let round = 0; round < 20; round++) {
+    const { password } = await read() ?? {};
+    await run(`ALTER USER turn IDENTIFIED BY 'number ${round}' RETAIN CURRENT PASSWORD`);
+    const after = await read();
+    t.strictSame([after?.oldPassword === password, after?.password === password], [true, false]);
+  }
 });
 
 t.test("time zones are compared by their offsets, and limits by their size", async (t) => {

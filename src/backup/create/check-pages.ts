@@ -92,7 +92,7 @@ export class DamagedCopyError extends Error {
   constructor(donor: string, damage: string) {
     super(
       `the copy of ${donor} is damaged: ${damage}. If every attempt reports this, that member's ` +
-        "data is damaged too: replace the member, as deploy/docs/backup-restore.md#damaged-pages describes",
+        "data is damaged too: see deploy/docs/backup-restore.md#damaged-pages",
     );
   }
 }

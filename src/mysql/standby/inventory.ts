@@ -9,6 +9,8 @@ export type InventoryAccount = AccountName & {
   readonly isLocked: boolean;
   /** A digest of the plugin, the password, the TLS requirements and the account's limits. */
   readonly login: string;
+  /** A digest of the password alone. */
+  readonly password?: string;
   /** A digest of the password that RETAIN CURRENT PASSWORD has kept valid, if there is one. */
   readonly oldPassword?: string | undefined;
   /** The privileges, partial revokes, roles and default roles, sorted. */
@@ -32,6 +34,7 @@ const ACCOUNTS_SQL = `
         x509_issuer, x509_subject, max_questions, max_updates, max_connections, max_user_connections,
         password_lifetime, User_attributes->>'$.Password_locking',
         User_attributes->>'$.multi_factor_authentication'), 256) login,
+      SHA2(authentication_string, 256) password,
       SHA2(User_attributes->>'$.additional_password', 256) oldPassword,
       (SELECT GROUP_CONCAT(one ORDER BY CAST(one AS BINARY))
          FROM JSON_TABLE(User_attributes, '$.Restrictions[*]' COLUMNS (one JSON PATH '$')) r) revokes,
@@ -53,6 +56,7 @@ export async function readInventoryAccounts(session: Session): Promise<Inventory
     host: String(row.host),
     isLocked: Number(row.locked) === 1,
     login: String(row.login),
+    password: String(row.password),
     ...row.oldPassword !== null && { oldPassword: String(row.oldPassword) },
     rights: [
       ...privileges.get(`'${row.user}'@'${row.host}'`) ?? [],

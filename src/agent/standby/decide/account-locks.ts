@@ -1,4 +1,4 @@
-// Pure: which copied accounts a standby locks because its source has locked or dropped them, and
+// Pure: which copied accounts a standby locks because its source has withdrawn them, and
 // which of those it unlocks again.
 
 import { z } from "zod";
@@ -45,7 +45,7 @@ export function planAccountLocks(facts: LockFacts): LockPlan {
       record.copied.includes(name);
     if (!isCopied) continue;
     plan.record.copied.push(name);
-    const mustLock = !isLocked && (original === undefined || original.isLocked);
+    const mustLock = !isLocked && isWithdrawn(copy, original);
     const isLockedByAgent = isLocked && record.locked.includes(name);
     if (mustLock || isLockedByAgent) plan.record.locked.push(name);
     if (mustLock) plan.lock.push(copy);
@@ -53,4 +53,12 @@ export function planAccountLocks(facts: LockFacts): LockPlan {
     if (isLockedByAgent && sameJson(original, { ...copy, isLocked: false })) plan.unlock.push(copy);
   }
   return plan;
+}
+
+function isWithdrawn(copy: InventoryAccount, original: InventoryAccount | undefined): boolean {
+  if (original === undefined || original.isLocked) return true;
+  // The password of a User may have been rotated because it leaked. Any other account may have got
+  // its password here on purpose.
+  const isAccepted = [original.password, original.oldPassword].includes(copy.password);
+  return original.declaredIn !== undefined && copy.declaredIn !== undefined && !isAccepted;
 }

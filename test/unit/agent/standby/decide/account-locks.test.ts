@@ -20,6 +20,7 @@ const APP = {
   host: "%",
   isLocked: false,
   login: "1",
+  password: "1",
   rights: [],
   declaredIn: undefined,
 };
@@ -33,6 +34,14 @@ const ROWS: [string, Row, string][] = [
   ["locked at the source", { here: {}, there: LOCKED }, "lock copied locked"],
   ["dropped at the source", { here: {}, record: SEEN }, "lock copied locked"],
   ["a User that went during the copy", { here: THEIRS }, "lock copied locked"],
+  ["a rotated User", { here: THEIRS, there: { ...THEIRS, password: "2" } }, "lock copied locked"],
+  [
+    "its overlap",
+    { here: THEIRS, there: { ...THEIRS, password: "2", oldPassword: "1" } },
+    "copied",
+  ],
+  ["a User's other limits", { here: THEIRS, there: { ...THEIRS, login: "2" } }, "copied"],
+  ["another password without a User", { here: {}, there: { password: "2" } }, "copied"],
   ["created here", { here: {} }, ""],
   ["another host at the source", { here: {}, there: { ...LOCKED, host: "10.%" } }, ""],
   ["this Cluster's User, without a list", { here: { declaredIn: "own" }, there: LOCKED }, ""],

@@ -52,7 +52,7 @@ t.test("the secondaries come first, and no Pod is evicted or tested", async (t) 
   t.strictSame(plan([{ ...OLD, busyWith: "ddl" }, OLD]).writes, requesting("main-1 1:3"));
 });
 
-t.test("the primary hands over only to members that were found equal", async (t) => {
+t.test("the primary switches over only to members that were found equal", async (t) => {
   const compared = { comparedCascades: "secondaries", differing: [] };
   const rows: [string, object, object | undefined, boolean][] = [
     ["no comparison yet", {}, undefined, false],
