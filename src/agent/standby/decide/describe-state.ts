@@ -170,7 +170,8 @@ function describeAbsence(facts: SiteFacts): Description | undefined {
   if (source.isReachable || source.failingMs < SOURCE_GRACE_MS) return undefined;
   return state(
     "SourceUnreachable",
-    `Cannot read the source: ${source.error}. Check the server, the network and spec.replica.source` +
+    `Cannot read the source: ${source.error}. Check the server, the network and ` +
+      "spec.replica.source, including its caBundle. Accounts do not follow the source's locks meanwhile" +
       (channel?.receiver.isRunning
         ? ". Replication keeps its earlier connection and settings"
         : "") +
