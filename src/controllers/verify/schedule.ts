@@ -34,6 +34,7 @@ export type Run = {
 };
 
 const DAY_MS = 86_400_000;
+const RETRY_DELAY_MS = 300_000;
 
 /** Returns the due times for the status, and the earliest run or why the schedule is invalid. */
 export function planSchedule(
@@ -63,8 +64,9 @@ export function planSchedule(
     dues[field] = undefined;
     if (!isOn || !isWanted) continue;
     // The first run is never immediate, whether the Cluster is new or the operator was upgraded.
-    const dueAt = parseTime(stored[field]) ??
+    const regularAt = parseTime(stored[field]) ??
       nextSpreadTime(uid, periodMs, now + Math.round(periodMs / 7));
+    const dueAt = name === "members" ? Math.min(regularAt, findRetryTime(last)) : regularAt;
     dues[field] = formatTime(dueAt);
     runs.push({
       // A source is not ours to load or lock unasked.
@@ -97,6 +99,12 @@ function classifySerialMembers(
   const appliers = reports.map((report) => report?.applier);
   if (outdated.length === 0) return appliers.includes("single") ? "all" : undefined;
   return appliers.includes("single") || appliers.includes("user") ? "secondaries" : undefined;
+}
+
+/** The comparison of the cascades does not recur, so the weekly one makes up for a missing result. */
+function findRetryTime(last: Verification | undefined): number {
+  if (last?.state !== "Undecided" || last.scope !== "cascades") return Infinity;
+  return (parseTime(last.completedAt) ?? 0) + RETRY_DELAY_MS;
 }
 
 /** Clusters that share a window start at different times in its first half. */

@@ -184,6 +184,13 @@ t.test("a difference stays as it was found, until the user acts", async (t) => {
   t.match(timeline.result, { state: "Different", differing: [{ name: "main-2" }] });
 });
 
+t.test("an undecided comparison of the cascades brings the weekly one forward, once", async (t) => {
+  const timeline = new Timeline();
+  timeline.appliers = ["single", "single", "single"];
+  timeline.findings = { undecided: ["main-1 is unavailable"] };
+  t.strictSame(timeline.count(HOUR), { cascades: 1, all: 1 });
+});
+
 t.test("a result for some tables does not end the warning about an undecided one", async (t) => {
   const timeline = new Timeline({}, UNSAFE);
   timeline.verification = { membersDueAt: formatTime(NOW) };
