@@ -208,7 +208,7 @@ await t.test("a verifying Cluster heals after each change of its CA", TIMEOUT, a
     return /main-2[^"]*certificate/.test(reported) || reported;
   });
   t.ok(seen.connections > 2, "the agents have connected to it");
-  t.notMatch(seen.received, /mysqlagent|root/, "nobody has begun a login there");
+  t.notMatch(seen.received, /mysqlagent|root/, "no client has begun a login there");
   await t.rejects(logInAsJob(2, { ...login, ca: undefined }));
   t.match(seen.received, /root/, "a client that does not verify would have");
 });

@@ -1,5 +1,5 @@
 // Encrypts the keys of differing rows for a Cluster's status. The encryption key comes from
-// password hashes on a member, so whoever can derive it can also read the rows. The agents' random
+// password hashes on a member, so a user who derives it can also read the rows. The agents' random
 // password keeps a reader of the status from guessing root's.
 
 import { compressAndEncrypt, decryptAndDecompress, deriveEncryptionKey } from "../../base/seal.ts";
