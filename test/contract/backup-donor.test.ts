@@ -60,7 +60,7 @@ t.test("the donor of a backup", async (t) => {
   await t.test(safety("is no member that the Cluster's status excludes"), async (t) => {
     // The Pod's name is the first label of the host, which both servers share.
     await t.rejects(donorPort({ unfitMembers: ["127"] }), {
-      message: /no member can be copied: 127 has differing data .*status\.plans/,
+      message: /no member can be copied: 127 has differing data, .*status\.plans/,
     });
   });
 

@@ -31,7 +31,7 @@ export async function applyGroupSettings(server: Mysqld, groupReplication: objec
     pending: {},
     volume: new DataVolumeFiles(server.directory),
     resources: { current: {} },
-    readMyCnf: () => "",
+    readMyCnf: () => "[mysqld]\nbinlog_row_metadata = FULL\n",
     runDirectory: server.directory,
     slowLogFile: "",
   } as never).run({ local: a.up(a.member(0)), spec: { groupReplication }, mayWrite: true } as never)

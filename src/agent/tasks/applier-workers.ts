@@ -3,7 +3,7 @@
 
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
-import { hasDumpSession } from "../../mysql/clients/dump-sessions.ts";
+import { readDumpSessions } from "../../mysql/clients/dump-sessions.ts";
 import { derivePauseMs, ScanTimer } from "../../mysql/dictionary/pace.ts";
 import { hasCascadingKeys, readWorkers, setWorkers } from "../../mysql/replication/workers.ts";
 import { readDdlStatementCount } from "../../mysql/schemas.ts";
@@ -83,7 +83,7 @@ export class ApplierWorkerLimiter implements Task {
   async #readActivity(session: Session, isOutdated: boolean): Promise<Report["busyWith"]> {
     const now = this.#options.clock.monotonic();
     this.#outdatedSince = isOutdated ? this.#outdatedSince ?? now : undefined;
-    if (await hasDumpSession(session)) this.#dumpAt = now;
+    if ((await readDumpSessions(session)).length > 0) this.#dumpAt = now;
     if (now - this.#dumpAt < QUIET_MS.dump) return "dump";
     if (now - (this.#outdatedSince ?? -Infinity) > MAX_DDL_WAIT_MS) return undefined;
     const count = await readDdlStatementCount(session);

@@ -312,6 +312,12 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
   if (absent.length > 0 && members - absent.length < 2) {
     return absent.map(([, why]) => why).join(". ");
   }
+  const needsSource = !isActive(input.cluster) && coversAll(before);
+  const replica = needsSource ? sourceOf(parsed.spec, status) : undefined;
+  if (replica && lacksTrust(replica.source)) {
+    return "the source gets no password until spec.replica.source has a caBundle or " +
+      "insecureSkipTLSVerify";
+  }
   // A reconcile that is repeated before the status is written arrives at the same name.
   const id = shortHash(JSON.stringify([metadata.uid, before.startedAt, request, repeats, scope]));
   const job = verificationJobName(metadata, id.slice(0, 8));
@@ -321,9 +327,7 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
     scope,
     ...absent.length > 0 && { absent: Object.fromEntries(absent) },
     loadPercent,
-    replica: isActive(input.cluster) || !coversAll(before)
-      ? undefined
-      : sourceOf(parsed.spec, status),
+    replica,
   });
   const message = `Job ${job} is comparing the data`;
   return {
@@ -337,6 +341,5 @@ function planJob(input: VerificationInput, before: Result, now: number): Verific
 function sourceOf({ replica }: ClusterSpec, status: Cluster["status"]) {
   if (replica === undefined) return undefined;
   const { enabled: _enabled, ...settings } = withKnownSource(replica, status);
-  // A source that the agents refuse gets no password from the Job either.
-  return lacksTrust(settings.source) ? undefined : settings;
+  return settings;
 }

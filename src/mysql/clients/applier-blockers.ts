@@ -5,6 +5,7 @@ import { METADATA_SCHEMA } from "../queries.ts";
 import type { Row, Session } from "../session.ts";
 import { type Client, readClientConnections } from "./activity.ts";
 import { isClientSql } from "./connections.ts";
+import { readDumpSessions } from "./dump-sessions.ts";
 import { findBlockingConnections, isLockConflict, type LockWait } from "./lock-waits.ts";
 
 /** The appliers, and the other threads of the server and the agents that wait for a lock. */
@@ -66,11 +67,6 @@ const BACKUP_LOCKS_SQL = `
     STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
    WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED' AND PROCESSLIST_COMMAND <> 'clone'`;
 
-/** dump/session.ts sets this variable. */
-const OWN_COPIES_SQL = `
-  SELECT PROCESSLIST_ID id FROM performance_schema.user_variables_by_thread
-    JOIN performance_schema.threads USING (THREAD_ID) WHERE VARIABLE_NAME = 'mysql_operator_dump'`;
-
 const MAX_DESCRIBED_CLIENTS = 5;
 
 /**
@@ -107,7 +103,7 @@ export async function readBackupLockHolders(
 /** Leaves out clones and the operator's own dumps. @throws SqlError */
 export async function withoutOwnCopies(session: Session, clients: Client[]): Promise<Client[]> {
   if (clients.length === 0) return clients;
-  const own = new Set((await session.query(OWN_COPIES_SQL)).map(({ id }) => Number(id)));
+  const own = new Set(await readDumpSessions(session));
   return clients.filter(({ id, statement }) => !own.has(id) && statement !== "CLONE");
 }
 

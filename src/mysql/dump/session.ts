@@ -1,5 +1,6 @@
 // Prepares and queries the binary sessions (../session.ts) that dumps and loads use.
 
+import { DUMP_VARIABLE } from "../clients/dump-sessions.ts";
 import { type Session, setSessionVariables } from "../session.ts";
 
 /** Opens a binary session. Every call connects to the same server. */
@@ -12,7 +13,7 @@ export const STATEMENT_TIMEOUT_MS: number = 48 * 3_600_000;
 const SETTINGS = [
   "sql_quote_show_create = ON, wait_timeout = 172800, net_read_timeout = 3600, " +
   "net_write_timeout = 3600, lock_wait_timeout = 600, group_concat_max_len = 4294967295, " +
-  "@mysql_operator_dump = 1", // lets an agent recognise the session
+  `@${DUMP_VARIABLE} = 1`,
   "show_gipk_in_create_table_and_information_schema = ON",
 ];
 

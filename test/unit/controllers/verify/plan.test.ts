@@ -123,10 +123,12 @@ t.test("the Job gets the source only on a standby, and no secret that it does no
   const refused = plan(undefined, {
     ...REQUESTED,
     ...STANDBY,
-    spec: { replica: { ...replica, source }, generateCertificates: true },
+    spec: { replica: { ...replica, source } },
   });
-  t.equal(requestOf(refused).replica, undefined, "an untrusted source gets no password");
-  t.has(refused.create?.spec.template.spec?.volumes?.find(({ name }) => name === "operator-ca"), {
+  t.equal(refused.create, undefined, "an untrusted source gets no password");
+  t.match(refused.next, { state: "Undecided", message: /has a caBundle/ }, "and nothing is Equal");
+  const generated = plan(undefined, { ...REQUESTED, spec: { generateCertificates: true } });
+  t.has(generated.create?.spec.template.spec?.volumes?.find(({ name }) => name === "operator-ca"), {
     secret: { items: [{ key: "ca.crt" }] },
   });
   t.equal(backoffLimit, 0);
