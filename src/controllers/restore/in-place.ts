@@ -10,6 +10,7 @@
 // the Cluster restarts on its previous data. There is one exception: with `previousData: Delete`,
 // the previous data is deleted earlier if the volume cannot also hold the restored data.
 
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { withDistrustWarning } from "../../api/backup/distrust.ts";
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
@@ -18,12 +19,13 @@ import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
-import { RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { APPLICATIONS_REVISION_ANNOTATION, RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, jobNameForRestore, podName } from "../../api/names.ts";
 import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
 import { describeRecoveryPoint, parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
+import { parseTime } from "../../base/clock.ts";
 import { distrustOf } from "../backup/distrust.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { describePodProblem } from "../pod-problem.ts";
@@ -44,6 +46,9 @@ import {
 } from "./snapshot.ts";
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
+
+/** After this time, the Users' own conditions say what is wrong. */
+const MAX_USERS_WAIT_MS = 120_000;
 
 const UNSCHEDULABLE_REMEDY = "One node must be able to mount both that member's volume and any " +
   "volume of the backup. The Cluster stays stopped meanwhile; delete this Restore to start it again";
@@ -84,6 +89,7 @@ export function recoveryTargetWithDefaults(
 export function planStartupAfterRestore(
   snapshot: RestoreReconcileInput,
   spec: RestoreSpec,
+  now: number,
 ): RestorePlan {
   const { cluster, members, restore } = snapshot;
   const { bootstrap, conditions, instances = [], restoredTo } = cluster?.status ?? {};
@@ -100,6 +106,11 @@ export function planStartupAfterRestore(
   );
   if (bootstrap?.at === undefined || !isConditionTrue(conditions, "Available") || isFirstOffline) {
     return { ...whileStarting(cluster, members), restoredTo };
+  }
+  if (awaitsUsers(snapshot) && now - (parseTime(bootstrap.at) ?? 0) < MAX_USERS_WAIT_MS) {
+    return running("The data is restored, and the Users are getting their current passwords", {
+      restoredTo,
+    });
   }
   const folder = previousDataDirectory(POD_PATHS.volume, restore.metadata.uid ?? "");
   const before = spec.previousData === "Delete"
@@ -118,6 +129,12 @@ export function planStartupAfterRestore(
     restoredTo,
     ...(restoredTo?.warning !== undefined && { hasWarning: true }),
   };
+}
+
+/** The accounts of Users refuse logins until the primary's agent has applied the Users once. */
+function awaitsUsers({ cluster, members }: RestoreReconcileInput): boolean {
+  const hasUsers = cluster?.metadata.annotations?.[APPLICATIONS_REVISION_ANNOTATION] !== undefined;
+  return hasUsers && !members.some((pod) => readInstanceReport(pod)?.applications);
 }
 
 /** Reasons of the Cluster's condition Ready that resolve without user action. */

@@ -88,7 +88,9 @@ function planNextStep(snapshot: RestoreReconcileInput, now: number): RestorePlan
   }
   if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_RESTORE_ADVICE}`);
   const { spec } = parsed;
-  if (isRestoreRecordedInClusterStatus(snapshot)) return planStartupAfterRestore(snapshot, spec);
+  if (isRestoreRecordedInClusterStatus(snapshot)) {
+    return planStartupAfterRestore(snapshot, spec, now);
+  }
   if (status?.restoredTo !== undefined) {
     const message =
       "The data was restored, but the Cluster never ran on it: a later Restore replaced the " +

@@ -132,6 +132,22 @@ t.test("Restored needs a Cluster that runs on the restored data, and a wait name
   }
 });
 
+t.test("Restored waits until the Users can log in, for at most two minutes", async (t) => {
+  const annotations = { "mysql.oracle.com/applications-revision": "1" };
+  const running = begun({ at: MADE }, holds("Available"));
+  const withUsers = { ...running, metadata: { ...running.metadata, annotations } };
+  const applications = { revision: 1, problems: [], repairs: [] };
+  const rows: [Partial<RestoreReconcileInput>, seconds: number, reason: string][] = [
+    [{ cluster: running }, 0, "Restored"],
+    [{ cluster: withUsers, members: [aPod(0, { report: {} })] }, 119, "Running"],
+    [{ cluster: withUsers, members: [aPod(0, { report: {} })] }, 120, "Restored"],
+    [{ cluster: withUsers, members: [aPod(0, { report: { applications } })] }, 0, "Restored"],
+  ];
+  for (const [facts, seconds, reason] of rows) {
+    t.equal(planRestore(given(facts), Date.parse(MADE) + seconds * 1000).reason, reason);
+  }
+});
+
 t.test("with Delete the other members start once the first one runs on the backup", async (t) => {
   const rows: [
     name: string,
