@@ -15,7 +15,7 @@ const fixture = resolve("fixtures/pt-osc");
 execFileSync(`${fixture}/install.sh`, { timeout });
 const stage = await UndoStage.start(t, 18_700);
 const { host, port } = stage.primary;
-const folder = t.testdir({ "client.cnf": "[client]\nuser=app\npassword=app\n" });
+const folder = t.testdir({ "client.cnf": "[client]\nuser=app\npassword=app\nssl-enforce=1\n" });
 
 const COPYING = "after_chunk";
 const PHASES = [
