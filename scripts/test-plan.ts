@@ -147,7 +147,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "contract",
     part: "mysqld",
     needs: "servers",
-    minutes: 13,
+    minutes: 28,
     steps: [{
       ...WAITING,
       files: [
@@ -176,7 +176,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "integration",
     needs: "servers",
-    minutes: 19,
+    minutes: 35,
     steps: [{
       ...SERVERS,
       runtime: FAST_TLS,
@@ -191,7 +191,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   {
     level: "operator",
     needs: "servers",
-    minutes: 7,
+    minutes: 10,
     steps: [{ ...SERVERS, jobs: 2, files: ["integration/*"], except: [AGENTS, DEFAULT_OPERATOR] }],
   },
   {
@@ -199,7 +199,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     part: "features",
     needs: "cluster",
     images: ["exporter"],
-    minutes: 28,
+    minutes: 45,
     steps: [
       {
         ...PARALLEL_E2E,
@@ -226,7 +226,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "e2e",
     part: "faults",
     needs: "cluster",
-    minutes: 28,
+    minutes: 32,
     steps: [{
       ...SERIAL_E2E,
       files: e2e(
@@ -235,11 +235,6 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "api-down",
         "chaos",
         "recovery-plans",
-        "plugin",
-        "undo",
-        "pools",
-        "verify",
-        "verify-tie",
         "lag",
         "memory",
       ),
@@ -247,13 +242,25 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
   },
   {
     level: "e2e",
+    part: "commands",
+    needs: "cluster",
+    minutes: 28,
+    steps: [{ ...SERIAL_E2E, files: e2e("plugin", "undo", "pools", "verify", "verify-tie") }],
+  },
+  {
+    level: "e2e",
     part: "installation",
     needs: "cluster",
     images: ALL_IMAGES,
-    minutes: 36,
-    steps: [
-      { ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "core", "upgrade*") },
-    ],
+    minutes: 22,
+    steps: [{ ...SERIAL_E2E, files: e2e("import", "creation", "image", "operators", "core") }],
+  },
+  {
+    level: "e2e",
+    part: "upgrades",
+    needs: "cluster",
+    minutes: 38,
+    steps: [{ ...SERIAL_E2E, files: e2e("upgrade*") }],
   },
 ];
 

@@ -35,11 +35,14 @@ jobs:
       matrix:
         suite:
           - default
-          - full --shard 1/5
-          - full --shard 2/5
-          - full --shard 3/5
-          - full --shard 4/5
-          - full --shard 5/5
+          - full --shard 1/8
+          - full --shard 2/8
+          - full --shard 3/8
+          - full --shard 4/8
+          - full --shard 5/8
+          - full --shard 6/8
+          - full --shard 7/8
+          - full --shard 8/8
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
