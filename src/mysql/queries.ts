@@ -106,6 +106,8 @@ export type DataFacts = {
    * local server, never for a peer.
    */
   readonly isMisnumbered?: boolean;
+  /** Set if the server has the damage mark: what mysqld or a page check found. */
+  readonly damage?: string | undefined;
   /**
    * True if `dba.createCluster()` is running or was interrupted. MySQL Shell creates a temporary
    * replication channel during that call and removes it at the end. This field is true while that
