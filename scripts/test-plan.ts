@@ -233,6 +233,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "network-faults",
         "expelled-primary",
         "api-down",
+        "lost-connections",
         "chaos",
         "recovery-plans",
         "lag",

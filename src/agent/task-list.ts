@@ -25,6 +25,7 @@ export { SchemaDriftDetector } from "./tasks/drift/schemas.ts";
 export { ZonedColumnObserver } from "./tasks/drift/zoned-columns.ts";
 export { ElectionWeightAdjuster } from "./tasks/election-weight.ts";
 export { EventSchedulerSuspender } from "./tasks/event-scheduler.ts";
+export { HungServerKiller } from "./tasks/hung-server.ts";
 export { MemoryAndVolumeLimitsObserver } from "./tasks/limits/granted-resources.ts";
 export { KilledShutdownObserver } from "./tasks/limits/killed-shutdown.ts";
 export { BinaryLogPurger } from "./tasks/limits/log-purger.ts";

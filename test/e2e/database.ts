@@ -37,7 +37,7 @@ export type ClusterObject = {
     onlineMembers?: number;
     primary?: string;
     bootstrap?: { groupName?: string };
-    instances?: { name: string; state: string; role?: string }[];
+    instances?: { name: string; state: string; role?: string; message?: string }[];
     plans?: RecoveryPlan[];
     recovery?: unknown;
   };

@@ -24,6 +24,12 @@ export async function losePackets(database: Database, percent: number): Promise<
   return await start({ kind: "loss", namespace: database.namespace, pods, percent });
 }
 
+/** Silences the members' open connections to other Pods, as a firewall that has lost its state does. */
+export async function loseConnections(database: Database): Promise<Undo> {
+  const pods = (await getPods(database)).map(({ metadata }) => metadata.name);
+  return await start({ kind: "state", namespace: database.namespace, pods });
+}
+
 /** Drops the packets of over 1,200 bytes between this Pod and other Pods, as a wrong MTU does. */
 export function dropLargePackets({ namespace }: Scope, pod: string): Promise<Undo> {
   return start({ kind: "mtu", namespace, pods: [pod] });

@@ -11,8 +11,8 @@
 //
 // A clone or a catch-up only begins under the Lease, and releases it for the copy.
 //
-// The one exception is the failover from a failed disk, which runs beside any other action and
-// without the Lease (disk-failover.ts).
+// Two ways to leave need no Lease. The failover from a failed disk runs beside any other action
+// (disk-failover.ts). Members that have lost their quorum finish leaving side by side.
 //
 // This file also tracks failures and their backoff. The actions themselves are in perform.ts.
 
@@ -66,6 +66,10 @@ const SELF_REJOIN_ACTIONS: ReadonlySet<ActionType> = new Set([
   "start-group-replication",
   "catch-up",
 ]);
+
+function isFinishingLeave(action: AgentAction): boolean {
+  return action.type === "leave-group" && action.isLeaving === true;
+}
 
 export class ActionRunner {
   readonly #options: ActionRunnerOptions;
@@ -223,6 +227,12 @@ export class ActionRunner {
 
   async #underLease(action: AgentAction, signal: AbortSignal): Promise<"done" | "changed"> {
     const { lease, observeAgain } = this.#options;
+    if (isFinishingLeave(action)) {
+      this.#leaseHolder = undefined;
+      const facts = await observeAgain("withApi", signal);
+      if (!isFinishingLeave(this.#options.decide(facts))) return "changed";
+      return await this.#perform(action, facts, this.#createPermit(undefined, signal));
+    }
     this.#leaseTriedAt = this.#options.clock.monotonic();
     // If the API server is down, a member rejoins without the Lease. A conflict with another agent's
     // action is unlikely, because no agent can renew the Lease without the API server.

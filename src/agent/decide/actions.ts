@@ -41,12 +41,18 @@ export type AgentAction =
   /**
    * Stop Group Replication on the local server. Typical cases:
    * 1. The primary's disk has failed, so the group must elect a new primary (`diskFailover`).
-   * 2. The member is in ERROR, and the group is about to be rebooted from complete outage.
+   * 2. The member is in ERROR, and the group is about to be rebooted from complete outage
+   *    (`isLeaving`). That only waits for the server, and so needs no Lease.
    * 3. The member assigns different GTIDs than its group does, and needs a clone.
    * 4. The user has approved a plan that clones this ONLINE member. A `plan` is recorded as
    *    started first.
    */
-  | { readonly type: "leave-group"; readonly diskFailover?: true; readonly plan?: RecoveryPlan }
+  | {
+    readonly type: "leave-group";
+    readonly diskFailover?: true;
+    readonly isLeaving?: true;
+    readonly plan?: RecoveryPlan;
+  }
   /** Leave at the operator's request, so that the next join starts the applier with one worker. */
   | { readonly type: "leave-to-rejoin" }
   | { readonly type: "rejoin-instance"; readonly via: string }

@@ -58,6 +58,8 @@ export type PeerState =
      * True if the peer is running but rejects this agent. Such a peer may still be in the group.
      */
     readonly alive?: boolean;
+    /** True if the peer has accepted the login, but has not answered a query in time. */
+    readonly isBusy?: boolean;
     readonly detail: string;
   }
   | {

@@ -75,7 +75,8 @@ export class PeerObserver {
       const slow = clock.monotonic() - at > CONNECT_TIMEOUT_MS / 2;
       peer.notBefore = clock.monotonic() + (slow ? TIMEOUT_BACKOFF_MS : MIN_QUERY_INTERVAL_MS);
       const alive = error instanceof SqlError && error.alive;
-      peer.view = { address, at, reachable: false, alive, detail: describeError(error) };
+      const isBusy = session !== undefined && error instanceof SqlError && error.timedOut;
+      peer.view = { address, at, reachable: false, alive, isBusy, detail: describeError(error) };
     }
     return peer.view;
   }

@@ -29,8 +29,20 @@ export function decideOutageAction(
   local: ServerWithData,
   cluster: ClusterFacts,
 ): AgentAction {
-  return waitForAccess(facts) ?? waitForData(facts, local, cluster) ?? waitForCopies(facts) ??
-    decideReboot(facts, local, cluster);
+  return waitForAccess(facts) ?? waitForBusyPeers(facts) ?? waitForData(facts, local, cluster) ??
+    waitForCopies(facts) ?? decideReboot(facts, local, cluster);
+}
+
+// A server that is leaving its group cannot show its state. It is not missing, so it gets no plan.
+function waitForBusyPeers(facts: Facts): AgentAction | undefined {
+  const busy = facts.peers.filter((peer) => !peer.reachable && peer.isBusy)
+    .map(({ address }) => podNameOf(facts, address));
+  if (busy.length === 0) return undefined;
+  return leaveIfInError(facts) ?? wait(
+    "WaitingForPeers",
+    `the group is rebooted once ${busy.join(", ")} shows its state. A server that has lost its ` +
+      "quorum needs half a minute to leave the old group",
+  );
 }
 
 // Waits while the agent cannot log in to a running peer, for example because the peer rejects the
@@ -162,7 +174,7 @@ function rebootWhenReady(
  */
 function leaveIfInError({ local }: Facts): AgentAction | undefined {
   const isLeaving = local.server === "up" && stateOf(local.member) === "ERROR";
-  return isLeaving ? { type: "leave-group" } : undefined;
+  return isLeaving ? { type: "leave-group", isLeaving } : undefined;
 }
 
 /** Why the reboot needs the user's approval, or undefined if it does not. */

@@ -116,6 +116,17 @@ t.test("an action that is no longer needed does not run", async (t) => {
   t.equal(w.lease.held, 0);
 });
 
+t.test("a member that is leaving anyway needs no Lease, unless the decision changes", async (t) => {
+  const leave: AgentAction = { type: "leave-group", isLeaving: true };
+  const rows = [[leave, ["leave-group", "ended"]], [{ type: "leave-group" }, ["ended"]]] as const;
+  for (const [again, done] of rows) {
+    const w = world({ decide: () => again });
+    w.lease.free = false;
+    await settle(w, leave);
+    t.same(w.done, done);
+  }
+});
+
 const FAILOVER: AgentAction = { type: "leave-group", diskFailover: true };
 
 t.test("a disk failover does not wait for another agent's Lease", async (t) => {

@@ -10,7 +10,8 @@ const stopped = (...ordinals: number[]) =>
 const REBOOT = { type: "reboot-cluster" } as const;
 export const UNFORCED = { ...REBOOT, force: false } as const;
 export const FORCED = { ...REBOOT, force: true } as const;
-export const LEAVE = { type: "leave-group" } as const;
+export const LEAVE = { type: "leave-group", isLeaving: true } as const;
+const LEAVING_PEER = { ...a.silent(2), isBusy: true };
 const single = (changes: Partial<Facts> = {}): Facts =>
   outage(0, { 0: 10 }, {
     local: a.up(a.outside(0), a.data({ metadata: a.metadata(0) })),
@@ -35,6 +36,19 @@ export const OUTAGE: readonly Row[] = [
     name: "a running peer refuses the agent's login: the group may still exist",
     facts: outage(0, { 0: 10, 1: 12 }, { peers: [...peers([1]), a.silent(2, true)] }),
     expect: wait("WaitingForPeers"),
+  },
+  {
+    name: "a peer that is too busy leaving to answer is not missing, so there is no plan",
+    facts: outage(1, { 0: 10, 1: 12 }, { peers: [...peers([0]), LEAVING_PEER] }),
+    expect: wait("WaitingForPeers"),
+  },
+  {
+    name: "a member in ERROR leaves beside that peer",
+    facts: outage(1, { 0: 10, 1: 12 }, {
+      local: a.up(a.outside(1, "ERROR")),
+      peers: [...peers([0]), LEAVING_PEER],
+    }),
+    expect: LEAVE,
   },
   // nothing can be lost
   {

@@ -1,0 +1,49 @@
+// Kills a mysqld that has stopped answering for good. It has no liveness probe, and a group cannot be
+// rebooted without it. A server that has not answered since its start is left alone, because a crash
+// recovery or an upgrade would only start over.
+
+import type { ContextFields } from "../context.ts";
+import { signalServer } from "./signal-server.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
+
+type Options = ContextFields<"clock" | "log"> & { readonly runDirectory: string };
+
+/** Far longer than a loaded or leaving server stays silent. */
+const HUNG_AFTER_MS = 300_000;
+
+export class HungServerKiller implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "hung-server",
+    runsOn: "any",
+    whilePaused: "skip",
+    writes: ["kills a mysqld that has not answered for five minutes"],
+    intervalMs: 10_000,
+    activity: "restarting a mysqld that does not answer",
+    testedBy: "unit/agent/tasks/hung-server.test.ts",
+  };
+
+  readonly #options: Options;
+  /** Undefined if the server has not answered since its start. */
+  #silentSince: number | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  observe({ disk, local }: TaskView): void {
+    if (local.server === "up" || local.errno !== undefined) this.#silentSince = local.at;
+    else if (!local.isSlow) this.#silentSince = undefined;
+    // A restart does not help a server that waits for its disk.
+    else if (disk !== undefined && this.#silentSince !== undefined) this.#silentSince = local.at;
+  }
+
+  isNeeded({ local }: TaskView): boolean {
+    return this.#silentSince !== undefined && local.at - this.#silentSince >= HUNG_AFTER_MS;
+  }
+
+  async run(): Promise<void> {
+    this.#options.log.warn("killing mysqld, because it has not answered for five minutes");
+    await signalServer("KILL", this.#options);
+    this.#silentSince = undefined;
+  }
+}
