@@ -2,24 +2,40 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { freezeApiServer } from "../../test/e2e/api-server.ts";
-import { type Database, getPods, primaryOf } from "../../test/e2e/database.ts";
-import { fillDisk, freezeDisk } from "../../test/e2e/disk.ts";
+import { setClock } from "../../test/e2e/clocks.ts";
+import { type Database, getPods, primaryOf, secondariesOf } from "../../test/e2e/database.ts";
+import {
+  type End,
+  fillDisk,
+  freezeDisk,
+  remountReadOnly,
+  throttleDisk,
+} from "../../test/e2e/disk.ts";
 import {
   deletePod,
   killAgent,
   killServer,
   loseVolume,
+  signalAgent,
   signalServer,
 } from "../../test/e2e/faults.ts";
 import { cluster, kubectl } from "../../test/e2e/kubectl.ts";
-import { dropLargePackets, loseDnsQueries, losePackets } from "../../test/e2e/network-faults.ts";
+import {
+  dropLargePackets,
+  loseConnections,
+  loseDnsQueries,
+  losePackets,
+} from "../../test/e2e/network-faults.ts";
 import { operatorIs } from "../../test/e2e/operator.ts";
+import { damagePage } from "./damage.ts";
 import type { Fault } from "./schedule.ts";
 
 /** The write checker reaches Services through this node, so it is never stopped or cut off. */
 const CLIENT_NODE = "node1";
 const NODES = ["node1", "node2", "node3"];
 const LOST_PACKETS_PERCENT = 5;
+/** By the fault's target. The clock keeps its new offset. */
+const CLOCK_OFFSETS_SECONDS = [-300, 150, 420];
 
 /**
  * Injects the fault, holds it for its duration and removes it. A missing target is not an error.
@@ -60,13 +76,24 @@ async function begin(database: Database, fault: Fault): Promise<() => Promise<un
     case "freeze mysqld (SIGSTOP)":
       await signalServer(database, pod, "STOP");
       return () => signalServer(database, pod, "CONT");
+    case "damaged page":
+      return await damagePage(database, pod);
+    case "frozen agent":
+      return await freezeAgent(database, pod);
+    case "frozen agent of a secondary and a crash of the primary": {
+      const [primary, secondaries] = [await primaryOf(database), await secondariesOf(database)];
+      const wake = await freezeAgent(database, secondaries[fault.target % 2] ?? pod);
+      return await crashDuring(wake, () => killServer(database, primary));
+    }
     case "all mysqld at once": {
       const names = (await getPods(database)).map(({ metadata }) => metadata.name);
       await Promise.all(names.map((name) => killServer(database, name)));
       return nothingToUndo;
     }
-    case "lost DNS queries and a crash of the primary":
-      return await crashWithoutDns(database, fault);
+    case "lost DNS queries and a crash of the primary": {
+      const undo = await loseDnsQueries(database, lostQueriesPercent(fault));
+      return await crashDuring(undo, async () => killServer(database, await primaryOf(database)));
+    }
     default:
       return await beginInfrastructureFault(database, fault, pod);
   }
@@ -77,10 +104,15 @@ function lostQueriesPercent({ target }: Fault): number {
   return target % 2 === 0 ? 50 : 100;
 }
 
-async function crashWithoutDns(database: Database, fault: Fault): Promise<() => Promise<unknown>> {
-  const undo = await loseDnsQueries(database, lostQueriesPercent(fault));
+async function freezeAgent(database: Database, pod: string): Promise<End> {
+  await signalAgent(database, pod, "STOP");
+  return () => signalAgent(database, pod, "CONT");
+}
+
+/** Adds a crash to the fault that `undo` ends. */
+async function crashDuring(undo: End, crash: () => Promise<unknown>): Promise<End> {
   try {
-    await killServer(database, await primaryOf(database));
+    await crash();
   } catch (error) {
     await undo();
     throw error;
@@ -109,6 +141,19 @@ async function beginInfrastructureFault(
     case "cut off from another node, one way":
       await cluster(["cut", node, other, "--one-way"]);
       return () => cluster(["heal"]);
+    case "cut off from both other nodes, one way":
+      await cluster(["cut", node, other, "--one-way"]);
+      await cluster(["cut", node, CLIENT_NODE, "--one-way"]);
+      return () => cluster(["heal"]);
+    case "lost connections":
+      return await loseConnections(database);
+    case "slow disk":
+      return await throttleDisk(database, await primaryOf(database));
+    case "read-only mount":
+      return await remountReadOnly(database, pod);
+    case "clock jumps by minutes":
+      setClock(node, CLOCK_OFFSETS_SECONDS[fault.target] ?? 0);
+      return async () => {};
     case "cut off from the API server":
       await cluster(["cut", node, "api"]);
       return () => cluster(["heal"]);

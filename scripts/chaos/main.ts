@@ -2,14 +2,18 @@
 
 import process from "node:process";
 import { startCarelessClients } from "../../test/e2e/careless/on-kubernetes.ts";
+import { separateClocks, setClock } from "../../test/e2e/clocks.ts";
 import { kubectl } from "../../test/e2e/kubectl.ts";
+import { watchStatus } from "./false-status.ts";
 import { compareMembers, describeFailure } from "./inspect.ts";
 import { faultTable, isGood, verdictText } from "./report.ts";
 import { makeCluster, MAX_LAG_SECONDS, runChaos } from "./run.ts";
-import { KINDS } from "./schedule.ts";
+import { type Kind, KINDS } from "./schedule.ts";
 
 const seed = Number(process.argv[2] ?? Date.now() % 100_000);
-const limit = process.argv[3] ?? String(Object.keys(KINDS).length);
+const chosen = new RegExp(process.argv[4] ?? "");
+const kinds = (Object.keys(KINDS) as Kind[]).filter((kind) => chosen.test(kind));
+const limit = process.argv[3] ?? String(kinds.length);
 const began = Date.now();
 
 function say(text: string): void {
@@ -24,24 +28,32 @@ function isOver(faults: number): boolean {
   return faults >= Number(limit);
 }
 
-if (!/^\d+m?$/.test(limit) || !Number.isInteger(seed)) {
-  throw new Error("usage: chaos.sh [SEED] [FAULTS | MINUTESm]");
+if (!/^\d+m?$/.test(limit) || !Number.isInteger(seed) || kinds.length === 0) {
+  throw new Error("usage: chaos.sh [SEED [FAULTS | MINUTESm [PATTERN]]]");
 }
 say(`seed ${seed}, ${limit.endsWith("m") ? limit : `${limit} faults`}`);
 const namespace = `chaos-${seed}`;
 await kubectl(["create", "namespace", namespace]);
+process.on("exit", await separateClocks());
+setClock("node2", 240);
+setClock("node3", -180);
 const database = await makeCluster(namespace);
 const clients = await startCarelessClients({ teardown() {} }, database, seed);
-const options = { clients, database, seed, isOver, maxLagSeconds: MAX_LAG_SECONDS, say };
+const endStatusWatch = await watchStatus(database, say);
+const options = { clients, database, seed, isOver, kinds, maxLagSeconds: MAX_LAG_SECONDS, say };
 const { oldReads, outcomes, verdict } = await runChaos(options)
   .finally(async () => {
     await clients.stop();
     say(`careless clients:\n${clients.describe()}`);
   });
+const status = await endStatusWatch();
 process.stdout.write(`\n${faultTable(outcomes)}\nseed ${seed}: ${verdictText(verdict)}\n`);
 say(`${outcomes.reduce((sum, { manual }) => sum + manual, 0)} plans needed an approval`);
 say(`reads beyond the lag limit: ${oldReads.join("; ") || "none"}`);
-const isClean = isGood(verdict) && oldReads.length === 0;
+say(
+  `${status.wrong.length} of ${status.checks} statuses in outages of over 30 s said "Writes work"`,
+);
+const isClean = isGood(verdict) && oldReads.length === 0 && status.wrong.length === 0;
 process.exitCode = verdict.unhealed === "" && await hasRightData() && isClean ? 0 : 1;
 
 async function hasRightData(): Promise<boolean> {

@@ -24,6 +24,14 @@ export const KINDS = {
   "lost DNS queries and a crash of the primary": [20, 45],
   "packet loss": [10, 40],
   "wrong MTU": [5, 30],
+  "damaged page": [0, 0],
+  "frozen agent": [10, 90],
+  "frozen agent of a secondary and a crash of the primary": [35, 50],
+  "slow disk": [40, 70],
+  "lost connections": [50, 60],
+  "cut off from both other nodes, one way": [10, 40],
+  "read-only mount": [10, 40],
+  "clock jumps by minutes": [10, 20],
 } as const;
 
 export type Kind = keyof typeof KINDS;
