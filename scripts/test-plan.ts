@@ -226,12 +226,13 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "e2e",
     part: "faults",
     needs: "cluster",
-    minutes: 32,
+    minutes: 36,
     steps: [{
       ...SERIAL_E2E,
       files: e2e(
         "network-faults",
         "expelled-primary",
+        "hung-agent",
         "api-down",
         "chaos",
         "recovery-plans",

@@ -57,6 +57,14 @@ spec:
               containerPort: 8080
             - name: health
               containerPort: 8081
+          # On a starved node, the start can take minutes.
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: health
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz

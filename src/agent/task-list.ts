@@ -49,6 +49,7 @@ export { SettingsSaver } from "./tasks/settings/settings-saver.ts";
 export { SlowQueryLogger } from "./tasks/settings/slow-queries.ts";
 export { SwitchoverBlockerCheck } from "./tasks/switchover-check.ts";
 export { SwitchoverDeadlineEnforcer } from "./tasks/switchover-deadline.ts";
+export { StrandedPrimaryCheck } from "./tasks/take-over.ts";
 export { VariableReconciler } from "./tasks/variables/reconciler.ts";
 export { WarmUpObserver } from "./tasks/warm-up.ts";
 export { WriteLimitObserver } from "./tasks/write-limit/observer.ts";

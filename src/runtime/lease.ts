@@ -131,6 +131,11 @@ export class LeaseLock {
     }
   }
 
+  /** Reads the Lease, so that the wait for a silent holder starts before this process needs it. */
+  async observe(signal: AbortSignal): Promise<void> {
+    if (this.#action === undefined) await this.#read(signal);
+  }
+
   get #leftMs(): number {
     return this.#sinceSent ? this.#options.renewDeadlineMs - this.#sinceSent() : 0;
   }

@@ -38,6 +38,23 @@ export async function killAgent(database: Database, pod: string): Promise<void> 
   await killContainer(node, { pod, container: "agent", namespace: database.namespace });
 }
 
+/**
+ * Freezes or wakes the agent. A container's first process takes SIGSTOP only from outside its PID
+ * namespace, so the node's container runtime sends it.
+ */
+export async function signalAgent(
+  database: Database,
+  pod: string,
+  signal: "STOP" | "CONT",
+): Promise<void> {
+  const node = await nodeOf(database, pod);
+  const which = { pod, container: "agent", namespace: database.namespace };
+  const ids = await runningContainers(node, which);
+  // The kubelet may have ended a frozen agent since.
+  if (ids.length === 0 && signal === "STOP") throw new Error(`the agent of ${pod} does not run`);
+  for (const id of ids) await ctr(node, "tasks", "kill", "--signal", `SIG${signal}`, id);
+}
+
 export type Container = {
   readonly pod: string;
   readonly container: string;

@@ -81,6 +81,7 @@ export class ActionRunner {
   #performing = false;
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
+  #strandedPrimary: ActionFailureHistory["strandedPrimary"];
   /**
    * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
    * reported as healthy, so the failure is reported as a separate warning.
@@ -95,9 +96,11 @@ export class ActionRunner {
   }
 
   get history(): ActionFailureHistory {
-    return this.#isSwitchoverBlocked
-      ? { ...this.#history, isSwitchoverBlocked: true }
-      : this.#history;
+    return {
+      ...this.#history,
+      ...this.#isSwitchoverBlocked && { isSwitchoverBlocked: true },
+      ...this.#strandedPrimary && { strandedPrimary: this.#strandedPrimary },
+    };
   }
 
   get findings(): readonly Finding[] {
@@ -113,6 +116,10 @@ export class ActionRunner {
   /** Records whether the periodic check found that the pending switchover is blocked. */
   setSwitchoverBlocked(isBlocked: boolean): void {
     this.#isSwitchoverBlocked = isBlocked;
+  }
+
+  setStrandedPrimary(primary: ActionFailureHistory["strandedPrimary"]): void {
+    this.#strandedPrimary = primary;
   }
 
   /** The action in progress, if any. */

@@ -225,7 +225,7 @@ export class SwitchoverAndShutdownHandler {
         const choice = await chooseSwitchoverTarget(this.#options, candidates, signal);
         const { lastResort, unfit } = choice;
         const mayWait = clock.monotonic() < deadline &&
-          unfit.some(({ cause }) => cause === "unchecked");
+          unfit.some(({ cause }) => cause === "unchecked" || cause === "unready");
         // Without a switchover, the group would elect the last resort, and clients would wait longer.
         const target = choice.target ?? (mayWait ? undefined : lastResort);
         if (target === undefined) {
@@ -281,14 +281,15 @@ export class SwitchoverAndShutdownHandler {
     if (primary === undefined) throw new Error("the group has no ONLINE primary");
     const blockers = this.#options.blockersOf(primary);
     try {
+      const choice = await chooseSwitchoverTarget(this.#options, [target], signal);
+      const isRefused = force
+        ? choice.unfit.some(({ cause }) => cause === "unready")
+        : choice.target === undefined;
+      if (isRefused) throw new SwitchoverPostponed(describeMissingTarget(choice));
       if (force) {
         await this.#killBlockers(blockers, signal);
         await blockers.catchUpOrUnblock(target);
       } else {
-        const choice = await chooseSwitchoverTarget(this.#options, [target], signal);
-        if (choice.target === undefined) {
-          throw new SwitchoverPostponed(describeMissingTarget(choice));
-        }
         const hold = await blockers.findBlockingReason(target) ??
           await findServiceObstacle(this.#options, target, signal);
         if (hold !== undefined) throw new SwitchoverPostponed(hold);

@@ -143,6 +143,8 @@ export type ActionFailureHistory = {
    * because the members' schemas differ.
    */
   readonly isSwitchoverBlocked?: boolean;
+  /** The primary that this member should take over from, and when that was last checked. */
+  readonly strandedPrimary?: { readonly uuid: string; readonly at: number } | undefined;
   /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
   /** When the last catch-up succeeded. */

@@ -28,6 +28,7 @@ import {
   planRepair,
   startRepair,
 } from "./recovery/repair.ts";
+import { decideTakeOver } from "./take-over.ts";
 
 /** The next action for a healthy member. */
 export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
@@ -38,6 +39,7 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
   const repair = decideRepair(facts, local);
   return waitForBacklog(local) ??
     recordFinishedClone(facts, local) ??
+    decideTakeOver(facts, local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
     unlessBlocked(repair.action, facts) ??

@@ -67,8 +67,12 @@ function runChecks(path: string, state: HealthProbeInput): Record<string, string
   }
 }
 
-function checkMainLoop({ now, tickAt }: HealthProbeInput): string {
-  return now - tickAt <= LIVENESS_TIMEOUT_MS ? OK : "the agent's loop is stuck";
+export function isMainLoopStuck({ now, tickAt }: HealthProbeInput): boolean {
+  return now - tickAt > LIVENESS_TIMEOUT_MS;
+}
+
+function checkMainLoop(state: HealthProbeInput): string {
+  return isMainLoopStuck(state) ? "the agent's loop is stuck" : OK;
 }
 
 function checkServerAnswered({ answered }: HealthProbeInput): string {

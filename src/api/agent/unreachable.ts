@@ -14,10 +14,13 @@ export const CONNECTION_STEPS = {
 
 export type ConnectionStep = keyof typeof CONNECTION_STEPS;
 
-/** With the step "api", the connection works, but that member's agent cannot reach the API server. */
+/**
+ * With the steps "api" and "agent", the connection works. That member's agent then cannot reach the
+ * API server, or is silent without that cause.
+ */
 export type PeerFault = {
   readonly pod: string;
-  readonly step: ConnectionStep | "api";
+  readonly step: ConnectionStep | "api" | "agent";
   readonly detail: string;
 };
 

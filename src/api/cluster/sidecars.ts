@@ -51,6 +51,12 @@ export function isReadyIgnoringSidecars(pod: Pod, now: number): boolean {
   return unreadySidecars(pod).length > 0 && now - Math.max(heartbeat, since) < HEARTBEAT_TIMEOUT_MS;
 }
 
+/** The opposite, except that a Pod whose readiness was never reported is neither. */
+export function isUnreadyIgnoringSidecars(pod: Pod, now: number): boolean {
+  const isKnown = pod.status?.conditions?.some(({ type }) => type === "Ready") === true;
+  return isKnown && !isReadyIgnoringSidecars(pod, now);
+}
+
 /** Whether a Service that selects the Pod sends new connections to it. */
 export function isServingPod(pod: Pod): boolean {
   return pod.metadata.deletionTimestamp === undefined && readinessOf(pod).isReady;

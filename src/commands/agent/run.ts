@@ -31,6 +31,7 @@ import { resolveByHostsFile } from "../../agent/observe/names.ts";
 import { PeerObserver } from "../../agent/observe/peers.ts";
 import { ObservationCollector } from "../../agent/observe/observer.ts";
 import { perform } from "../../agent/act/perform.ts";
+import { isMainLoopStuck } from "../../agent/publish/probe.ts";
 import { InstanceReportPublisher } from "../../agent/publish/publish.ts";
 import { RoleLabelWriter } from "../../agent/publish/roles.ts";
 import { AutoRejoinNoOpWriter } from "../../agent/act/join-heartbeat.ts";
@@ -128,6 +129,12 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
     signal.addEventListener("abort", () => resolve(), { once: true });
   });
   log.info("agent stopping", { running: agent.actor.running?.type });
+  // Running Pods up to 0.6.0: after a failed liveness probe, the kubelet waits for the Pod's whole
+  // grace period before it kills the agent.
+  if (isMainLoopStuck(agent.loop.state)) {
+    lifetime.abort();
+    throw new Error("the agent's main loop is stuck");
+  }
   const deadline = startDeadline(clock, SHUTDOWN_TIMEOUT_MS);
   deadline.signal.addEventListener("abort", () => lifetime.abort());
   await agent.actor.stop();
@@ -288,6 +295,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
       actor,
       cluster,
       drainer,
+      lease,
       local,
       metrics,
       observer,

@@ -29,6 +29,7 @@ import { MEMBERS_CA_FILE, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { createEventLogReader } from "../../mysql/archive/event-log.ts";
 import type { Login, Session } from "../../mysql/session.ts";
+import type { LeaseLock } from "../../runtime/lease.ts";
 import type { AgentConfig } from "./flags.ts";
 import type { AgentIo } from "./io.ts";
 
@@ -38,6 +39,7 @@ type Components = ContextWithoutLeaseOrShell & {
   readonly local: LocalServerObserver;
   readonly observer: ObservationCollector;
   readonly actor: ActionRunner;
+  readonly lease: Pick<LeaseLock, "observe">;
   readonly drainer: SwitchoverAndShutdownHandler;
   readonly switchoverWarnings: SwitchoverWarnings;
   readonly publisher: InstanceReportPublisher;

@@ -18,10 +18,7 @@ import { planVolumeClaimExpansion } from "./operations/in-place/expand-volumes.t
 import { planPoweredOffNodeRemoval } from "./operations/powered-off-nodes.ts";
 import { planMemberProtection } from "./operations/protect-members.ts";
 import { findStuckOutdatedPods, planStuckPodEviction } from "./operations/replace-stuck-pods.ts";
-import {
-  planSwitchoverRequestRemoval,
-  planTakeOverFromStrandedPrimary,
-} from "./operations/switchover.ts";
+import { planSwitchoverRequestRemoval } from "./operations/switchover.ts";
 import { planDisablingPublishNotReadyAddresses } from "./operations/unready-sidecars.ts";
 import type { RenderSettings } from "./render/context.ts";
 import { renderReadableService } from "./render/network.ts";
@@ -48,7 +45,6 @@ export function planHealing(
     ...supporting?.filter(({ type }) => type !== "delete") ?? [],
     ...effective && state === "free" ? planRepairs(snapshot, effective) : [],
     ...planSwitchoverRequestRemoval(snapshot, instances),
-    ...planTakeOverFromStrandedPrimary(snapshot, instances),
     ...planPoweredOffNodeRemoval(snapshot, instances),
     ...planMemberProtection(instances, snapshot.now),
   ];

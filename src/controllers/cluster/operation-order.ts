@@ -9,7 +9,6 @@ import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
 import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
 import { listMembersToProve } from "./model/stop-proof.ts";
-import { findPrimaryOutsideService } from "./model/stranded.ts";
 import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planMemberCreation } from "./operations/create-members.ts";
@@ -43,7 +42,6 @@ import { pendingScaleUp } from "./operations/scale-up.ts";
 import {
   planSwitchoverCheckRequest,
   planSwitchoverRequestRemoval,
-  planTakeOverFromStrandedPrimary,
 } from "./operations/switchover.ts";
 import {
   planDisablingPublishNotReadyAddresses,
@@ -90,13 +88,6 @@ const OPERATIONS: readonly Operation[] = [
     name: "turn off publishNotReadyAddresses on the primary Service",
     plan: ({ snapshot, effective }) => ({
       actions: planDisablingPublishNotReadyAddresses(snapshot, effective.context.spec.multiPrimary),
-    }),
-  },
-  {
-    name: "switch over from a primary that clients cannot connect to",
-    plan: ({ snapshot, instances }) => ({
-      actions: planTakeOverFromStrandedPrimary(snapshot, instances),
-      needsPolling: findPrimaryOutsideService(instances) !== undefined,
     }),
   },
   {

@@ -3,7 +3,7 @@
 import { type Distrust, findUnfitness } from "../../../api/agent/fitness.ts";
 import { readInstanceReport } from "../../../api/agent/instance-report.ts";
 import { reportsLag } from "../../../api/agent/lag.ts";
-import { unreadySidecars } from "../../../api/cluster/sidecars.ts";
+import { isUnreadyIgnoringSidecars, unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { clusters } from "../../../api/group.ts";
 import { type Pod, pods, services } from "../../../api/kinds.ts";
 import { FORCE_SWITCHOVER_ANNOTATION } from "../../../api/labels.ts";
@@ -26,7 +26,7 @@ export function switchoverCandidates(local: LocalServerState): readonly ViewMemb
     .toSorted((a, b) => a.queued - b.queued);
 }
 
-type Unfitness = Distrust | { readonly cause: "space"; readonly message: string };
+type Unfitness = Distrust | { readonly cause: "space" | "unready"; readonly message: string };
 type Reader = ContextFields<"client" | "identity">;
 
 /** The chosen member. If there is none, `unfit` explains the candidates that were refused. */
@@ -38,13 +38,13 @@ export type SwitchoverChoice = {
 };
 
 /**
- * Chooses the first candidate that is fit, and whose Pod exists and is not being deleted. A member
+ * Chooses the first candidate that is fit, and whose Pod is ready and is not being deleted. A member
  * that lags, is still reloading its buffer pool, or has an unready sidecar, is chosen only if there
  * is no other.
  * @throws if the API server is unavailable
  */
 export async function chooseSwitchoverTarget(
-  { client, identity }: Reader,
+  { client, clock, identity }: Reader & ContextFields<"clock">,
   candidates: readonly ViewMember[],
   signal: AbortSignal,
 ): Promise<SwitchoverChoice> {
@@ -62,7 +62,8 @@ export async function chooseSwitchoverTarget(
     // If the primary lacks space too, a switchover makes nothing worse.
     const lacksSpace = isLowOnSpace(pod) &&
       !isLowOnSpace(await client.of(pods).get(primary, signal));
-    const unfitness = findUnfitness(name, report, cluster?.status) ??
+    const unfitness = findUnreadiness(pod, clock.now()) ??
+      findUnfitness(name, report, cluster?.status) ??
       (lacksSpace
         ? { cause: "space", message: `the volume of ${name} is low on space. Expand it` } as const
         : undefined);
@@ -81,8 +82,11 @@ export async function chooseSwitchoverTarget(
 /** Explains why a switchover has no target, with the remedies. */
 export function describeMissingTarget({ unfit }: SwitchoverChoice): string {
   if (unfit.length === 0) return "the switchover waits, because the new primary's Pod is stopping";
-  return `the switchover waits, because ${unfit.map(({ message }) => message).join("; and ")}. ` +
-    `The annotation ${FORCE_SWITCHOVER_ANNOTATION} overrides this for a requested switchover`;
+  const text = `the switchover waits, because ${
+    unfit.map(({ message }) => message).join("; and ")
+  }`;
+  if (unfit.every(({ cause }) => cause === "unready")) return text;
+  return `${text}. The annotation ${FORCE_SWITCHOVER_ANNOTATION} overrides this for a requested switchover`;
 }
 
 /**
@@ -107,6 +111,13 @@ export async function findServiceObstacle(
       `${describeError(error)}. Repair the admission webhook or policy, or exempt the Cluster ` +
       "from it; see deploy/docs/network.md";
   }
+}
+
+/** The primary Service would not lead to such a Pod, so a secondary would take over again. */
+function findUnreadiness(pod: Pod | undefined, now: number): Unfitness | undefined {
+  const isStaying = pod !== undefined && pod.metadata.deletionTimestamp === undefined;
+  if (!isStaying || !isUnreadyIgnoringSidecars(pod, now)) return undefined;
+  return { cause: "unready", message: `the Pod ${pod.metadata.name} is not ready` };
 }
 
 function isLowOnSpace(pod: Pod | undefined): boolean {

@@ -1,6 +1,9 @@
 // Reports the running members that this agent cannot connect to. A member that is missing from the
 // group is tested in every run. The others take turns, because a new firewall rule often spares the
 // open connections, and would show only at the next failure.
+//
+// It also tests the members that the operator shows as Unknown. If such a server answers, and its
+// agent does not signal that it lacks the API server, the fault is that agent's.
 
 import { readInstanceReport } from "../../../api/agent/instance-report.ts";
 import { isServerUp, type PeerFault } from "../../../api/agent/unreachable.ts";
@@ -8,7 +11,11 @@ import { podName } from "../../../api/names.ts";
 import type { ContextFields } from "../../context.ts";
 import { classifyOrdinals } from "../../decide/addresses.ts";
 import { readMemberPod } from "../../observe/pods.ts";
-import { findConnectionFault, type ReachabilityOptions } from "../../observe/reachability.ts";
+import {
+  type ConnectionFault,
+  findConnectionFault,
+  type ReachabilityOptions,
+} from "../../observe/reachability.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
@@ -20,6 +27,9 @@ type Suspicion = { readonly server: string; readonly since: number; reported?: P
 const TURN_MS = 15_000;
 /** Longer than a restart takes to show in a report, and than the usual DNS cache. */
 const REPORT_AFTER_MS = 30_000;
+/** The operator itself waits longer before it uses this report. */
+const REPORT_AGENT_AFTER_MS = 15_000;
+const AGENT_FAULT: ConnectionFault = { step: "agent", detail: "" };
 
 export class PeerConnectionChecker implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -44,7 +54,7 @@ export class PeerConnectionChecker implements Task {
     return { unreachable: faults.toSorted((a, b) => a.pod < b.pod ? -1 : 1) };
   }
 
-  async run({ local, spec }: TaskView): Promise<void> {
+  async run({ cluster, local, spec }: TaskView): Promise<void> {
     const { clock, identity } = this.#options;
     const members = spec?.members ?? 0;
     const presence = classifyOrdinals(identity, local, members);
@@ -57,10 +67,13 @@ export class PeerConnectionChecker implements Task {
     for (const ordinal of this.#suspicions.keys()) {
       if (!peers.includes(ordinal)) this.#suspicions.delete(ordinal);
     }
+    const isUnknown = (ordinal: number): boolean =>
+      cluster?.unknownPods.includes(podName(identity.clusterName, ordinal)) === true;
     const due = peers.filter((ordinal) =>
-      ordinal === inTurn || presence[ordinal] !== "online" || this.#suspicions.has(ordinal)
+      ordinal === inTurn || presence[ordinal] !== "online" || this.#suspicions.has(ordinal) ||
+      isUnknown(ordinal)
     );
-    await Promise.all(due.map((ordinal) => this.#check(ordinal)));
+    await Promise.all(due.map((ordinal) => this.#check(ordinal, isUnknown(ordinal))));
   }
 
   standDown(): void {
@@ -74,17 +87,19 @@ export class PeerConnectionChecker implements Task {
     this.#closing.abort();
   }
 
-  async #check(ordinal: number): Promise<void> {
+  async #check(ordinal: number, isUnknown: boolean): Promise<void> {
     const { clock, identity, log } = this.#options;
     const pod = podName(identity.clusterName, ordinal);
-    const fault = await findConnectionFault(identity.endpointOf(ordinal), this.#options);
+    const fault = await findConnectionFault(identity.endpointOf(ordinal), this.#options) ??
+      (isUnknown ? AGENT_FAULT : undefined);
     const server = fault && await this.#identifyRunningServer(pod);
     if (fault === undefined || server === undefined) return void this.#suspicions.delete(ordinal);
     const known = this.#suspicions.get(ordinal);
     if (known?.server !== server) {
       return void this.#suspicions.set(ordinal, { server, since: clock.monotonic() });
     }
-    const isLasting = clock.monotonic() - known.since >= REPORT_AFTER_MS;
+    const delayMs = fault === AGENT_FAULT ? REPORT_AGENT_AFTER_MS : REPORT_AFTER_MS;
+    const isLasting = clock.monotonic() - known.since >= delayMs;
     if (!isLasting || known.reported?.step === fault.step) return;
     known.reported = { pod, ...fault };
     log.warn("a running member is unreachable", known.reported);

@@ -126,7 +126,8 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
 
 function comparablePart(container: Container): Container {
   const { image: _image, imagePullPolicy: _pull, resources: _resources, ...rest } = container;
-  const { startupProbe: _probe, ...same } = rest; // it has no effect on a started container
+  // A new release may change these probes, which is no reason to restart a running member.
+  const { startupProbe: _startup, livenessProbe: _liveness, ...same } = rest;
   return { ...same, volumeMounts: same.volumeMounts?.filter(isRequiredVolume) ?? [] };
 }
 

@@ -15,7 +15,7 @@ import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Rollout } from "./rolling-restart.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
-import { findStrandedPrimary, lacksApiServer } from "../model/stranded.ts";
+import { isNamedByPeer } from "../model/stranded.ts";
 
 type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 
@@ -53,31 +53,12 @@ function listBestCandidates(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
 ): Instance[] {
-  const connected = instances.filter((one) => !lacksApiServer(one, instances));
+  const connected = instances.filter((one) => !isNamedByPeer(one, "api", instances));
   const fit = connected.filter(({ name, report, state }) =>
     state === "Online" && report?.role !== "primary" && !findUnfitness(name, report, cluster.status)
   );
   const current = fit.filter(({ report }) => !reportsLag(report));
   return current.length > 0 ? current : fit;
-}
-
-/**
- * Asks a secondary to take over from a primary that clients cannot connect to. The primary's own
- * agent could not see a request.
- */
-export function planTakeOverFromStrandedPrimary(
-  { cluster, now }: Pick<ClusterSnapshot, "cluster" | "now">,
-  instances: readonly Instance[],
-): KubeWrite[] {
-  if (cluster.metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] !== undefined) return [];
-  const primary = findStrandedPrimary(instances, now);
-  const best = listBestCandidates({ cluster }, instances);
-  const requested = requestedPrimary(cluster, best);
-  const candidate = requested ?? best[0];
-  if (primary === undefined || candidate === undefined) return [];
-  const reason = `the primary Service does not lead to the primary ${primary.name}: ` +
-    `switching over to ${candidate.name}`;
-  return [annotationPatch(cluster, { [UPGRADE_SWITCHOVER_ANNOTATION]: candidate.name }, reason)];
 }
 
 /**

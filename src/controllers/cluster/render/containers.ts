@@ -152,7 +152,12 @@ export function renderInitContainers(context: RenderContext): Container[] {
     ports: [{ name: "agent", containerPort: AGENT_PORT, protocol: "TCP" }],
     // Probe every second, because the mysql container starts only after this probe succeeds.
     startupProbe: probe("/live", { periodSeconds: 1, failureThreshold: 120 }),
-    livenessProbe: probe("/live", { periodSeconds: 10, failureThreshold: 6 }),
+    // Without its own grace period, the kill of a hung agent would wait for the Pod's.
+    livenessProbe: probe("/live", {
+      periodSeconds: 10,
+      failureThreshold: 6,
+      terminationGracePeriodSeconds: 5,
+    }),
     readinessProbe: READINESS_PROBE,
     volumeMounts: [
       ...settings,

@@ -2,10 +2,11 @@
 // each other, and agents that cannot report.
 
 import { CONNECTION_STEPS, isConnectionStep, isServerUp } from "../../../api/agent/unreachable.ts";
+import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Problem } from "../model/problem.ts";
 import { isReportOverdue } from "../model/stale-reports.ts";
-import { listMembersOnSilentNodes } from "../model/stranded.ts";
+import { isNamedByPeer, listMembersOnSilentNodes } from "../model/stranded.ts";
 import { isEtcHostsMount } from "../render/hosts.ts";
 
 /** The agent of `from` reports a fault on the way to `to`. */
@@ -18,11 +19,14 @@ export function findNetworkProblems(
   now: number,
 ): Problem[] {
   const faults = listFaults(instances);
+  const hung = instances.filter((one) => hasHungAgent(one, instances, now));
+  const broken = faults.filter(({ step }) => step !== "api" && step !== "agent");
   return [
+    ...hung.map(describeHungAgent),
     ...describeRefusedReports(instances),
-    ...describeSilentAgents(instances, faults, now),
+    ...describeSilentAgents(instances.filter((one) => !hung.includes(one)), faults, now),
     ...listMembersOnSilentNodes(instances).map(describeSilentNode),
-    ...describeBrokenConnections(instances, faults.filter(({ step }) => step !== "api")),
+    ...describeBrokenConnections(instances, broken),
   ];
 }
 
@@ -52,21 +56,41 @@ function describeRefusedReports(instances: readonly Instance[]): Problem[] {
   return [{ reason: "NoReport", message, effect: "unready" }];
 }
 
+function hasHungAgent(one: Instance, all: readonly Instance[], now: number): boolean {
+  if (one.pod === undefined || !isReportOverdue(one.pod, one.report, now)) return false;
+  const isProbeFailing = containerStatusOf(one.pod, "agent")?.ready === false;
+  return isProbeFailing && isNamedByPeer(one, "agent", all) && !isNamedByPeer(one, "api", all);
+}
+
+function describeHungAgent({ name, node, pod }: Instance): Problem {
+  const agent = pod?.spec.initContainers?.find((container) => container.name === "agent");
+  // Running Pods up to 0.6.0: their probe has no grace period of its own.
+  const remedy = agent?.livenessProbe?.terminationGracePeriodSeconds === undefined
+    ? "In this Pod, Kubernetes kills a frozen agent only after the Pod's grace period. To end it " +
+      `sooner, stop the container agent on the node ${node}`
+    : "Kubernetes restarts it within two minutes";
+  const message = `The agent of ${name} hangs: it neither reports nor passes its probe, although ` +
+    `its mysqld answers the other members. ${remedy}; ${RUNBOOK}`;
+  return { reason: "NoReport", message, effect: "unready" };
+}
+
 function describeSilentAgents(
   instances: readonly Instance[],
   faults: readonly Fault[],
   now: number,
 ): Problem[] {
   const silent = instances.filter((one) => {
-    const isNamedByPeer = faults.some(({ step, to }) => step === "api" && to === one);
-    return isNamedByPeer || one.pod !== undefined && isReportOverdue(one.pod, one.report, now);
+    const isCutOff = faults.some(({ step, to }) => step === "api" && to === one);
+    return isCutOff || one.pod !== undefined && isReportOverdue(one.pod, one.report, now);
   });
   if (silent.length === 0) return [];
   const names = silent.map(({ name }) => name).join(", ");
   // Another agent that can report would name them.
   const mayBeAll = silent.length < instances.length && faults.length === 0;
   const others = mayBeAll ? "The other members' states may be outdated for the same cause. " : "";
-  const message = `The agent of ${names} cannot reach the API server, so it can neither report, ` +
+  const isProven = silent.every((one) => isNamedByPeer(one, "api", instances));
+  const cause = `${isProven ? "" : "hangs or "}cannot reach the API server`;
+  const message = `The agent of ${names} ${cause}, so it can neither report, ` +
     `move the primary Service nor reboot the group. ${others}Read the error in its log, and check ` +
     `that NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;
   return [{ reason: "NoReport", message, effect: "unready" }];

@@ -1,0 +1,155 @@
+// On a secondary, checks that the primary Service leads to the primary, and asks the main loop for a
+// switchover to this member if it does not (decide/take-over.ts). Each secondary judges only its own
+// fitness, and the Lease lets one of them act.
+
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
+import { reportsLag } from "../../api/agent/lag.ts";
+import { isReadyIgnoringSidecars } from "../../api/cluster/sidecars.ts";
+import { services } from "../../api/kinds.ts";
+import { AGENT_USER } from "../../api/names.ts";
+import { killClientConnections } from "../../mysql/clients/connections.ts";
+import type { ViewMember } from "../../mysql/queries.ts";
+import type { LeaseLock } from "../../runtime/lease.ts";
+import type { ActionRunner } from "../act/actor.ts";
+import { MemberSessions, type MemberSessionsOptions } from "../act/switchover/sessions.ts";
+import { chooseSwitchoverTarget, findServiceObstacle } from "../act/switchover/target.ts";
+import type { ContextFields } from "../context.ts";
+import { isPrimary, ownMemberRow, primariesOf } from "../decide/facts.ts";
+import { decideTakeOverDelay } from "../decide/take-over.ts";
+import { isApiRefusal, readMemberPod } from "../observe/pods.ts";
+import { POD_NAME_LABEL } from "../publish/roles.ts";
+import { podNameOfMember } from "../settings.ts";
+import type { ServerView, Task, TaskDeclaration } from "./task.ts";
+
+type Options = MemberSessionsOptions & ContextFields<"client" | "log" | "primaryService"> & {
+  readonly actor: Pick<ActionRunner, "setStrandedPrimary">;
+  readonly lease: Pick<LeaseLock, "observe">;
+};
+
+const FAST_INTERVAL_MS = 1_000;
+/** Lets a secondary that does not lag go first. */
+const LAGGING_DELAY_MS = 5_000;
+const REPEAT_WINDOW_MS = 600_000;
+
+export class StrandedPrimaryCheck implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "take-over",
+    runsOn: "online",
+    whilePaused: "skip",
+    writes: ["closes the clients of a primary that this member has taken over from"],
+    intervalMs: 10_000,
+    retryMs: 2_000,
+    activity: "checking that the primary Service leads to the primary",
+    testedBy: "integration/agent-take-over.test.ts",
+  };
+  /** The other agents and the operator report an unreachable API server or member. */
+  readonly isExpected = (error: unknown): boolean => !isApiRefusal(error);
+  readonly #options: Options;
+  readonly #closing = new AbortController();
+  /** `agent` identifies the primary and one run of its agent, so that a restart gets its own time. */
+  #suspicion: { readonly agent: string; readonly since: number } | undefined;
+  #stranded: ViewMember | undefined;
+  /** The UUID of the primary that was ready and selected in the last run. */
+  #routed: string | undefined;
+  #tookOverAt = -Infinity;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  isNeeded(): boolean {
+    return this.#options.primaryService !== null;
+  }
+
+  rerunKey({ local }: ServerView): string | undefined {
+    return primariesOf(local.member)[0]?.uuid;
+  }
+
+  async run({ local: { member } }: ServerView): Promise<number | void> {
+    const { actor, clock, lease } = this.#options;
+    const at = clock.monotonic();
+    const [primary] = primariesOf(member);
+    const own = ownMemberRow(member);
+    try {
+      if (own === undefined || isPrimary(member)) return await this.#finish();
+      const isDue = primary !== undefined && await this.#check(primary, own);
+      actor.setStrandedPrimary(isDue ? { uuid: primary.uuid, at } : undefined);
+      if (primary !== undefined && this.#suspicion === undefined) return;
+      // A hung agent may hold the Lease, whose expiry is counted from the first read.
+      await lease.observe(this.#closing.signal);
+      return FAST_INTERVAL_MS;
+    } catch (error) {
+      this.standDown();
+      throw error;
+    }
+  }
+
+  standDown(): void {
+    this.#suspicion = this.#routed = undefined;
+    this.#options.actor.setStrandedPrimary(undefined);
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** Whether this member should take over now. */
+  async #check(primary: ViewMember, own: ViewMember): Promise<boolean> {
+    const { clock, identity, log } = this.#options;
+    const { signal } = this.#closing;
+    const name = podNameOfMember(identity, primary);
+    const pod = name === undefined ? undefined : await readMemberPod(this.#options, name, signal);
+    const delayMs = pod && decideTakeOverDelay({
+      now: clock.now(),
+      pod,
+      isSelected: this.#routed === primary.uuid || await this.#isSelected(pod.metadata.name),
+      isRepeat: clock.monotonic() - this.#tookOverAt < REPEAT_WINDOW_MS,
+    });
+    this.#routed = delayMs === undefined ? primary.uuid : undefined;
+    if (delayMs === undefined) {
+      this.#suspicion = this.#stranded = undefined;
+      return false;
+    }
+    const container = pod?.status?.initContainerStatuses?.find(({ name }) => name === "agent");
+    const agent = `${primary.uuid} ${container?.containerID}`;
+    if (this.#suspicion?.agent !== agent) this.#suspicion = { agent, since: clock.monotonic() };
+    const overdueMs = clock.monotonic() - this.#suspicion.since - delayMs;
+    if (overdueMs < 0 || !await this.#mayServe(own, overdueMs)) return false;
+    if (this.#stranded === undefined) {
+      log.warn("the primary Service does not lead to the primary; taking over", { primary: name });
+    }
+    this.#stranded = primary;
+    return true;
+  }
+
+  /** A missing Service is not the primary's fault. */
+  async #isSelected(pod: string): Promise<boolean> {
+    const { client, identity: { namespace }, primaryService } = this.#options;
+    const ref = { namespace, name: primaryService ?? "" };
+    const service = await client.of(services).get(ref, this.#closing.signal);
+    return service === undefined || service.spec.selector?.[POD_NAME_LABEL] === pod;
+  }
+
+  /** Whether this member is fit, and the Service would lead to it. */
+  async #mayServe(own: ViewMember, overdueMs: number): Promise<boolean> {
+    const { clock, identity } = this.#options;
+    const { signal } = this.#closing;
+    const pod = await readMemberPod(this.#options, identity.podName, signal);
+    if (pod === undefined || !isReadyIgnoringSidecars(pod, clock.now())) return false;
+    if (reportsLag(readInstanceReport(pod)) && overdueMs < LAGGING_DELAY_MS) return false;
+    const { target } = await chooseSwitchoverTarget(this.#options, [own], signal);
+    return target !== undefined && !await findServiceObstacle(this.#options, own, signal);
+  }
+
+  /** Closes the former primary's clients, which its own agent would do. */
+  async #finish(): Promise<void> {
+    const former = this.#stranded;
+    this.#stranded = undefined;
+    this.standDown();
+    if (former === undefined) return;
+    this.#tookOverAt = this.#options.clock.monotonic();
+    const sessions = new MemberSessions(this.#options);
+    await sessions.get(former).then((session) => killClientConnections(session, AGENT_USER))
+      .finally(() => sessions.close());
+  }
+}
