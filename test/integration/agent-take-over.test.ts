@@ -27,8 +27,8 @@ import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const AGENT_PROCESS = new URL("../../scripts/bench/agent-process.ts", import.meta.url).pathname;
 const namespace = "take-over";
-const FIRST_PORT = 15871;
-const HEALTH_PORT = 15879;
+const FIRST_PORT = 16611;
+const HEALTH_PORT = 16619;
 
 t.setTimeout(900_000);
 
