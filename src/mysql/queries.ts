@@ -109,6 +109,12 @@ export type DataFacts = {
   /** Set if the server has the damage mark: what mysqld or a page check found. */
   readonly damage?: string | undefined;
   /**
+   * Set while the pages await a check: "pending" after a clone, "requested" after a copy of this
+   * server had a bad page. Such a server may seed, but it is the last choice as a donor, and never
+   * the donor of a damaged member. Otherwise two members could pass one bad page back and forth.
+   */
+  readonly pageCheck?: "pending" | "requested" | undefined;
+  /**
    * True if `dba.createCluster()` is running or was interrupted. MySQL Shell creates a temporary
    * replication channel during that call and removes it at the end. This field is true while that
    * channel exists.

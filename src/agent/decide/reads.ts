@@ -40,6 +40,7 @@ export function findLocalRefusal(
   const checked = drift?.isNumberingUnchecked ? "unchecked" : "passed";
   return findRefusal(use, input.identity.podName, withCurrentPrimary(local, input), {
     findings: drift?.errant ? [{ reason: "ErrantTransactions" }] : [],
+    isDamaged: data?.damage !== undefined,
     gtidNumbering: data?.isMisnumbered ? "failed" : checked,
   });
 }

@@ -13,6 +13,9 @@ export const FINDING_REASONS = {
     "members with the same transactions have different databases or tables, for example after writes with sql_log_bin off, or DDL that MySQL replicates inexactly",
   ),
   ErrantTransactions: act("an ONLINE member has transactions that other members lack"),
+  PagesDamaged: act(
+    "mysqld or a page check has found a bad page. An intact member replaces the data by a clone; without one, restore a backup",
+  ),
   AccountsDamaged: act("a MySQL account that the Cluster needs was dropped, locked or overwritten"),
   MetadataDamaged: act("the schema mysql_innodb_cluster_metadata was dropped or overwritten"),
   MetadataVersionDiffers: act(
@@ -114,6 +117,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
 > = {
   SchemasDiffer: "unready",
   ErrantTransactions: "unready",
+  PagesDamaged: "degraded",
   AccountsDamaged: "unready",
   MetadataDamaged: "unready",
   MetadataVersionDiffers: "warning",

@@ -30,9 +30,13 @@ const RULES = {
   differs: ["read", "promote", "seed", "clone", "backup"],
   // This includes a misnumbered member. A reboot compares the GTID sets itself.
   errant: ["read", "promote", "clone", "logs", "backup"],
+  // A clone repairs it without approval, so it is not "unfit" in the sense of a plan.
+  damaged: ["read", "promote", "seed", "clone", "backup"],
   // A clone during a tie would erase a side or outvote it.
   tieOtherSide: ["read", "promote", "seed", "clone"],
   schemasOtherSide: ["read", "promote", "seed", "clone"],
+  // No intact member is ONLINE, so clients and dumps get what can still be read.
+  damagedAlone: ["seed", "clone"],
   tie: ["clone"],
   schemas: [],
   // All members of the standby are alike, so none is a better choice.
@@ -59,6 +63,10 @@ export type TrustEvidence = {
   readonly isSourceUnverified?: boolean;
   /** Pods that have errant transactions, inside or outside the group. */
   readonly errantMembers?: readonly string[];
+  /** Pods that have the damage mark. */
+  readonly damagedMembers?: readonly string[];
+  /** The ONLINE Pods without that mark. If this is unknown, one is assumed to exist. */
+  readonly intactMembers?: readonly string[];
   /** Set while schemas differ: the Pods that differed from the primary, as far as they are known. */
   readonly schemaOutliers?: readonly string[] | undefined;
   /** True while secondaries can compute wrong values for a generated column. */
@@ -73,15 +81,26 @@ export type TrustEvidence = {
  */
 export type MemberEvidence = Pick<InstanceReport, "gtidNumbering"> & {
   readonly findings?: readonly { readonly reason: string }[] | undefined;
+  /** What the member's server shows now. It overrules the status, which may be out of date. */
+  readonly isDamaged?: boolean;
 };
 
-type Status = Pick<ClusterStatus, "plans" | "primary" | "verification" | "warnings"> | undefined;
+type Status =
+  | Pick<ClusterStatus, "instances" | "plans" | "primary" | "verification" | "warnings">
+  | undefined;
 
 export function trustEvidenceOf(status: Status): TrustEvidence {
   const { plans = [], warnings = [] } = status ?? {};
   const schemas = warnings.find(({ reason }) => reason === "SchemasDiffer");
   const errant = warnings.filter(({ reason }) => reason === "ErrantTransactions");
+  const damagedMembers = warnings.filter(({ reason }) => reason === "PagesDamaged")
+    .flatMap(({ members = [] }) => members);
+  const online = status?.instances?.filter(({ state }) => state === "Online");
+  const intactMembers = online?.map(({ name }) => name)
+    .filter((name) => !damagedMembers.includes(name));
   return {
+    ...(damagedMembers.length > 0 && { damagedMembers }),
+    ...(intactMembers && { intactMembers }),
     differing: differingServersOf(status),
     tie: tieOf(status),
     errantMembers: plans.filter(({ action }) => action === "Reclone")
@@ -100,7 +119,7 @@ export function trustEvidenceOf(status: Status): TrustEvidence {
 export function listDistrust(
   name: string,
   evidence: TrustEvidence | undefined,
-  { findings = [], gtidNumbering }: MemberEvidence = {},
+  { findings = [], gtidNumbering, isDamaged }: MemberEvidence = {},
 ): Distrust[] {
   const { differing = [], errantMembers = [], primary, schemaOutliers, tie } = evidence ?? {};
   const blamed = [...differing.map((server) => server.name), ...errantMembers]
@@ -112,10 +131,16 @@ export function listDistrust(
   // A primary that is known to be wrong is no standard for the members that must repair it.
   const isPrimaryBlamed = blamed.some((pod) => pod === (primary ?? pod) && !hasOtherSchemas(pod));
   const isOutlier = hasOtherSchemas(name) && !isPrimaryBlamed;
+  const isMarked = isDamaged ?? (evidence?.damagedMembers?.includes(name) === true ||
+    findings.some(({ reason }) => reason === "PagesDamaged"));
+  const hasIntactPeer =
+    evidence?.intactMembers?.some((pod) => pod !== name && !blamed.includes(pod)) ?? true;
   const applies: Record<DistrustCause, boolean> = {
     differs: differing.some((server) => server.name === name),
     errant: errantMembers.includes(name) || gtidNumbering === "failed" ||
       findings.some(({ reason }) => reason === "ErrantTransactions"),
+    damaged: isMarked && hasIntactPeer,
+    damagedAlone: isMarked && !hasIntactPeer,
     tieOtherSide: isOffSide,
     schemasOtherSide: isOutlier,
     tie: tie !== undefined && !isOffSide,
@@ -157,6 +182,10 @@ const MESSAGES: Record<DistrustCause, (name: string) => string> = {
     `the last comparison found that the data of ${name} differs. ${RECLONE_REMEDY}, ` +
     "or repair the data and run kubectl mysql verify again",
   errant: (name) => `${name} has errant transactions. ${RECLONE_REMEDY}`,
+  damaged: (name) => `${name} has a damaged page. Wait until it is cloned from an intact member`,
+  damagedAlone: (name) =>
+    `${name} has a damaged page, and no intact member is ONLINE. Unless one returns, restore a ` +
+    "backup: see deploy/docs/troubleshooting.md#pagesdamaged",
   tieOtherSide: (name) =>
     `the last comparison ended in a tie, and ${name} is not on the primary's side. ${TIE_REMEDY}`,
   schemasOtherSide: (name) => `the schemas of ${name} differ from the primary's. ${SCHEMAS_REMEDY}`,

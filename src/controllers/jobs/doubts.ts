@@ -19,6 +19,9 @@ const DOUBTS: Record<DistrustCause, string | undefined> = {
   schemasOtherSide: SCHEMAS,
   source: `a comparison found that ${STANDBY_DIFFERS}`,
   sourceUnverified: "the standby reported SourceUnverified, so it may differ from its source",
+  // A physical backup checks its pages, and a dump fails at a bad one.
+  damaged: undefined,
+  damagedAlone: undefined,
   // The Job checks both when it copies the member.
   errant: undefined,
   unchecked: undefined,

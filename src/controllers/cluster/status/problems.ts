@@ -138,7 +138,7 @@ function findingsOf({ disabledFeatures, instances }: ProblemInput): Problem[] {
     if (first === undefined) return [];
     const names = group.map(({ name }) => name);
     const { message, reason } = first;
-    const members = ["ErrantTransactions", "MemberLagging"].includes(reason)
+    const members = ["ErrantTransactions", "MemberLagging", "PagesDamaged"].includes(reason)
       ? names
       : first.members;
     // The agents do not know which features are selected.
