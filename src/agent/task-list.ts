@@ -38,6 +38,7 @@ export { StuckJoinObserver } from "./tasks/stuck-join.ts";
 export { DnsChecker } from "./tasks/network/dns-check.ts";
 export { MemberAddressWriter } from "./tasks/network/member-addresses.ts";
 export { RebootAndUpgradeChecker } from "./tasks/obstacles.ts";
+export { PageCheckTask } from "./tasks/pages.ts";
 export { PrimaryServiceReadinessTask } from "./tasks/primary-endpoint.ts";
 export { ReadEndpointTask } from "./tasks/read-endpoints.ts";
 export { ScheduledEventEnabler } from "./tasks/scheduled-events.ts";

@@ -18,6 +18,7 @@ import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { HAS_LAG_FENCE_SQL } from "./clients/lag-fence.ts";
 import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
+import { PAGE_STATE_SQL, parsePageState, UNLOCATED_DAMAGE } from "./pages/state.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
@@ -108,11 +109,7 @@ export type DataFacts = {
   readonly isMisnumbered?: boolean;
   /** Set if the server has the damage mark: what mysqld or a page check found. */
   readonly damage?: string | undefined;
-  /**
-   * Set while the pages await a check: "pending" after a clone, "requested" after a copy of this
-   * server had a bad page. Such a server may seed, but it is the last choice as a donor, and never
-   * the donor of a damaged member. Otherwise two members could pass one bad page back and forth.
-   */
+  /** Set while the pages await a check. Such a server is never the donor of a damaged member. */
   readonly pageCheck?: "pending" | "requested" | undefined;
   /**
    * True if `dba.createCluster()` is running or was interrupted. MySQL Shell creates a temporary
@@ -208,7 +205,7 @@ export const CREATE_CLUSTER_MARKER_CHANNEL = "__mysql_innodb_cluster_creating_cl
 const SYSTEM_SCHEMAS_SQL =
   `('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')`;
 const DATA_SQL = `
-  SELECT @@global.gtid_executed executed, @@global.gtid_purged purged,
+  SELECT @@global.gtid_executed executed, @@global.gtid_purged purged, ${PAGE_STATE_SQL} pages,
     (SELECT GROUP_CONCAT(RECEIVED_TRANSACTION_SET)
        FROM performance_schema.replication_connection_status
       WHERE CHANNEL_NAME = 'group_replication_applier') received,
@@ -238,6 +235,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
   const update = /^\d+\.\d+\.\d+\.(\d+)/.exec(text(row.versionWithUpdate))?.[1];
+  const pages = parsePageState(row.pages);
   const awaitsClone = Number(row.awaitsClone) > 0;
   const clone = awaitsClone ? (await readCloneStatus(session)).running : undefined;
   return {
@@ -258,6 +256,8 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     conflict: withoutValues(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},
     ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},
+    ...pages === "damaged" && { damage: UNLOCATED_DAMAGE },
+    ...(pages === "pending" || pages === "requested") && { pageCheck: pages },
     creating: Number(row.creating) > 0,
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },

@@ -16,6 +16,7 @@ import {
   SHUTDOWN_MARKER_FILE,
 } from "./stop-signal.ts";
 import { renderLogFilter } from "../../mysql/error-text.ts";
+import { DAMAGED_START_OPTION } from "../../mysql/pages/state.ts";
 
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
@@ -26,6 +27,9 @@ export const START_OPTIONS_FILE = "sizes";
 export const SIGNAL_REQUEST_FILE = "signal";
 /** While this file exists, mysqld.sh keeps releasing the page cache of mysqld's files. */
 export const DROP_PAGE_CACHE_FILE = "drop-page-cache";
+
+/** In the data directory. mysqld.sh creates or touches it whenever mysqld logs a corrupt page. */
+export const DAMAGE_MARK_FILE = "pages-damaged";
 
 /** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
 export const OOM_RESTART_CAUSE = "out-of-memory";
@@ -45,6 +49,7 @@ restarts=${run}/restarts
 running=${run}/${RUNNING_MARKER_FILE}
 shutdown=${places.volumeDirectory}/${SHUTDOWN_MARKER_FILE}
 log=${run}/error-log
+damaged=${data}/${DAMAGE_MARK_FILE}
 temporary=${temporaryDirectoryOn(places.volumeDirectory)}
 stopping=
 child=
@@ -53,9 +58,17 @@ ${renderWaitForDrainShellFunction(run)}
 
 ${renderHungShutdownShellFunction(hungShutdownSeconds)}
 
+# A torn page that the doublewrite files repair has another code. The code must follow the time and
+# the thread, because the rest of a line can quote a user.
+note_damage() {
+  case \${line#* * } in
+    '[ERROR] [MY-011906] '*) touch "$damaged" && sync "$damaged" ${data};;
+  esac
+}
+
 # More users may read this container's log than the rows.
 without_values() {
-${renderLogFilter(`printf '%s\\n' "$line" >&2`)}
+${renderLogFilter(`note_damage; printf '%s\\n' "$line" >&2`)}
 }
 
 stop() {
@@ -117,6 +130,7 @@ while [ -z "$stopping" ]; do
   # The node's disk may be too small for a sort. On a full volume, the tmpdir of my.cnf applies.
   mkdir "$temporary" && set -- --tmpdir="$temporary"
   [ -f ${run}/${STARTUP_SQL_FILE} ] && set -- "$@" --init-file=${run}/${STARTUP_SQL_FILE}
+  [ -f "$damaged" ] && set -- "$@" ${DAMAGED_START_OPTION}
   # For an agent that starts while every connection is taken. The user's own settings win.
   grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
   [ -f ${run}/${START_OPTIONS_FILE} ] && while read -r name value; do

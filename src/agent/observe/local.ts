@@ -18,6 +18,7 @@ import { type LocalServerState, ownMemberRow, type RunningServer } from "../deci
 import type { ContextFields } from "../context.ts";
 import type { ApplierErrorRecord } from "./applier-error.ts";
 import type { CloneCounter } from "./clone-count.ts";
+import type { PageRecords } from "./damage.ts";
 import type { GtidMisnumberingMarkerFile } from "./misnumbering.ts";
 
 type LocalOptions = ContextFields<"login" | "open" | "clock"> & {
@@ -35,6 +36,7 @@ type LocalOptions = ContextFields<"login" | "open" | "clock"> & {
   readonly misnumbering?: Pick<GtidMisnumberingMarkerFile, "read"> | undefined;
   readonly applierErrors?: ApplierErrorRecord | undefined;
   readonly clones?: CloneCounter | undefined;
+  readonly pages?: Pick<PageRecords, "readMark"> | undefined;
 };
 
 /** The local server's membership state, and when it was read. */
@@ -161,9 +163,14 @@ export class LocalServerObserver {
       const { at, member: seen } = shared ??
         { at: now, member: await readMemberFacts(session) };
       const member = this.#options.checkExpulsion(seen);
-      const data = await this.#dataOf(session, member);
+      let data = await this.#dataOf(session, member);
       if (this.#clone?.session !== session) {
         this.#clone = { session, at: await readLastCloneTime(session) };
+      }
+      // The volume decides. What the server shows can be a moment older.
+      const mark = await this.#options.pages?.readMark(this.#clone.at);
+      if (this.#options.pages && data.damage !== mark?.damage) {
+        data = { ...data, damage: mark?.damage };
       }
       const lastApplierError = await this.#options.applierErrors?.update(data);
       const isOnline = ownMemberRow(member)?.state === "ONLINE";

@@ -182,9 +182,11 @@ const MESSAGES: Record<DistrustCause, (name: string) => string> = {
     `the last comparison found that the data of ${name} differs. ${RECLONE_REMEDY}, ` +
     "or repair the data and run kubectl mysql verify again",
   errant: (name) => `${name} has errant transactions. ${RECLONE_REMEDY}`,
-  damaged: (name) => `${name} has a damaged page. Wait until it is cloned from an intact member`,
+  damaged: (name) =>
+    `${name} is damaged, and will be cloned from an intact member. If its mysqld does not start, ` +
+    "give it an empty volume: see deploy/docs/troubleshooting.md#pagesdamaged",
   damagedAlone: (name) =>
-    `${name} has a damaged page, and no intact member is ONLINE. Unless one returns, restore a ` +
+    `${name} is damaged, and no intact member is ONLINE. Unless one returns, restore a ` +
     "backup: see deploy/docs/troubleshooting.md#pagesdamaged",
   tieOtherSide: (name) =>
     `the last comparison ended in a tie, and ${name} is not on the primary's side. ${TIE_REMEDY}`,

@@ -5,6 +5,7 @@ import { readExecutedGtids, readExecutedGtidsIfCaughtUp } from "../../mysql/binl
 import { readMemberFacts } from "../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
 import { waitForOtherPrimaries } from "../../mysql/backup/barrier.ts";
+import { readPageState, requestPageCheck } from "../../mysql/pages/state.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import { compareGtidNumbering } from "./donor-numbering.ts";
 import { chooseDonor, type GroupMemberRow, podOf, UNCONFIRMED_NUMBERING } from "./donor.ts";
@@ -52,6 +53,9 @@ export async function findCaughtUpDonor(
   for (const member of online.filter((one) => unfitMembers.includes(podOf(one)))) {
     rejected.set(member, "has differing data, errant transactions or unsafe generated columns");
   }
+  for (const member of await listSuspects(options, online.filter((one) => !rejected.has(one)))) {
+    rejected.set(member, "has a damaged page, or its last copy had one");
+  }
   for (const busy of options.busyMembers ?? []) {
     const member = findSameServer(online, busy);
     if (member !== undefined) rejected.set(member, "is being cloned by a member or another backup");
@@ -78,6 +82,32 @@ export async function findCaughtUpDonor(
     `${podOf(member)} ${rejected.get(member) ?? `runs ${member.version} instead of ${version}`}`
   );
   throw new Error(`no member can be copied: ${reasons.join("; ")}. ${REMEDY}`);
+}
+
+/** The members that may have a bad page. None if all may, because a dump can still succeed. */
+async function listSuspects(
+  options: DonorOptions,
+  members: readonly GroupMemberRow[],
+): Promise<GroupMemberRow[]> {
+  // A member that does not answer fails later, if it is chosen.
+  const states = await Promise.all(
+    members.map((one) => withMemberSession(options, one, readPageState).catch(() => undefined)),
+  );
+  const suspects = members.filter((_, i) => states[i] === "damaged" || states[i] === "requested");
+  return suspects.length < members.length ? suspects : [];
+}
+
+/** Has the agent of the Pod `donor` check its pages. Until they pass, Jobs prefer other members. */
+export async function reportDamagedCopy(options: DonorOptions, donor: string): Promise<void> {
+  try {
+    const { member } = await findMember(
+      options,
+      (rows) => rows.find((row) => podOf(row) === donor) ?? `${donor} is not in the group`,
+    );
+    await withMemberSession(options, member, requestPageCheck);
+  } catch (err) {
+    options.log.warn("cannot ask the copied member to check its pages", { donor, err });
+  }
 }
 
 /**

@@ -1,29 +1,22 @@
 // Checks the pages of a copy's tablespaces while the upload holds their bytes.
 
-import { open, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { ignoreNotFound } from "../../base/errors.ts";
 import { runInParallel } from "../../base/parallel.ts";
 import {
-  classifyPage,
-  parseTablespaceHeader,
-  type Tablespace,
-  TABLESPACE_HEADER_BYTES,
-} from "../../mysql/backup/pages.ts";
+  checkPages,
+  type PageLayout,
+  readRange,
+  readTablespaceFile,
+  type TablespaceFile,
+} from "../../mysql/pages/check.ts";
 import type { FileRangeInChunk, Manifest } from "../manifest.ts";
 
-export type CopiedTablespaces = {
+export type CopiedTablespaces = PageLayout & {
   /** The Pod that was copied. */
   readonly donor: string;
-  readonly innodbPageSize: number;
   /** The files that the copy's data dictionary lists, relative to the data directory. */
   readonly files: readonly string[];
-  /** Those of the system tablespace, in their order. */
-  readonly systemFiles: readonly string[];
 };
-
-/** The files of the system tablespace continue each other's page numbers. */
-type TablespaceFile = Tablespace & { readonly firstPage: number };
 
 const PARALLEL_READS = 16;
 const READ_BYTES = 8 << 20;
@@ -44,18 +37,9 @@ export class PageChecker {
     const files = new Map<string, TablespaceFile>();
     await runInParallel(copy.files.length, PARALLEL_READS, async (index) => {
       const path = copy.files[index]!;
-      const header = Buffer.alloc(TABLESPACE_HEADER_BYTES);
       // The caller names the missing files after the upload.
-      const file = await open(join(directory, path)).catch(ignoreNotFound);
-      await file?.read(header, 0, header.length, 0).finally(() => file.close());
-      files.set(path, { ...parseTablespaceHeader(header, copy.innodbPageSize), firstPage: 0 });
+      files.set(path, await readTablespaceFile(directory, path, copy));
     });
-    let firstPage = 0;
-    for (const path of copy.systemFiles) {
-      const system = files.get(copy.systemFiles[0]!)!;
-      files.set(path, { ...system, firstPage });
-      firstPage += Math.floor((await stat(join(directory, path))).size / system.pageBytes);
-    }
     return new PageChecker(copy.donor, files);
   }
 
@@ -68,32 +52,23 @@ export class PageChecker {
   check(chunk: Buffer, { length, offset, path, position }: FileRangeInChunk): void {
     const file = this.#files.get(path);
     if (file === undefined) return;
-    const { firstPage, pageBytes } = file;
-    // A page is split between two chunks only if its file does not end with a whole page.
-    const splitBytes = (pageBytes - position % pageBytes) % pageBytes;
-    if (splitBytes > 0) this.#countUnchecked(path);
-    for (let at = splitBytes; at + pageBytes <= length; at += pageBytes) {
-      const number = (position + at) / pageBytes;
-      const page = chunk.subarray(offset + at, offset + at + pageBytes);
-      const verdict = classifyPage(page, firstPage + number, file);
-      if (verdict === "unchecked") this.#countUnchecked(path);
-      else if (verdict !== "intact") {
-        throw new DamagedCopyError(this.#donor, `page ${number} of ${path} ${verdict}`);
-      }
+    const { bad, unchecked } = checkPages(chunk.subarray(offset, offset + length), position, file);
+    if (bad !== undefined) throw new DamagedCopyError(this.#donor, bad.damage);
+    if (unchecked > 0) {
+      this.unchecked = { count: (this.unchecked?.count ?? 0) + unchecked, file: path };
     }
-  }
-
-  #countUnchecked(file: string): void {
-    this.unchecked = { count: (this.unchecked?.count ?? 0) + 1, file };
   }
 }
 
 export class DamagedCopyError extends Error {
+  readonly donor: string;
+
   constructor(donor: string, damage: string) {
     super(
-      `the copy of ${donor} is damaged: ${damage}. If every attempt reports this, that member's ` +
-        "data is damaged too: see deploy/docs/backup-restore.md#damaged-pages",
+      `the copy of ${donor} is damaged: ${damage}. The next attempt prefers another member: ` +
+        "see deploy/docs/backup-restore.md#damaged-pages",
     );
+    this.donor = donor;
   }
 }
 
@@ -102,14 +77,9 @@ export async function checkAllPages(directory: string, copy: CopiedTablespaces):
   const checker = await PageChecker.open(directory, copy);
   const buffer = Buffer.allocUnsafe(READ_BYTES);
   for (const path of copy.files) {
-    const file = await open(join(directory, path));
-    try {
-      for (let position = 0, length = READ_BYTES; length === READ_BYTES; position += length) {
-        ({ bytesRead: length } = await file.read(buffer, 0, READ_BYTES, position));
-        checker.check(buffer, { path, position, offset: 0, length });
-      }
-    } finally {
-      await file.close();
+    for (let position = 0, length = READ_BYTES; length === READ_BYTES; position += length) {
+      ({ length } = await readRange(join(directory, path), position, buffer));
+      checker.check(buffer, { path, position, offset: 0, length });
     }
   }
 }

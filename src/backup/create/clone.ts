@@ -33,7 +33,8 @@ import {
   type TemporaryServer,
   waitForTemporaryServer,
 } from "../scratch-server.ts";
-import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
+import { listInnodbFiles } from "../../mysql/pages/files.ts";
+import { assertClonableTables, pathsInDataDirectory } from "../server-files.ts";
 
 /**
  * The options for cloning a member into the temporary mysqld. The same root credentials (`login` in
@@ -76,7 +77,7 @@ const NO_SPACE_MESSAGE = "the volume is too small for the copy; request a larger
 const CLONE_STATUS_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
 const SERVER_INFO_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
-  @@GLOBAL.lower_case_table_names lowerCase, @@GLOBAL.innodb_page_size pageSize`;
+  @@GLOBAL.lower_case_table_names lowerCase`;
 
 /** Clones a member, checks the copy and shuts the temporary mysqld down. */
 export async function cloneMember(
@@ -133,7 +134,7 @@ export async function cloneMember(
   const [identity] = await session.query(SERVER_INFO_SQL);
   const tablespaces = {
     donor: podOf(donor),
-    innodbPageSize: Number(identity?.pageSize),
+    innodbPageSize: innodb.innodbPageSize,
     files: pathsInDataDirectory(innodb),
     systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
   };

@@ -20,7 +20,8 @@ import {
 } from "../../objectstore/object-store.ts";
 import { addBackupToCatalog } from "../catalog.ts";
 import { type BackupLocation, describeLostData, type StoredBackup } from "../chunks.ts";
-import { PageChecker } from "./check-pages.ts";
+import { reportDamagedCopy } from "./catch-up.ts";
+import { DamagedCopyError, PageChecker } from "./check-pages.ts";
 import { type Base, findDoubtAboutBase, fullIfUnreadable, openBase } from "./choose-base.ts";
 import { cloneMember, type CloneOptions, type CloneResult } from "./clone.ts";
 import { decodeManifest, encodeManifest, type Manifest, sumBytes } from "../manifest.ts";
@@ -111,6 +112,9 @@ export async function createBackup(
     });
     await addBackupToCatalog({ store, key }, { folder, manifest }, signal);
     return toBackupResult(folder, manifest);
+  } catch (error) {
+    if (error instanceof DamagedCopyError) await reportDamagedCopy(options, error.donor);
+    throw error;
   } finally {
     await store.close();
   }

@@ -12,6 +12,7 @@ import {
 } from "../../agent/tasks/accounts/secret-login.ts";
 import { ApplierErrorRecord } from "../../agent/observe/applier-error.ts";
 import { CloneCounter } from "../../agent/observe/clone-count.ts";
+import { PageRecords } from "../../agent/observe/damage.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
 import type { OpenSession } from "../../agent/context.ts";
 import { readOptionalFile, replaceFile } from "../../agent/init/files.ts";
@@ -94,6 +95,7 @@ export type AgentIo = {
   readonly misnumbering?: GtidMisnumberingMarkerFile;
   readonly applierErrors?: ApplierErrorRecord;
   readonly clones?: CloneCounter;
+  readonly pages?: PageRecords;
   readonly serverFiles: MyCnfFilesReader;
   /** The simulation runs only some of the tasks. */
   readonly runsTask?: (task: TaskDeclaration) => boolean;
@@ -174,6 +176,7 @@ export function createAgentIo(
     disk: createDiskIo(volumeDirectory),
     misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
     applierErrors: new ApplierErrorRecord(places.dataDirectory),
+    pages: new PageRecords(places.dataDirectory),
     clones: new CloneCounter(volumeDirectory),
     serverFiles: async () => files = await readServerFiles(config, identity, files),
     saveErrant: (session, discarded) =>

@@ -196,6 +196,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     misnumbering: io.misnumbering,
     applierErrors: io.applierErrors,
     clones: io.clones,
+    pages: io.pages,
     checkExpulsion: (member) => expulsion.check(member),
     ping: (signal) => pingServer(io.exec, server, { ...programs, file: config.adminFile }, signal),
   });

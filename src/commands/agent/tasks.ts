@@ -11,6 +11,7 @@ import { dataDirectoryPath } from "../../agent/init/scripts.ts";
 import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
 import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import type { ClusterResourceClient } from "../../agent/observe/cluster.ts";
+import { PageRecords } from "../../agent/observe/damage.ts";
 import type { LocalServerObserver } from "../../agent/observe/local.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
 import { queryDns } from "../../agent/observe/names.ts";
@@ -65,6 +66,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     dataDirectory: dataDirectoryPath(config),
     volume: new DataVolumeFiles(volumeDirectory),
     misnumbering: io.misnumbering ?? new GtidMisnumberingMarkerFile(dataDirectoryPath(config)),
+    pages: io.pages ?? new PageRecords(dataDirectoryPath(config)),
     slowLogFile: `${POD_PATHS.slowLog}/slow.log`,
     tlsDirectory: tls ? config.tlsDirectory : issuedTlsDirectory(config),
     caFile: caBundlePath(agentDirectoryOf(config)),

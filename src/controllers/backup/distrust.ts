@@ -39,8 +39,11 @@ export function classifyNewBackup(
   const evidence = trustEvidenceOf(cluster?.status);
   // The list of unfit members may have grown since the Job began.
   // Running Pods up to 0.3.0: those Jobs ignore the list.
-  if (findRefusal("backup", instance, evidence, reports?.get(instance))) return rejected(instance);
-  return doubtful(instance, listDistrust(instance, evidence)[0]?.cause);
+  // A Job fails at a bad page, so later damage says nothing about its copy.
+  const intact = { isDamaged: false };
+  const member = { ...reports?.get(instance), ...intact };
+  if (findRefusal("backup", instance, evidence, member)) return rejected(instance);
+  return doubtful(instance, listDistrust(instance, evidence, intact)[0]?.cause);
 }
 
 /** A difference may have arisen at any time since the data was last equal or replaced. */

@@ -21,3 +21,9 @@ export async function readLastCloneTime(session: Session): Promise<number> {
   });
   return Math.round(Number(row?.seconds ?? 0) * 1000);
 }
+
+/** The address of the latest clone's donor, or "". @throws SqlError */
+export async function readLastCloneDonor(session: Session): Promise<string> {
+  const [row] = await session.query("SELECT SOURCE donor FROM performance_schema.clone_status");
+  return String(row?.donor ?? "");
+}

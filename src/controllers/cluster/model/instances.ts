@@ -241,7 +241,9 @@ function stateFromReport(
   if (report.state !== "Online") {
     // Add the error from the Pod's status to the agent's message, because the kubelet may know why
     // mysqld is down.
-    const known = [describeReport(report), problem].filter((part) => part !== undefined);
+    // Damage explains a crash better than its assertion or exit code does.
+    const damage = report.findings?.find(({ reason }) => reason === "PagesDamaged")?.message;
+    const known = [describeReport(report), damage ?? problem].filter((part) => part !== undefined);
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }
   if (!isReadyIgnoringSidecars(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);

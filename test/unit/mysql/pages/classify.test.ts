@@ -1,8 +1,8 @@
 // The page check on made-up bytes. test/contract/backup-pages.test.ts has the pages of real servers.
 
 import t from "tap";
-import { crc32c, decodeLz4Block } from "../../../../src/mysql/backup/checksums.ts";
-import { classifyPage, parseTablespaceHeader } from "../../../../src/mysql/backup/pages.ts";
+import { crc32c, decodeLz4Block } from "../../../../src/mysql/pages/checksums.ts";
+import { classifyPage, parseTablespaceHeader } from "../../../../src/mysql/pages/classify.ts";
 import { Chance } from "../../../model/random.ts";
 
 const SPACE = {

@@ -1,0 +1,177 @@
+// Reports the damage mark, shows it to the peers (mysql/pages/state.ts), and checks the pages: after
+// a clone, after a crash, on request, and while the member is marked. An agent that restarts begins
+// the check of a clone again.
+
+import { relative } from "node:path";
+import type { Finding } from "../../api/agent/findings.ts";
+import { listDistrust } from "../../api/agent/fitness.ts";
+import { MAX_MEMBERS } from "../../api/names.ts";
+import { checkLiveFile, LIVE_STEP_BYTES, type LiveStep } from "../../mysql/pages/check.ts";
+import { listInnodbFiles } from "../../mysql/pages/files.ts";
+import { type PageState, requestPageCheck, setPageState } from "../../mysql/pages/state.ts";
+import { readLastCloneDonor } from "../../mysql/replication/last-clone.ts";
+import type { ContextFields } from "../context.ts";
+import { isOnline } from "../decide/facts.ts";
+import type { DamageMark, PageRecords } from "../observe/damage.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
+import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
+import { addressOfOrdinal } from "../settings.ts";
+import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "./task.ts";
+
+type Options = ContextFields<"identity" | "log"> & PeerConnectionOptions & {
+  readonly local: Pick<LocalServerObserver, "invalidateData" | "withSession">;
+  readonly pages: PageRecords;
+};
+
+type Check = {
+  readonly steps: AsyncGenerator<LiveStep>;
+  readonly clonedAt: number;
+  /** The time of the mark when the check began. The check says nothing about a newer mark. */
+  readonly markedAt: number | undefined;
+  unchecked: number;
+};
+
+/** A check reads at most 32 MiB a second. */
+const STEPS_PER_RUN = 32;
+const RUN_PAUSE_MS = 1_000;
+const BAD_PAGE_PAUSE_MS = 3_000;
+const INCONCLUSIVE_PAUSE_MS = 600_000;
+
+export class PageCheckTask implements Task {
+  static readonly declaration: TaskDeclaration = {
+    name: "pages",
+    runsOn: "any",
+    whilePaused: "run",
+    writes: ["innodb_redo_log_archive_dirs", "data/pages-damaged", "data/pages-checked"],
+    intervalMs: 5_000,
+    isEarly: true,
+    activity: "checking the pages of the data files",
+    testedBy: "integration/agent-damage.test.ts",
+  };
+  findings: readonly Finding[] = [];
+  readonly isExpected = isLostConnection;
+  readonly #options: Options;
+  #check: Check | undefined;
+  #nextStepAt = -Infinity;
+  #checkedClone: number | undefined;
+  /** The clone whose donor has been asked to check itself. */
+  #reportedClone = 0;
+  #shown: PageState | undefined;
+  #hasCrashed = false;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  observe({ local }: TaskView): void {
+    if (local.server === "up") return;
+    // mysqld can also crash at a bad page without saying so.
+    if (this.#shown !== undefined && local.server !== "unusable") this.#hasCrashed = true;
+    this.#shown = undefined;
+  }
+
+  rerunKey({ local }: TaskView): string {
+    if (local.server !== "up") return "";
+    return `${isOnline(local.member)} ${local.data?.damage} ${local.data?.pageCheck}`;
+  }
+
+  async run({ cluster, local }: TaskView): Promise<number | void> {
+    const { identity, pages } = this.#options;
+    const clonedAt = local.server === "up" ? local.clonedAt ?? 0 : 0;
+    const mark = await pages.readMark(clonedAt);
+    const distrust = listDistrust(identity.podName, cluster, { isDamaged: true })
+      .find(({ cause }) => cause === "damaged" || cause === "damagedAlone");
+    this.findings = mark
+      ? [{ reason: "PagesDamaged", message: `${mark.damage}, so ${distrust?.message}` }]
+      : [];
+    if (local.server !== "up") return;
+    this.#checkedClone ??= await pages.checkedClone.read() ?? 0;
+    const isNewClone = clonedAt !== 0 && clonedAt !== this.#checkedClone;
+    if (mark && isNewClone) await this.#askDonorToCheck(clonedAt);
+    if (mark) await this.#show("damaged");
+    else await this.#show(isNewClone ? "pending" : "checked", "requested");
+    const isDue = mark || isNewClone || this.#hasCrashed || local.data?.pageCheck === "requested";
+    if (!isDue || !isOnline(local.member)) return;
+    await this.#continueCheck(clonedAt, mark);
+    return RUN_PAUSE_MS;
+  }
+
+  async #show(state: PageState, kept?: PageState): Promise<void> {
+    if (state === this.#shown) return;
+    await this.#options.local.withSession((session) => setPageState(session, state, kept));
+    this.#shown = state;
+    this.#options.local.invalidateData();
+  }
+
+  async #askDonorToCheck(clonedAt: number): Promise<void> {
+    if (clonedAt === this.#reportedClone) return;
+    const { identity, local, log } = this.#options;
+    const donor = await local.withSession(readLastCloneDonor);
+    // Restored data can name a server of another Cluster.
+    const members = Array.from({ length: MAX_MEMBERS }, (_, n) => addressOfOrdinal(identity, n));
+    try {
+      if (members.includes(donor)) await withPeerSession(donor, this.#options, requestPageCheck);
+      this.#reportedClone = clonedAt;
+    } catch (err) {
+      log.debug("cannot ask the donor to check its pages", { donor, err });
+    }
+  }
+
+  async #continueCheck(clonedAt: number, mark: DamageMark | undefined): Promise<void> {
+    const { clock, log, pages } = this.#options;
+    if (clock.monotonic() < this.#nextStepAt) return;
+    const check = this.#check?.clonedAt === clonedAt
+      ? this.#check
+      : { steps: this.#readAllFiles(), clonedAt, markedAt: mark?.at, unchecked: 0 };
+    // A generator that has thrown would look finished, so it is kept only after a step has worked.
+    this.#check = undefined;
+    let step: LiveStep | undefined;
+    for (let count = 0; count < STEPS_PER_RUN && !step?.isBad; count++) {
+      const next = await check.steps.next();
+      if (next.done) return await this.#finish(check);
+      step = next.value;
+      check.unchecked += step.unchecked;
+    }
+    this.#check = check;
+    if (step?.isBad) this.#nextStepAt = clock.monotonic() + BAD_PAGE_PAUSE_MS;
+    if (step?.damage === undefined || step.damage === mark?.damage) return;
+    log.error("the page check found damage", { damage: step.damage });
+    await pages.writeMark(step.damage);
+  }
+
+  async #finish({ clonedAt, markedAt, unchecked }: Check): Promise<void> {
+    const { clock, log, pages } = this.#options;
+    const mark = await pages.readMark(clonedAt);
+    if (mark !== undefined && (mark.at !== markedAt || unchecked > 0)) {
+      // Only mysqld can judge an encrypted page, so its verdict stands.
+      if (unchecked > 0) this.#nextStepAt = clock.monotonic() + INCONCLUSIVE_PAUSE_MS;
+      return;
+    }
+    if (mark !== undefined) await pages.removeMark();
+    if (clonedAt !== this.#checkedClone) await pages.checkedClone.write(clonedAt);
+    this.#checkedClone = clonedAt;
+    this.#hasCrashed = false;
+    this.#shown = undefined;
+    await this.#show("checked");
+    log.info("the page check has passed", { unchecked });
+  }
+
+  /** The files are listed twice, so that a table that was renamed meanwhile is checked too. */
+  async *#readAllFiles(): AsyncGenerator<LiveStep> {
+    const buffer = Buffer.allocUnsafe(LIVE_STEP_BYTES);
+    const checked = new Set<string>();
+    for (let round = 0; round < 2; round++) {
+      const innodb = await this.#options.local.withSession(listInnodbFiles);
+      const { dataDirectory, files, innodbPageSize } = innodb;
+      const pathsOf = (kinds: RegExp): string[] =>
+        files.filter(({ kind }) => kinds.test(kind)).map((one) =>
+          relative(dataDirectory, one.path)
+        );
+      const layout = { buffer, innodbPageSize, systemFiles: pathsOf(/^system/) };
+      for (const path of pathsOf(/tablespace$/).filter((one) => !checked.has(one))) {
+        checked.add(path);
+        yield* checkLiveFile(dataDirectory, path, layout);
+      }
+    }
+  }
+}
