@@ -7,6 +7,7 @@ import { Secret } from "../base/secret.ts";
 import {
   APPLIER_ERROR_SQL,
   type ApplierError,
+  APPLY_CRASH_LOCK_SQL,
   DATA_CONFLICT_ERROR_SQL,
   parseApplierError,
   RELAY_LOG_ERROR_SQL,
@@ -100,6 +101,8 @@ export type DataFacts = {
   /** The applier's error, of any kind. */
   readonly applierError?: ApplierError;
   readonly relayLogError?: string;
+  /** True if the server's agent has given up applying the relay log. */
+  readonly crashesOnApply?: boolean;
   /**
    * True if the same transaction has one GTID on this server and a different GTID on the other
    * members. The field `conflict` then describes the mismatch. The agent checks this only for its
@@ -220,6 +223,7 @@ const DATA_SQL = `
     (SELECT 1 FROM information_schema.TABLES
       WHERE TABLE_SCHEMA NOT IN ${SYSTEM_SCHEMAS_SQL} LIMIT 1) hasApplicationTable,
     (${RELAY_LOG_ERROR_SQL}) relayLogError, (${APPLIER_ERROR_SQL}) applierError,
+    IS_USED_LOCK(${APPLY_CRASH_LOCK_SQL}) crashesOnApply,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
     ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
@@ -252,6 +256,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     conflict: withoutValues(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},
     ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},
+    ...Number(row.crashesOnApply) > 0 && { crashesOnApply: true },
     creating: Number(row.creating) > 0,
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },

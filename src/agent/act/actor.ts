@@ -30,6 +30,7 @@ import {
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction, deriveCloneRetryFindings } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import { ApplyCrash } from "./apply-received.ts";
 import {
   ActionError,
   type ActionPermit,
@@ -315,6 +316,7 @@ export class ActionRunner {
       unsupportedTables,
       ...needsClone && action.type === "rejoin-instance" &&
         { rejoinsNeedingClone: (this.#history.rejoinsNeedingClone ?? 0) + 1 },
+      ...error instanceof ApplyCrash && { applyCrashes: (this.#history.applyCrashes ?? 0) + 1 },
       streak: (this.#history.streak ?? 0) + 1,
     };
     if (isMaintenanceAction(action)) this.#noteFailedMaintenance(action, error);

@@ -6,17 +6,20 @@
 // START GROUP_REPLICATION stops the applier.
 
 import {
+  announceApplyCrash,
   readApplierBacklog,
   readApplierError,
   waitForExecutedGtids,
 } from "../../mysql/replication/applier.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
-import type { Session } from "../../mysql/session.ts";
+import { type Session, SqlError } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
 import { ActionError, type ActionLeaseHandle, assertLeaseHeld } from "./call.ts";
 
 /** The action fails if the applier commits nothing for this long. */
 const STALL_TIMEOUT_SECONDS = 60;
+
+export class ApplyCrash extends ActionError {}
 
 /**
  * Applies the relay log until every received transaction is executed. @throws ActionError, SqlError
@@ -26,7 +29,26 @@ export async function applyReceivedTransactions(
   permit: ActionLeaseHandle,
 ): Promise<void> {
   assertLeaseHeld(permit);
-  await startApplier(session);
+  try {
+    await startApplier(session);
+    await waitForBacklog(session, permit);
+  } catch (error) {
+    if (!(error instanceof SqlError) || error.timedOut || !session.broken) throw error;
+    throw new ApplyCrash(
+      "other",
+      `mysqld stopped while it applied its relay log: ${error.message}`,
+    );
+  }
+  await stopApplier(session);
+}
+
+/** `session` must stay open, because the other agents see the decision only that long. */
+export async function giveUpApplying(session: Session | undefined): Promise<void> {
+  if (session === undefined) throw new ActionError("unreachable", "mysqld does not answer");
+  await announceApplyCrash(session);
+}
+
+async function waitForBacklog(session: Session, permit: ActionLeaseHandle): Promise<void> {
   let backlog = await readApplierBacklog(session);
   let idleSeconds = 0;
   while (backlog.gtids !== "") {
@@ -43,5 +65,4 @@ export async function applyReceivedTransactions(
     backlog = await readApplierBacklog(session);
     idleSeconds = backlog.gtids === before ? idleSeconds + 1 : 0;
   }
-  await stopApplier(session);
 }

@@ -4,6 +4,7 @@
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
+import { createIdleCatchUpChannel } from "../../mysql/replication/catch-up-channel.ts";
 import {
   type ForcedReboot,
   isSameReboot,
@@ -40,10 +41,16 @@ import { withMembersExcluded } from "./exclude-members.ts";
 import type { DataToDiscard } from "./save-errant.ts";
 
 export async function rebootCluster(
-  { force, plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
+  { force, keptOut = [], plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
   facts: Facts,
   context: ActionContext,
 ): Promise<void> {
+  // MySQL Shell rejoins no server that has a channel. The server's agent removes this one with
+  // "stop-copy", which waits for the Lease.
+  for (const address of keptOut) {
+    assertLeaseHeld(context.permit);
+    await withPeerSession(address, context.options, createIdleCatchUpChannel);
+  }
   const record = plan && await recordReboot(plan, facts, context);
   const name = context.options.identity.clusterName;
   const seed = ownEndpoint(context.options.identity);

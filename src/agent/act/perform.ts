@@ -26,7 +26,7 @@ import { findRunningGroup } from "../decide/group.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
 import { alignWorkers } from "./applier-workers.ts";
-import { applyReceivedTransactions } from "./apply-received.ts";
+import { applyReceivedTransactions, giveUpApplying } from "./apply-received.ts";
 import {
   type ActionContext,
   type ActionDependencies,
@@ -131,6 +131,7 @@ export async function perform(
     case "record-recovery":
       return await recordCompletion(facts.cluster?.lastPlan?.hash, context);
     case "apply-received":
+      if (action.givesUp) return await giveUpApplying(options.local.session);
       return await options.local.withSession((session) =>
         applyReceivedTransactions(session, permit)
       );

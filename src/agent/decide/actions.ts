@@ -45,18 +45,28 @@ export type AgentAction =
    * 3. The member assigns different GTIDs than its group does, and needs a clone.
    * 4. The user has approved a plan that clones this ONLINE member. A `plan` is recorded as
    *    started first.
+   * 5. The member is damaged, and is cloned next.
    */
   | { readonly type: "leave-group"; readonly diskFailover?: true; readonly plan?: RecoveryPlan }
   /** Leave at the operator's request, so that the next join starts the applier with one worker. */
   | { readonly type: "leave-to-rejoin" }
   | { readonly type: "rejoin-instance"; readonly via: string }
-  /** Apply the relay log on the seed, the member from which the group is about to be rebooted. */
-  | { readonly type: "apply-received" }
+  /**
+   * Apply the relay log on the seed, the member from which the group is about to be rebooted. With
+   * `givesUp`, tell all agents instead that mysqld crashes on it.
+   */
+  | { readonly type: "apply-received"; readonly givesUp?: true }
   /**
    * Reboot the group from complete outage, starting from this member. Chosen only if this member
-   * has every transaction, or if the user has approved a recovery plan.
+   * has every transaction, or if the user has approved a recovery plan. MySQL Shell must not
+   * rejoin the servers at the addresses in `keptOut`.
    */
-  | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
+  | {
+    readonly type: "reboot-cluster";
+    readonly force: boolean;
+    readonly plan?: RecoveryPlan;
+    readonly keptOut?: readonly string[];
+  }
   /** Replace the running group's damaged metadata. */
   | { readonly type: "rebuild-metadata"; readonly plan: RecoveryPlan }
   /** Write the exclusion mark, which keeps the local server out of the group until a clone. */

@@ -3,6 +3,7 @@
 // quorum. So both steps run outside the group, and the server joins only when little is missing.
 
 import { findRefusal } from "../../api/agent/fitness.ts";
+import type { WaitReason } from "../../api/agent/instance-report.ts";
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { countTransactions, subtractGtidSets } from "../../mysql/replication/gtid.ts";
@@ -17,9 +18,10 @@ import {
   type ServerWithData,
 } from "./facts.ts";
 import type { Group, RunningGroup } from "./group.ts";
+import { isUnfitBeyondDamage, listIntactDonors, waitForIntactDonor } from "./recovery/damage.ts";
 import { podNameOf } from "./recovery/outage.ts";
 import { approvalCommand, isPlanApproved, withPlanHash } from "./recovery/recovery-plan.ts";
-import { listUnfitDonors, waitForRepairOf } from "./recovery/repair.ts";
+import { listUnfitDonors, planRepair, waitForRepairOf } from "./recovery/repair.ts";
 
 /** A server that lacks more transactions catches up first. It is low, as a transaction can be large. */
 const CATCH_UP_THRESHOLD = 100;
@@ -29,6 +31,10 @@ const FALLBACK_THRESHOLD = 10_000;
 const CAUGHT_UP_VALID_MS = 15_000;
 /** After this many rejoins that failed on missing or damaged logs, the server is cloned once. */
 const REJOIN_TRIES = 3;
+const LOGS_PURGED_AGAIN =
+  "the group has again purged binary logs that it needs. Keep the logs for " +
+  "longer than a clone takes (deploy/docs/configure.md#binary-logs), and fix any failure in this " +
+  "member's log";
 
 /** Whether a clone or a catch-up may still change the server's GTID set. */
 export function hasUnfinishedCopy(data: DataFacts): boolean {
@@ -60,12 +66,14 @@ export function decideCopy(
     now,
     relation,
   } = facts;
+  const repair = decideDamagedCopy(facts, local, group);
+  if (repair !== undefined) return repair;
   // Another way to copy would only hide an applier error, or meet it again inside the group.
   const failures = local.lastApplierError ? {} : facts.history.failures;
   const hasDamagedLogs = rejoinsNeedingClone >= REJOIN_TRIES && !local.lastApplierError;
   if (relation?.purged !== "" || (hasDamagedLogs && !local.clonesSinceOnline)) {
     return isAtCloneLimit(local)
-      ? cloneWithApproval(facts, local, group)
+      ? cloneAfterLimit(facts, local, group, LOGS_PURGED_AGAIN)
       : cloneOrWait(facts, local, group);
   }
   // The binary logs lack rows that were written with sql_log_bin off.
@@ -81,6 +89,25 @@ export function decideCopy(
   if (!isBehind || now - caughtUpAt < CAUGHT_UP_VALID_MS) return undefined;
   const source = chooseSource(facts, local, group);
   return source && { type: "catch-up", source: source.address };
+}
+
+function decideDamagedCopy(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+): AgentAction | undefined {
+  const online = listIntactDonors(facts, local, group);
+  if (online.length === 0) return waitForIntactDonor(facts, local, group);
+  const donors = { ...group, online };
+  if (isUnfitBeyondDamage(facts)) {
+    const plan = planRepair(facts, local, "")?.plan ?? planOneClone(facts, local, "Differs");
+    const offer = "this member is damaged and stays outside the group. Its data may also differ " +
+      "from the group's. To replace it with a clone";
+    return cloneWithApproval(facts, local, donors, { plan, offer, reason: "Diverged" });
+  }
+  return isAtCloneLimit(local)
+    ? cloneAfterLimit(facts, local, donors, "it is damaged again. Check its volume and its node")
+    : cloneOrWait(facts, local, donors);
 }
 
 // The primary is the best source: it never lags, and sending its logs costs it little.
@@ -102,21 +129,40 @@ export function cloneOrWait(facts: Facts, local: ServerWithData, group: RunningG
 }
 
 /** Each approval permits one more clone, because the plan's hash covers the time of the last one. */
-function cloneWithApproval(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
+function planOneClone(
+  facts: Facts,
+  local: RunningServer,
+  fate: "Reclone" | "Differs",
+): RecoveryPlan {
+  const cost = fate === "Reclone"
+    ? "The member is cloned once more. No transaction is lost"
+    : "A clone replaces the member's data. Tables and rows that only this member has are lost";
+  const members = [{ name: facts.self.pod, fate }];
+  const occasion = [local.member.uuid, local.clonedAt ?? 0];
+  return withPlanHash({ action: "Reclone", seed: "", members, cost }, occasion);
+}
+
+function cloneAfterLimit(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+  cause: string,
+): AgentAction {
+  const plan = planOneClone(facts, local, "Reclone");
+  const offer = `this member was cloned ${local.clonesSinceOnline} times without joining, and ` +
+    `${cause}. To clone it once more`;
+  return cloneWithApproval(facts, local, group, { plan, offer, reason: "ActionFailed" });
+}
+
+function cloneWithApproval(
+  facts: Facts,
+  local: ServerWithData,
+  group: RunningGroup,
+  { offer, plan, reason }: { plan: RecoveryPlan; offer: string; reason: WaitReason },
+): AgentAction {
   if (facts.cluster === undefined) return waitForApiServer();
-  const plan = withPlanHash({
-    action: "Reclone",
-    seed: "",
-    members: [{ name: facts.self.pod, fate: "Reclone" }],
-    cost: "The member is cloned once more. No transaction is lost",
-  }, [local.member.uuid, local.clonedAt ?? 0]);
   if (isPlanApproved(plan, facts.cluster)) return cloneOrWait(facts, local, group);
-  const message =
-    `this member was cloned ${local.clonesSinceOnline} times without joining, and the ` +
-    "group has again purged binary logs that it needs. Keep the logs for longer than a clone " +
-    "takes (deploy/docs/configure.md#binary-logs), and fix any failure in this member's log. " +
-    `To clone it once more: ${approvalCommand(plan, facts)}`;
-  return { ...wait("ActionFailed", message), plan };
+  return { ...wait(reason, `${offer}: ${approvalCommand(plan, facts)}`), plan };
 }
 
 /**
@@ -130,8 +176,18 @@ export function chooseDonor(
   plan?: RecoveryPlan,
 ): string | AgentAction {
   const podOf = ({ address }: ReachablePeer): string => podNameOf(facts, address);
+  // A clone clears the mark. A copy of damaged data would look intact, and could replace the only
+  // intact copy.
+  const intact = online.filter(({ data }) => data.damage === undefined);
+  if (intact.length === 0) {
+    return wait(
+      "WaitingForPeers",
+      "this member needs a clone, but every ONLINE member is damaged. Bring back an intact " +
+        "member, or restore a backup",
+    );
+  }
   const unfit = listUnfitDonors(facts, primary, plan);
-  const fit = online.filter((peer) => !unfit.includes(podOf(peer)));
+  const fit = intact.filter((peer) => !unfit.includes(podOf(peer)));
   if (fit.length === 0) return waitForRepairOf(online.map(podOf));
   const compatible = fit.filter(({ member }) => seriesOf(member.version) === seriesOf(version));
   if (compatible.length === 0) {

@@ -224,13 +224,13 @@ function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
 
 /**
  * Whether the agent must query the peers and the Cluster before it decides. The agent of a healthy
- * member queries only the local server.
+ * member queries only the local server, unless that is damaged.
  */
 export function mustQueryPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
   const { local } = facts;
   if (local.server !== "up") return false;
   const row = ownMemberRow(local.member);
   if (row?.state === "RECOVERING") return false;
-  if (row?.state !== "ONLINE" || !recorded) return true;
+  if (row?.state !== "ONLINE" || !recorded || local.data?.damage !== undefined) return true;
   return local.data !== undefined && !isInMetadata(local.data.metadata, local.member.uuid);
 }

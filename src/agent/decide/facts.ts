@@ -133,6 +133,8 @@ export type ActionFailureHistory = {
   readonly unsupportedTables?: UnsupportedTables | undefined;
   /** How many rejoins have failed for a cause that a clone cures. */
   readonly rejoinsNeedingClone?: number;
+  /** How often mysqld has gone away during "apply-received". */
+  readonly applyCrashes?: number;
   /**
    * The number of consecutive failed actions of any type. This count includes attempts that could
    * not reach the API server or a MySQL server. The counts in `failures` exclude those attempts.
@@ -315,8 +317,9 @@ export function isAtCloneLimit(local: LocalServerState): boolean {
 }
 
 /** Why the server cannot apply the transactions that it has received, or "". */
-export const whyCannotApply = ({ conflict, relayLogError = "" }: DataFacts): string =>
-  conflict || relayLogError;
+export const whyCannotApply = ({ conflict, crashesOnApply, relayLogError }: DataFacts): string =>
+  conflict || relayLogError ||
+  (crashesOnApply ? "its mysqld crashes while it applies; to retry, delete its Pod" : "");
 
 /**
  * The error that a rejoin cannot cure, or "". Each applier error gets one retry, even a conflict:

@@ -5,6 +5,7 @@
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { type AgentAction, wait, waitForApiServer, waitForPrimary } from "./actions.ts";
 import { cloneOrWait, decideCopy } from "./copy.ts";
+import { listIntactDonors, withoutDamageSymptoms } from "./recovery/damage.ts";
 import {
   decideWhenDiverged,
   listsAddress,
@@ -36,8 +37,10 @@ export function decideJoin(
   local: ServerWithData,
   group: RunningGroup,
 ): AgentAction {
-  return checkPreconditions(facts, local, group) ?? decideWhenDiverged(facts, local, group) ??
-    joinOrRejoin(facts, local, group);
+  const isReplaceable = listIntactDonors(facts, local, group).length > 0;
+  const server = isReplaceable ? withoutDamageSymptoms(local) : local;
+  return checkPreconditions(facts, server, group) ?? decideWhenDiverged(facts, server, group) ??
+    joinOrRejoin(facts, server, group);
 }
 
 function checkPreconditions(

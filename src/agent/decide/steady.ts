@@ -21,6 +21,7 @@ import {
   rejectsClients,
   type RunningServer,
 } from "./facts.ts";
+import { decideDamagedExit } from "./recovery/damage.ts";
 import { podNameOf } from "./recovery/outage.ts";
 import {
   classifyUnfinishedPlan,
@@ -41,6 +42,7 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
     unlessBlocked(repair.action, facts) ??
+    unlessBlocked(decideDamagedExit(facts, local), facts) ??
     unlessBlocked(requestedRejoin(facts, local), facts) ??
     relabelMember(facts, local) ??
     disablePasswordExpiry(local) ??
@@ -55,7 +57,10 @@ function decideRepair(
   const { isApproved, plan } = planRepair(facts, local, local.drift?.errant ?? "") ?? {};
   if (plan === undefined) return {};
   if (!isApproved) return { offer: { plan } };
-  const next = startRepair(facts, local, plan);
+  // The group may reuse errant GTIDs once the member has left. Only the record then shows that the
+  // member needs a clone.
+  const isErrant = plan.members.some(({ beyond }) => beyond !== undefined);
+  const next = startRepair(facts, local, { type: "leave-group", ...isErrant && { plan } });
   const waits = "the approved clone of this member waits until";
   if (typeof next === "string") return { offer: { plan, delay: `${waits} ${next}` } };
   if (unlessBlocked(next, facts) !== undefined) return { action: next, offer: { plan } };
@@ -79,6 +84,7 @@ export function switchoverTarget(facts: Facts, local: RunningServer): string | u
     scaleDown(facts, local),
     requestedSwitchover(facts, local),
     decideRepair(facts, local).action,
+    decideDamagedExit(facts, local, facts.self.addresses),
     requestedRejoin(facts, local),
   ]
     .flatMap((action) => action?.type === "set-primary" ? action.to : []);

@@ -82,6 +82,18 @@ export const RELAY_LOG_ERROR_SQL = `
   WHERE CHANNEL_NAME = 'group_replication_applier' AND LAST_ERROR_NUMBER IN (1594, 13121)`;
 
 /**
+ * The name of the lock with which an agent tells its peers that mysqld crashes on its relay log. The
+ * lock ends with the agent's session, and the name changes once the server executes a transaction.
+ */
+export const APPLY_CRASH_LOCK_SQL =
+  "CONCAT('mysql_operator_crash_', CRC32(@@global.gtid_executed))";
+
+/** @throws SqlError */
+export async function announceApplyCrash(session: Session): Promise<void> {
+  await session.query(`DO GET_LOCK(${APPLY_CRASH_LOCK_SQL}, 0)`);
+}
+
+/**
  * The backlog of a server's applier. `gtids` are the transactions that the server has received from
  * the group but not yet applied. `isApplying` is true while the applier runs.
  */

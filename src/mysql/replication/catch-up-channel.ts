@@ -37,6 +37,15 @@ export async function openCatchUpChannel(
   await restartReceiver(session, login, undefined, CATCH_UP_CHANNEL);
 }
 
+/** Creates the channel without a source. @throws SqlError */
+export async function createIdleCatchUpChannel(session: Session): Promise<void> {
+  await session.query(
+    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-' ${FOR_CHANNEL}`,
+    [],
+    TIMEOUT_MS,
+  );
+}
+
 /** @throws SqlError */
 export async function removeCatchUpChannel(session: Session): Promise<void> {
   await ifChannelExists(session.query(`STOP REPLICA ${FOR_CHANNEL}`, [], STOP_TIMEOUT_MS));

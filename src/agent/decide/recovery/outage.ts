@@ -8,12 +8,12 @@
 
 import { findRefusal } from "../../../api/agent/fitness.ts";
 import { podName } from "../../../api/names.ts";
-import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
+import { describePlanCost, type RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import {
   hasExclusionMark,
   withoutExclusionMarks,
 } from "../../../mysql/replication/exclusion-mark.ts";
-import { countTransactions } from "../../../mysql/replication/gtid.ts";
+import { countTransactions, subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { withoutRebootRecords } from "../../../mysql/replication/reboot-record.ts";
 import type { AdminApiMetadata, DataFacts, MemberFacts } from "../../../mysql/queries.ts";
 import {
@@ -39,6 +39,9 @@ export type OutageAssessment = {
    * if no reachable server belongs to the group.
    */
   readonly seed: number | undefined;
+  readonly isSeedDamaged: boolean;
+  /** Addresses of the servers that could crash in the new group, and take its quorum with them. */
+  readonly keptOut: readonly string[];
   /** Whether the seed has every transaction that any reachable server has. */
   readonly complete: boolean;
   /** Members whose data cannot be inspected: they are unreachable, or their volume was replaced. */
@@ -66,12 +69,17 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
   const evidence = { ...cluster, errantMembers: [], primary: undefined };
   const distrust = ({ address }: Server): number =>
     Number(findRefusal("seed", podNameOf(facts, address), evidence) !== undefined);
+  // Two agents can see different marks or backlogs. The Lease and MySQL Shell's locks on every
+  // member then let only one of them reboot.
+  const rank = (server: Server): number =>
+    4 * distrust(server) + 2 * Number(server.data.damage !== undefined) +
+    Number(subtractGtidSets(server.data.received, server.data.executed) !== "");
   const candidates = outage.holdings.flatMap((holding, index) => {
     const server = servers.find(({ address }) => address === holding.address);
     return server !== undefined && belongsToGroup(server, facts, cluster)
       ? [{ index, server }]
       : [];
-  }).toSorted((a, b) => distrust(a.server) - distrust(b.server));
+  }).toSorted((a, b) => rank(a.server) - rank(b.server));
   const completeSeed = candidates.find(({ index }) =>
     outage.beyond.every((row) => row[index] === "")
   );
@@ -82,8 +90,15 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
       countLost(outage, a.index) - countLost(outage, b.index) || hasConflict(a) - hasConflict(b)
     )[0];
   const copies = completeSeed === undefined ? candidates : [completeSeed];
+  const isSeedIntact = best !== undefined && best.server.data.damage === undefined &&
+    distrust(best.server) === 0;
   return {
     ...outage,
+    isSeedDamaged: best?.server.data.damage !== undefined,
+    keptOut: servers.filter((server) =>
+      server !== best?.server &&
+      (server.data.crashesOnApply || isSeedIntact && server.data.damage !== undefined)
+    ).map(({ address }) => address),
     seed: best?.index,
     complete: completeSeed !== undefined,
     absent: absentMembers(facts, cluster, copies.map(({ server }) => server.data.metadata)),
@@ -137,16 +152,24 @@ export function planReboot(
     const stopped = why === "replaced" || cluster.stopped.includes(name);
     return { name, fate: "Absent" as const, stopped };
   });
-  const plan = {
+  const fates = {
     action: "RestartGroup" as const,
     seed: podNameOf(facts, holdings[seed]?.address ?? ""),
     members: [...present, ...absentEntries].toSorted((a, b) => a.name < b.name ? -1 : 1),
   };
+  const plan = outage.isSeedDamaged ? { ...fates, cost: describeDamagedSeed(fates) } : fates;
   // Nor must the record that the plan writes on the seed change the hash.
   const members = plan.members.map((one) =>
     one.fate === "Seed" ? { ...one, gtids: withoutRebootRecords(one.gtids) } : one
   );
   return { ...withPlanHash({ ...plan, members }), ...plan };
+}
+
+function describeDamagedSeed(plan: Omit<RecoveryPlan, "hash">): string {
+  const leftOut = plan.members.filter(({ fate }) => fate === "Absent" || fate === "Diverges");
+  const names = leftOut.map(({ name }) => name).join(", ");
+  const risk = names && `, and ${names} may have the only intact copy of the data`;
+  return `The seed ${plan.seed} is damaged${risk}. ${describePlanCost({ hash: "", ...plan })}`;
 }
 
 function serversOf({ local, peers, self }: Facts): Server[] {

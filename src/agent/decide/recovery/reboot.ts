@@ -22,6 +22,9 @@ import { decideRebootAction } from "./seed.ts";
 
 /** How long a started reboot counts as running. An interrupted one never records its end. */
 const REBOOT_GRACE_MS = 60_000;
+const DAMAGED_SEED =
+  "The seed is damaged, so a member that the plan leaves out may have the only " +
+  "intact copy of the data";
 
 /** The next action for a server in a complete outage. */
 export function decideOutageAction(
@@ -111,9 +114,10 @@ function decideReboot(facts: Facts, local: ServerWithData, cluster: ClusterFacts
         "volume of a current member, or replace the data with a Restore",
     );
   }
-  const reason = approvalReason(facts, outage, cluster);
+  const cause = approvalReason(facts, outage, cluster);
   const isSeed = seed.address === facts.self.address;
-  if (reason !== undefined) {
+  if (cause !== undefined) {
+    const reason = outage.isSeedDamaged ? `${cause}. ${DAMAGED_SEED}` : cause;
     return rebootWithApproval(facts, { local, outage, cluster, reason, isSeed });
   }
   if (isSeed) return rebootWhenReady(facts, outage, decideRebootAction(facts, { local, outage }));

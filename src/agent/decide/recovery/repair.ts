@@ -89,28 +89,25 @@ export function isKnownUnfit(facts: Facts, address: string): boolean {
 }
 
 /**
- * The first step of an approved repair on an ONLINE member: a switchover if it is the primary, and
- * otherwise leaving the group. Returns the reason instead if the member must wait.
+ * The first step of a repair on an ONLINE member: a switchover if it is the primary, and
+ * otherwise `leave`. Returns the reason instead if the member must wait.
  */
 export function startRepair(
   facts: Facts,
   { member }: RunningServer,
-  plan: RecoveryPlan,
+  leave: AgentAction,
+  isIntact: (address: string) => boolean = (address) => !isKnownUnfit(facts, address),
 ): AgentAction | string {
   const others = member.members.filter(({ uuid }) => uuid !== member.uuid);
   // A member that leaves next to an unreachable one could take the quorum with it.
   const unsteady = others.find(({ state }) => state !== "ONLINE");
   if (unsteady !== undefined) return `${podNameOf(facts, addressOf(unsteady))} is ONLINE`;
-  const [donor] = others.map(addressOf).filter((address) => !isKnownUnfit(facts, address));
+  const donor = others.map(addressOf).find(isIntact);
   if (donor === undefined) return "a member with intact data is ONLINE";
-  // The group may reuse errant GTIDs once the member has left. Only the record then shows that the
-  // member needs a clone.
-  const isErrant = plan.members.some(({ beyond }) => beyond !== undefined);
-  const leave = { type: "leave-group", ...isErrant && { plan } } as const;
   if (facts.self.multiPrimary) return leave;
   if (isPrimary(member)) return { type: "set-primary", to: donor };
   const [primary] = primariesOf(member);
-  return primary === undefined || isKnownUnfit(facts, addressOf(primary))
+  return primary === undefined || !isIntact(addressOf(primary))
     ? "a member with intact data is the primary. Switch over to such a member"
     : leave;
 }

@@ -18,6 +18,9 @@ type Seed = {
   readonly plan?: RecoveryPlan;
 };
 
+/** A seed gives up after this many crashes while it applies. One can be a coincidence. */
+const APPLY_TRIES = 2;
+
 const MISNUMBERED_SEED = "this member applied a transaction twice, so its peers may have writes " +
   "that it lacks. If another member has the data, give this member an empty volume. Otherwise, " +
   "delete the file data/gtid-misnumbering on its volume";
@@ -31,10 +34,17 @@ export function decideRebootAction(facts: Facts, seed: Seed): AgentAction {
   // Apply the relay log first, unless the applier has failed for good. In that case the
   // recovery plan discards the relay log.
   if (outage.unapplied !== "" && whyCannotApply(local.data) === "") {
-    return { type: "apply-received" };
+    const givesUp = (facts.history.applyCrashes ?? 0) >= APPLY_TRIES;
+    return { type: "apply-received", ...givesUp && { givesUp } };
   }
   const force = mayLoseTransactions(plan) || shellRefusesSafeReboot(facts, seed);
-  return { type: "reboot-cluster", force, ...(plan === undefined ? {} : { plan }) };
+  const { keptOut } = outage;
+  return {
+    type: "reboot-cluster",
+    force,
+    ...plan && { plan },
+    ...keptOut.length > 0 && { keptOut },
+  };
 }
 
 // Whether the reboot may lose transactions: a member is absent or has transactions that the seed
