@@ -199,7 +199,8 @@ export function chooseDonor(
   }
   const lagging = facts.cluster?.switchover?.lagging ?? [];
   const rank = (peer: ReachablePeer): number =>
-    4 * Number(peer.member.version !== version) + 2 * Number(lagging.includes(podOf(peer))) +
+    8 * Number(peer.data.pageCheck !== undefined) + 4 * Number(peer.member.version !== version) +
+    2 * Number(lagging.includes(podOf(peer))) +
     Number(peer.address === primary);
   // Secondaries can have wrong values in generated columns, and a clone would spread them.
   const exact = compatible.filter(({ address }) => address === primary);

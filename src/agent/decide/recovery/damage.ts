@@ -2,6 +2,7 @@
 // approval, because an intact and fit member has all of its transactions. Without such a member,
 // the damaged one stays in service.
 
+import { findRefusal } from "../../../api/agent/fitness.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import {
@@ -24,7 +25,7 @@ export function listIntactDonors(
 ): ReachablePeer[] {
   if (own?.damage === undefined) return [];
   return online.filter(({ address, data }) =>
-    data.damage === undefined && !isKnownUnfit(facts, address) &&
+    data.pageCheck === undefined && !isKnownUnfit(facts, address) &&
     subtractGtidSets(own.executed, data.executed, data.received) === "" &&
     subtractGtidSets(own.received, data.executed, data.received) === ""
   );
@@ -36,12 +37,16 @@ export function waitForIntactDonor(
   { data }: ServerWithData,
   { online, view }: RunningGroup,
 ): AgentAction | undefined {
-  const pending = view.map(addressOf).find((one) => !online.some(({ address }) => address === one));
+  const isDecided = (address: string): boolean =>
+    online.some((peer) =>
+      peer.address === address && (peer.data.damage !== undefined || !peer.data.pageCheck)
+    );
+  const pending = view.map(addressOf).find((address) => !isDecided(address));
   if (data.damage === undefined || pending === undefined) return undefined;
   return wait(
     "WaitingForPeers",
     `this member is damaged, and waits until ${podNameOf(facts, pending)}, which may be intact, ` +
-      "is ONLINE and answers",
+      "is ONLINE, answers and has checked its pages",
   );
 }
 
@@ -72,8 +77,8 @@ export function decideDamagedExit(
 }
 
 /** Whether the local server's data may be wrong, or the only right one, apart from its damage. */
-export function isUnfitBeyondDamage(facts: Facts): boolean {
-  return isKnownUnfit(facts, facts.self.address);
+export function isUnfitBeyondDamage({ cluster, self }: Facts): boolean {
+  return findRefusal("clone", self.pod, cluster, { isDamaged: false }) !== undefined;
 }
 
 function listDonorsInView(facts: Facts, local: RunningServer): string[] {

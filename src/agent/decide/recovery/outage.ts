@@ -66,14 +66,15 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
   if (outage === undefined) return undefined;
   const servers = serversOf(facts);
   // All agents must choose the same seed, so what an outage removes from the status does not count.
-  const evidence = { ...cluster, errantMembers: [], primary: undefined };
+  const evidence = { ...cluster, errantMembers: [], damagedMembers: [], primary: undefined };
   const distrust = ({ address }: Server): number =>
     Number(findRefusal("seed", podNameOf(facts, address), evidence) !== undefined);
   // Two agents can see different marks or backlogs. The Lease and MySQL Shell's locks on every
   // member then let only one of them reboot.
   const rank = (server: Server): number =>
-    4 * distrust(server) + 2 * Number(server.data.damage !== undefined) +
-    Number(subtractGtidSets(server.data.received, server.data.executed) !== "");
+    8 * distrust(server) + 4 * Number(server.data.damage !== undefined) +
+    2 * Number(subtractGtidSets(server.data.received, server.data.executed) !== "") +
+    Number(server.data.pageCheck !== undefined);
   const candidates = outage.holdings.flatMap((holding, index) => {
     const server = servers.find(({ address }) => address === holding.address);
     return server !== undefined && belongsToGroup(server, facts, cluster)

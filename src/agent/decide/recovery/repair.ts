@@ -83,9 +83,14 @@ function membersAwaitingClone(facts: Facts): DifferingServer[] {
   return listed.slice(Math.max(0, turn + Number(lastPlan.isCompleted)));
 }
 
-/** Whether the Cluster's status shows that the member at this address must not be cloned. */
+/**
+ * Whether the Cluster's status shows that the member at this address must not be cloned. If the
+ * agent has observed that member, its damage mark overrules the status.
+ */
 export function isKnownUnfit(facts: Facts, address: string): boolean {
-  return findRefusal("clone", podNameOf(facts, address), facts.cluster) !== undefined;
+  const peer = facts.peers.find((one) => one.address === address);
+  const seen = peer?.reachable ? { isDamaged: peer.data.damage !== undefined } : {};
+  return findRefusal("clone", podNameOf(facts, address), facts.cluster, seen) !== undefined;
 }
 
 /**
@@ -114,7 +119,8 @@ export function startRepair(
 
 /**
  * The Pods that must not be cloned. A clone of differing data would make it look correct. Errant
- * transactions stay visible in a clone, so those of the primary matter only under a `plan`.
+ * transactions stay visible in a clone, so those of the primary matter only under a `plan`. Damage
+ * does not count, because the caller reads the marks from the servers.
  */
 export function listUnfitDonors(
   facts: Facts,
@@ -124,6 +130,7 @@ export function listUnfitDonors(
   const primaryPod = primary && podNameOf(facts, primary);
   const evidence = {
     ...facts.cluster,
+    damagedMembers: [],
     differing: membersAwaitingClone(facts),
     errantMembers: (facts.cluster?.errantMembers ?? []).filter((pod) =>
       plan !== undefined || pod !== primaryPod

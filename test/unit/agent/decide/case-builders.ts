@@ -116,7 +116,9 @@ export type Expected = {
   postponed?: boolean;
   delay?: string;
   force?: boolean;
-  plan?: { action?: string; seed?: string; members?: readonly object[] };
+  givesUp?: boolean;
+  keptOut?: readonly string[];
+  plan?: { action?: string; seed?: string; cost?: string; members?: readonly object[] };
 };
 export type Row = { name: string; facts: Facts; expect: Expected };
 export const wait = (reason: WaitReason): Expected => ({ type: "wait", reason });

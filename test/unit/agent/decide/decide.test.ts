@@ -4,10 +4,13 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { ACTION_TYPES } from "../action-types.ts";
 import { decide, mustQueryPeers } from "../../../../src/agent/decide/decide.ts";
+import type { RunningServer } from "../../../../src/agent/decide/facts.ts";
+import { switchoverTarget } from "../../../../src/agent/decide/steady.ts";
 import { WAIT_REASONS } from "../../../../src/api/conditions.ts";
 import * as a from "../builders.ts";
 import { DOWN, offline, testDecisions } from "./case-builders.ts";
 import { COPY } from "./copy-cases.ts";
+import { ALL_DAMAGED, CRASHED_ONCE, DAMAGE, DAMAGED_PRIMARY, STAYS } from "./damage-cases.ts";
 import { APART } from "./diverged-cases.ts";
 import { DISK } from "./disk-cases.ts";
 import { JOIN } from "./join-cases.ts";
@@ -29,14 +32,25 @@ const TABLE = [
   ...APART,
   ...DISK,
   ...REPAIR,
+  ...DAMAGE,
 ];
 testDecisions(TABLE);
 
-for (const [name, facts] of Object.entries(INTACT)) {
+for (const [name, facts] of Object.entries({ ...INTACT, ...STAYS })) {
   t.test(`no repair is offered if ${name}`, async (t) => {
     t.strictSame(decide(facts), { type: "steady" });
   });
 }
+
+t.test("a seed applies again after one crash, and a damaged seed keeps nobody out", async (t) => {
+  t.strictSame(decide(CRASHED_ONCE), { type: "apply-received" });
+  t.strictSame(decide(ALL_DAMAGED), { type: "reboot-cluster", force: false });
+});
+
+t.test("a damaged primary's switchover is checked for blockers without its peers", async (t) => {
+  const facts = { ...DAMAGED_PRIMARY, peers: [] };
+  t.equal(switchoverTarget(facts, facts.local as RunningServer), a.addressOfOrdinal(2));
+});
 
 /** What the table decides, as the README spells it: actions, and reasons of waits. */
 const decided = new Set(TABLE.map(({ facts }) => {
@@ -68,6 +82,7 @@ t.test("mustQueryPeers() is false for a steady, recovering or stopped server", (
   t.notOk(mustQueryPeers({ local: a.up(recovering) }, true));
   const unknown = a.data({ metadata: a.metadata(0) });
   t.ok(mustQueryPeers({ local: a.up(a.member(1), unknown) }, true), "not in the metadata");
+  t.ok(mustQueryPeers(DAMAGED_PRIMARY, true), "damaged");
   t.end();
 });
 
