@@ -83,41 +83,44 @@ function membersAwaitingClone(facts: Facts): DifferingServer[] {
   return listed.slice(Math.max(0, turn + Number(lastPlan.isCompleted)));
 }
 
-/** Whether the Cluster's status shows that the member at this address must not be cloned. */
+/**
+ * Whether the Cluster's status shows that the member at this address must not be cloned. If the
+ * agent has observed that member, its damage mark overrules the status.
+ */
 export function isKnownUnfit(facts: Facts, address: string): boolean {
-  return findRefusal("clone", podNameOf(facts, address), facts.cluster) !== undefined;
+  const peer = facts.peers.find((one) => one.address === address);
+  const seen = peer?.reachable ? { isDamaged: peer.data.damage !== undefined } : {};
+  return findRefusal("clone", podNameOf(facts, address), facts.cluster, seen) !== undefined;
 }
 
 /**
- * The first step of an approved repair on an ONLINE member: a switchover if it is the primary, and
- * otherwise leaving the group. Returns the reason instead if the member must wait.
+ * The first step of a repair on an ONLINE member: a switchover if it is the primary, and
+ * otherwise `leave`. Returns the reason instead if the member must wait.
  */
 export function startRepair(
   facts: Facts,
   { member }: RunningServer,
-  plan: RecoveryPlan,
+  leave: AgentAction,
+  isIntact: (address: string) => boolean = (address) => !isKnownUnfit(facts, address),
 ): AgentAction | string {
   const others = member.members.filter(({ uuid }) => uuid !== member.uuid);
   // A member that leaves next to an unreachable one could take the quorum with it.
   const unsteady = others.find(({ state }) => state !== "ONLINE");
   if (unsteady !== undefined) return `${podNameOf(facts, addressOf(unsteady))} is ONLINE`;
-  const [donor] = others.map(addressOf).filter((address) => !isKnownUnfit(facts, address));
+  const donor = others.map(addressOf).find(isIntact);
   if (donor === undefined) return "a member with intact data is ONLINE";
-  // The group may reuse errant GTIDs once the member has left. Only the record then shows that the
-  // member needs a clone.
-  const isErrant = plan.members.some(({ beyond }) => beyond !== undefined);
-  const leave = { type: "leave-group", ...isErrant && { plan } } as const;
   if (facts.self.multiPrimary) return leave;
   if (isPrimary(member)) return { type: "set-primary", to: donor };
   const [primary] = primariesOf(member);
-  return primary === undefined || isKnownUnfit(facts, addressOf(primary))
+  return primary === undefined || !isIntact(addressOf(primary))
     ? "a member with intact data is the primary. Switch over to such a member"
     : leave;
 }
 
 /**
  * The Pods that must not be cloned. A clone of differing data would make it look correct. Errant
- * transactions stay visible in a clone, so those of the primary matter only under a `plan`.
+ * transactions stay visible in a clone, so those of the primary matter only under a `plan`. Damage
+ * does not count, because the caller reads the marks from the servers.
  */
 export function listUnfitDonors(
   facts: Facts,
@@ -127,6 +130,7 @@ export function listUnfitDonors(
   const primaryPod = primary && podNameOf(facts, primary);
   const evidence = {
     ...facts.cluster,
+    damagedMembers: [],
     differing: membersAwaitingClone(facts),
     errantMembers: (facts.cluster?.errantMembers ?? []).filter((pod) =>
       plan !== undefined || pod !== primaryPod
