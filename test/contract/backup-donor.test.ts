@@ -1,11 +1,16 @@
 // No backup is taken from a member with errant transactions or shifted GTIDs.
 
 import t from "tap";
-import { confirmDonorNumbering, findCaughtUpDonor } from "../../src/backup/create/catch-up.ts";
+import {
+  confirmDonorNumbering,
+  findCaughtUpDonor,
+  reportDamagedCopy,
+} from "../../src/backup/create/catch-up.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
+import { readPageState, setPageState } from "../../src/mysql/pages/state.ts";
 import { safety } from "../safety.ts";
-import { login } from "./mysql-session.ts";
+import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { executed } from "./recovery-stage.ts";
 
@@ -37,6 +42,26 @@ t.test("the donor of a backup", async (t) => {
     t.equal(await donorPort(), secondary.port);
     t.equal(await executed(primary), before, "nothing is written then");
     await setReadOnly("OFF");
+  });
+
+  await t.test("is another member after a damaged copy, unless every member is suspect", async (t) => {
+    const both = [primary, secondary];
+    // Both servers have the same Pod name, so the request reaches one of them.
+    await reportDamagedCopy(options, "127");
+    const states = await Promise.all(both.map((one) => withSession(one, readPageState)));
+    t.strictSame(states.toSorted(), ["pending", "requested"]);
+    for (
+      const [ofPrimary, ofSecondary, donor] of [
+        ["checked", "requested", primary],
+        ["checked", "damaged", primary],
+        ["damaged", "damaged", secondary],
+        ["checked", "pending", secondary],
+      ] as const
+    ) {
+      await withSession(primary, (session) => setPageState(session, ofPrimary));
+      await withSession(secondary, (session) => setPageState(session, ofSecondary));
+      t.equal(await donorPort(), donor.port, `${ofPrimary} and ${ofSecondary}`);
+    }
   });
 
   await t.test("is the primary if the secondary lags, which still confirms its GTIDs", async (t) => {

@@ -196,3 +196,29 @@ export async function rowsOf(instance: Instance): Promise<Set<number>> {
 export const actionsSince = ({ lines }: Instance, since: number): unknown[] =>
   lines.slice(since).filter(({ msg }) => msg === "instance action begins")
     .map(({ action }) => action);
+
+/** Appends numbered rows to the member that the primary Service leads to, as long as it is ready. */
+export function startWriter(world: World, namespace: string, instances: readonly Instance[]) {
+  const acknowledged: number[] = [];
+  let stopped = false;
+  const primary = async (): Promise<Instance | undefined> => {
+    const service = await world.client.of(services).get({ namespace, name: "main-primary" }, LIMIT);
+    const pod = service?.spec.selector?.["statefulset.kubernetes.io/pod-name"];
+    const found = instances.find((instance) => instance.pod === pod);
+    return found && (await fetch(await found.url("/ready"))).ok ? found : undefined;
+  };
+  const write = async (): Promise<void> => {
+    for (let id = 1; !stopped; id++) {
+      const written = await primary().then((one) => one?.sql(`INSERT INTO app.t VALUES (${id})`))
+        .catch(() => undefined);
+      if (written !== undefined) acknowledged.push(id);
+    }
+  };
+  const ended = write();
+  const stop = async (): Promise<number[]> => {
+    stopped = true;
+    await ended;
+    return acknowledged;
+  };
+  return { acknowledged, stop };
+}

@@ -275,11 +275,11 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
   }
 
   /** As the kubelet does: mysqld.sh gives up after five kills, and is then started again. */
-  restartContainerAfterKills(exitCode = 137): void {
+  restartContainerAfterKills(exitCode = 137, nextExitCode = 137): void {
     this.#server?.once("exit", (code) => {
       if (code !== exitCode || this.#agent === undefined) return;
       this.startServer();
-      this.restartContainerAfterKills();
+      this.restartContainerAfterKills(nextExitCode, nextExitCode);
     });
   }
 

@@ -3,7 +3,6 @@
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
-import { services } from "../../src/api/kinds.ts";
 import { REBOOTS_SQL } from "../../src/mysql/replication/reboot-record.ts";
 import { approve, isProven, noteStopped, untilPlan } from "./agent-plans.ts";
 import {
@@ -13,6 +12,7 @@ import {
   HEAL_MS,
   rowsOf,
   startInstances,
+  startWriter,
   untilApplied,
   untilHealthy,
   untilIdle,
@@ -28,32 +28,6 @@ t.setTimeout(900_000);
  * STOP GROUP_REPLICATION ends that; one time in a dozen it first waits for a view for 60 s, and nothing gets an answer.
  */
 const LEFT_MS = 180_000;
-
-/** Appends numbered rows to the member that the primary Service leads to, as long as it is ready. */
-function startWriter(world: World, namespace: string, instances: readonly Instance[]) {
-  const acknowledged: number[] = [];
-  let stopped = false;
-  const primary = async (): Promise<Instance | undefined> => {
-    const service = await world.client.of(services).get({ namespace, name: "main-primary" }, LIMIT);
-    const pod = service?.spec.selector?.["statefulset.kubernetes.io/pod-name"];
-    const found = instances.find((instance) => instance.pod === pod);
-    return found && (await fetch(await found.url("/ready"))).ok ? found : undefined;
-  };
-  const write = async (): Promise<void> => {
-    for (let id = 1; !stopped; id++) {
-      const written = await primary().then((one) => one?.sql(`INSERT INTO app.t VALUES (${id})`))
-        .catch(() => undefined);
-      if (written !== undefined) acknowledged.push(id);
-    }
-  };
-  const ended = write();
-  const stop = async (): Promise<number[]> => {
-    stopped = true;
-    await ended;
-    return acknowledged;
-  };
-  return { acknowledged, stop };
-}
 
 const killAll = (instances: readonly Instance[]) =>
   Promise.all(instances.map((instance) => instance.killServer()));

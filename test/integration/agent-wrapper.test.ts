@@ -3,12 +3,16 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import t, { type Test } from "tap";
 import { isServerRunning, RUNNING_MARKER_FILE } from "../../src/agent/init/running-marker.ts";
 import { KILLED_SHUTDOWN_FILE, SHUTDOWN_MARKER_FILE } from "../../src/agent/init/stop-signal.ts";
-import { renderMysqldWrapperScript } from "../../src/agent/init/wrapper-script.ts";
+import {
+  DAMAGE_MARK_FILE,
+  renderMysqldWrapperScript,
+} from "../../src/agent/init/wrapper-script.ts";
+import { DAMAGED_START_OPTION } from "../../src/mysql/pages/state.ts";
 import { waitFor } from "../e2e/wait.ts";
 
 t.setTimeout(180_000);
@@ -123,4 +127,23 @@ t.test("temporary files go to an emptied directory on the data volume", async (t
     "--tmpdir",
     "mysqld also starts if the volume takes no directory",
   );
+});
+
+t.test("only mysqld's own report of a corrupt page marks the volume", async (t) => {
+  const root = createPod(t);
+  mkdirSync(`${root}/volume/data`);
+  const isMarkedAfter = async (line: string): Promise<boolean> => {
+    const logs = `echo "2027-01-01T00:00:00.000000Z 9 ${line}" >&2\ntrap stop`;
+    writeFileSync(`${root}/mysqld`, MYSQLD.replace("trap stop", logs));
+    const { child, exit } = await startContainer(t, root);
+    child.kill("SIGTERM");
+    await exit;
+    return existsSync(`${root}/volume/data/${DAMAGE_MARK_FILE}`);
+  };
+  const corrupt = "[ERROR] [MY-011906] [InnoDB] Database page corruption on disk";
+  t.notOk(await isMarkedAfter("[ERROR] [MY-013183] [InnoDB] Assertion failure: buf0lru.cc"));
+  t.notOk(await isMarkedAfter("[ERROR] [MY-012640] [InnoDB] Error number 28"));
+  t.notOk(await isMarkedAfter(`[Note] [MY-010926] [Server] Access denied for user ' ${corrupt}'`));
+  t.ok(await isMarkedAfter(corrupt));
+  t.match((await startContainer(t, root)).arguments, DAMAGED_START_OPTION);
 });

@@ -5,7 +5,7 @@
 import t from "tap";
 import { chooseSwitchoverTarget } from "../../../../src/agent/act/switchover/target.ts";
 import { decide } from "../../../../src/agent/decide/decide.ts";
-import type { RunningServer } from "../../../../src/agent/decide/facts.ts";
+import type { Facts, RunningServer } from "../../../../src/agent/decide/facts.ts";
 import { decideReads } from "../../../../src/agent/decide/reads.ts";
 import { assessOutage } from "../../../../src/agent/decide/recovery/outage.ts";
 import { extractClusterFacts } from "../../../../src/agent/observe/cluster.ts";
@@ -31,6 +31,8 @@ none              use   use     use    use     use   use    use   use      use  
 differs           -     -       -      -       -     -      use   -        -     -       warn     -        warn    -
 errant            -     -       -      -       use   -      -     -        -     -       use      -        warn    -
 misnumbered       -     -       -      -       use   -      -     -        -     -       use      -        warn    -
+damaged           -     -       -      -       -     -      use   use      -     use     use      -        warn    -
+damagedAlone      use   use     use    use     -     -      use   use      use   use     use      warn     warn    warn
 tieOtherSide      -     -       -      -       -     -      use   -        -     warn    warn     -        warn    warn
 tie               use   use     use    use     use   -      use   -        use   warn    warn     warn     warn    warn
 schemasOtherSide  -     -       -      -       -     -      use   -        -     warn    use      -        warn    warn
@@ -63,6 +65,11 @@ const KINDS: Record<DistrustCause | "misnumbered" | "none", Kind> = {
   misnumbered: {
     ...warned("ErrantTransactions", POD),
     local: { data: a.data({ isMisnumbered: true }) },
+  },
+  damaged: { ...warned("PagesDamaged", POD), local: { data: a.data({ damage: "a page" }) } },
+  damagedAlone: {
+    status: { warnings: [{ reason: "PagesDamaged", message: "", members: ["main-0", POD] }] },
+    local: { data: a.data({ damage: "a page" }) },
   },
   tieOtherSide: verified({ tie: { sides: [["main-0", "main-2"], [POD, "main-3"]], since } }),
   tie: verified({ tie: { sides: [["main-0", POD], ["main-2", "main-3"]], since } }),
@@ -99,7 +106,15 @@ function clusterOf({ status }: Kind, primary = "main-0") {
 async function askAgents(kind: Kind): Promise<Record<string, string>> {
   const object = clusterOf(kind);
   const cluster = extractClusterFacts(object, a.NOW);
-  const own = kind.local ? a.cluster() : cluster;
+  const damage = kind.local?.data?.damage;
+  const own = kind.local && !damage ? a.cluster() : cluster;
+  // The other agents read the damage mark from the server.
+  const seen = (facts: Facts): Facts => ({
+    ...facts,
+    peers: facts.peers.map((peer) =>
+      peer.reachable && peer.address === DONOR ? { ...peer, data: { ...peer.data, damage } } : peer
+    ),
+  });
   const local = { ...a.up(a.member(1)) as RunningServer, ...kind.local };
   const [primary, member] = [0, 1].map((n) => ({ identity: a.identity(n), multiPrimary: false }));
 
@@ -115,7 +130,7 @@ async function askAgents(kind: Kind): Promise<Record<string, string>> {
   const { target } = await chooseSwitchoverTarget(reader, [a.row(1)], new AbortController().signal);
 
   const purged = `${a.GROUP}:1-400`;
-  const clone = decide(out({ cluster, relation: { ...a.SAME, purged } }));
+  const clone = decide(seen(out({ cluster, relation: { ...a.SAME, purged } })));
   const peers = others().with(
     0,
     a.peer(0, { member: a.member(0, { members: TWO }), data: a.data({ purged }) }),
@@ -130,7 +145,7 @@ async function askAgents(kind: Kind): Promise<Record<string, string>> {
     ),
     elect: verdict(!weight.rerunKey()),
     switch: verdict(target !== undefined),
-    seed: verdict(assessOutage(outage(2, { 0: 9, 1: 10, 2: 10 }), cluster)?.seed === 1),
+    seed: verdict(assessOutage(seen(outage(2, { 0: 9, 1: 10, 2: 10 })), cluster)?.seed === 1),
     clone: verdict(clone.type === "clone" && clone.donor === DONOR),
     logs: verdict(catchUp.type === "catch-up" && catchUp.source === DONOR),
     cutover: verdict(listKnownDifferences(object.status).length === 0),

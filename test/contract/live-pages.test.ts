@@ -1,0 +1,103 @@
+// The page check under a server that writes, truncates, rebuilds and drops its tablespaces.
+
+import { relative } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import t from "tap";
+import { startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { checkLiveFile, LIVE_STEP_BYTES } from "../../src/mysql/pages/check.ts";
+import { listInnodbFiles } from "../../src/mysql/pages/files.ts";
+import { readPageState, requestPageCheck, setPageState } from "../../src/mysql/pages/state.ts";
+import { damageLeafPage } from "../damage-page.ts";
+import { withSession } from "./mysql-session.ts";
+
+t.setTimeout(600_000);
+const ROUNDS = 4;
+const FORMATS = {
+  plain: "",
+  packed: "KEY_BLOCK_SIZE = 4",
+  punched: "COMPRESSION = 'zlib'",
+  shared: "TABLESPACE innodb_system",
+};
+
+const server = await startMysqld({
+  port: 17_995,
+  serverId: 1,
+  options: { "innodb-max-dirty-pages-pct": "0", "innodb-max-dirty-pages-pct-lwm": "0" },
+});
+t.teardown(() => server.destroy());
+await server.query("CREATE DATABASE app");
+
+const create = (name: string, format = ""): string =>
+  `CREATE TABLE app.${name} (id INT PRIMARY KEY, body BLOB) ${format}`;
+const fill = (name: string): string =>
+  `REPLACE app.${name} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)
+    SELECT i, REPEAT(RANDOM_BYTES(100), 10) FROM n`;
+
+async function checkAll(): Promise<{ damage: string[]; rereads: number; steps: number }> {
+  const { dataDirectory, files, innodbPageSize } = await withSession(server, listInnodbFiles);
+  const layout = {
+    buffer: Buffer.alloc(LIVE_STEP_BYTES),
+    innodbPageSize,
+    systemFiles: ["ibdata1"],
+  };
+  const result = { damage: [] as string[], rereads: 0, steps: 0 };
+  for (const { path } of files.filter(({ kind }) => kind !== "redo log")) {
+    for await (const step of checkLiveFile(dataDirectory, relative(dataDirectory, path), layout)) {
+      result.steps++;
+      if (step.damage !== undefined) {
+        result.damage.push(step.damage);
+        break;
+      }
+      result.rereads += Number(step.isBad);
+      if (step.isBad) await pause(3_000);
+    }
+  }
+  return result;
+}
+
+t.test("changing files raise no alarm", async (t) => {
+  await server.query("CREATE UNDO TABLESPACE extra ADD DATAFILE 'extra.ibu'");
+  const statements = Object.entries(FORMATS).flatMap(([name, format]) => [
+    create(name, format),
+    fill(name),
+    `ALTER TABLE app.${name} FORCE`,
+    "ALTER UNDO TABLESPACE innodb_undo_001 SET INACTIVE",
+    fill(name),
+    `TRUNCATE app.${name}`,
+    fill(name),
+    `RENAME TABLE app.${name} TO app.old`,
+    "ALTER UNDO TABLESPACE innodb_undo_001 SET ACTIVE",
+    "DROP TABLE app.old",
+  ]);
+  let isWriting = true;
+  const writer = (async () => {
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const statement of statements) await server.query(statement);
+    }
+  })().finally(() => isWriting = false);
+  const results = [];
+  while (isWriting) results.push(await checkAll());
+  await writer;
+  t.strictSame(results.flatMap(({ damage }) => damage), []);
+  t.comment(`${results.length} checks, ${results.reduce((n, one) => n + one.rereads, 0)} rereads`);
+  t.ok(results.every(({ steps }) => steps > 40), "each check has read the files");
+});
+
+t.test("a bad page is named", async (t) => {
+  await server.query(create("t"));
+  await server.query(fill("t"));
+  (await server.hold("FLUSH TABLES app.t FOR EXPORT"))();
+  const page = await damageLeafPage(`${server.directory}/data/app/t.ibd`);
+  t.strictSame((await checkAll()).damage, [`page ${page} of app/t.ibd has a wrong checksum`]);
+});
+
+t.test("a request for a check never hides damage", (t) =>
+  withSession(server, async (session) => {
+    t.equal(await readPageState(session), "pending");
+    await requestPageCheck(session);
+    await setPageState(session, "checked", "requested");
+    t.equal(await readPageState(session), "requested");
+    await setPageState(session, "damaged");
+    await requestPageCheck(session);
+    t.equal(await readPageState(session), "damaged");
+  }));
