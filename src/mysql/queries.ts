@@ -3,7 +3,6 @@
 //
 // The columns read here are the same from MySQL 8.0 to 9.7.
 
-import { Secret } from "../base/secret.ts";
 import {
   APPLIER_ERROR_SQL,
   type ApplierError,
@@ -22,7 +21,7 @@ import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
 import { PAGE_STATE_SQL, parsePageState, UNLOCATED_DAMAGE } from "./pages/state.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
-import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
+import { type Row, type Session, sqlErrno } from "./session.ts";
 import { parseSiteRecord, SITE_RECORD_SQL, type SiteRecord } from "./standby/site-record.ts";
 import { withoutValues } from "./error-text.ts";
 
@@ -330,25 +329,6 @@ export async function subtractGtidSetsPairwise(
     pairs.flatMap(([i, j]) => [sets[i] ?? "", held[j] ?? ""]),
   );
   return sets.map((_, i) => held.map((_, j) => normaliseGtidSet(text(row[`beyond_${i}_${j}`]))));
-}
-
-/**
- * Reads the credentials that this server uses for distributed recovery. Returns undefined if it has
- * none.
- *
- * The agent tests these credentials, because they can be outdated. MySQL Shell changes all members'
- * recovery passwords whenever it adds or rejoins an instance, and an offline member misses that
- * change. With an outdated password, START GROUP_REPLICATION retries the login for a minute and
- * then fails.
- * @throws SqlError
- */
-export async function readRecoveryChannelCredentials(session: Session): Promise<Login | undefined> {
-  const [row] = await session.query(
-    `SELECT User_name user, User_password password FROM mysql.slave_master_info
-      WHERE Channel_name = 'group_replication_recovery'`,
-  );
-  const user = text(row?.user);
-  return user === "" ? undefined : { user, password: new Secret(text(row?.password)) };
 }
 
 function text(value: unknown): string {

@@ -23,7 +23,7 @@ import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { renderAgentSql } from "../../src/mysql/accounts/accounts.ts";
 import { readAccounts } from "../../src/mysql/accounts/read-accounts.ts";
-import { readRecoveryChannelCredentials } from "../../src/mysql/queries.ts";
+import { readRecoveryChannelCredentials } from "../../src/mysql/replication/recovery-credentials.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
 import * as a from "../unit/agent/builders.ts";

@@ -8,12 +8,8 @@ import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { recoveryAccount } from "../../mysql/accounts/accounts.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
-import {
-  type DataFacts,
-  readRecoveryChannelCredentials,
-  subtractGtids,
-  subtractGtidSetsPairwise,
-} from "../../mysql/queries.ts";
+import { type DataFacts, subtractGtids, subtractGtidSetsPairwise } from "../../mysql/queries.ts";
+import { readRecoveryChannelCredentials } from "../../mysql/replication/recovery-credentials.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import {

@@ -7,11 +7,8 @@ import { MAX_SOURCE_PASSWORD_BYTES } from "../../../api/cluster/replica-fields.t
 import { AGENT_USER } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { readApplierBlockers } from "../../../mysql/clients/applier-blockers.ts";
-import {
-  readGtidsAndMetadata,
-  readMemberFacts,
-  readRecoveryChannelCredentials,
-} from "../../../mysql/queries.ts";
+import { readGtidsAndMetadata, readMemberFacts } from "../../../mysql/queries.ts";
+import { readRecoveryChannelCredentials } from "../../../mysql/replication/recovery-credentials.ts";
 import {
   CATCH_UP_CHANNEL,
   openCatchUpChannel,

@@ -11,7 +11,8 @@ import {
   ROOT_ACCOUNT,
 } from "../../../mysql/accounts/accounts.ts";
 import { type FoundAccount, readAccounts } from "../../../mysql/accounts/read-accounts.ts";
-import { type MemberFacts, readRecoveryChannelCredentials } from "../../../mysql/queries.ts";
+import { type MemberFacts } from "../../../mysql/queries.ts";
+import { readRecoveryChannelCredentials } from "../../../mysql/replication/recovery-credentials.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import {
