@@ -3,10 +3,10 @@
 //
 // The columns read here are the same from MySQL 8.0 to 9.7.
 
-import { Secret } from "../base/secret.ts";
 import {
   APPLIER_ERROR_SQL,
   type ApplierError,
+  APPLY_CRASH_LOCK_SQL,
   DATA_CONFLICT_ERROR_SQL,
   parseApplierError,
   RELAY_LOG_ERROR_SQL,
@@ -18,9 +18,10 @@ import { HAS_FENCE_MARKER_SQL } from "./clients/fencing.ts";
 import { HAS_HOLD_SQL } from "./clients/hold.ts";
 import { HAS_LAG_FENCE_SQL } from "./clients/lag-fence.ts";
 import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
+import { PAGE_STATE_SQL, parsePageState, UNLOCATED_DAMAGE } from "./pages/state.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
-import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
+import { type Row, type Session, sqlErrno } from "./session.ts";
 import { parseSiteRecord, SITE_RECORD_SQL, type SiteRecord } from "./standby/site-record.ts";
 import { withoutValues } from "./error-text.ts";
 
@@ -100,6 +101,8 @@ export type DataFacts = {
   /** The applier's error, of any kind. */
   readonly applierError?: ApplierError;
   readonly relayLogError?: string;
+  /** True if the server's agent has given up applying the relay log. */
+  readonly crashesOnApply?: boolean;
   /**
    * True if the same transaction has one GTID on this server and a different GTID on the other
    * members. The field `conflict` then describes the mismatch. The agent checks this only for its
@@ -108,6 +111,8 @@ export type DataFacts = {
   readonly isMisnumbered?: boolean;
   /** Set if the server has the damage mark: what mysqld or a page check found. */
   readonly damage?: string | undefined;
+  /** Set while the pages await a check. Such a server is never the donor of a damaged member. */
+  readonly pageCheck?: "pending" | "requested" | undefined;
   /**
    * True if `dba.createCluster()` is running or was interrupted. MySQL Shell creates a temporary
    * replication channel during that call and removes it at the end. This field is true while that
@@ -202,7 +207,7 @@ export const CREATE_CLUSTER_MARKER_CHANNEL = "__mysql_innodb_cluster_creating_cl
 const SYSTEM_SCHEMAS_SQL =
   `('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')`;
 const DATA_SQL = `
-  SELECT @@global.gtid_executed executed, @@global.gtid_purged purged,
+  SELECT @@global.gtid_executed executed, @@global.gtid_purged purged, ${PAGE_STATE_SQL} pages,
     (SELECT GROUP_CONCAT(RECEIVED_TRANSACTION_SET)
        FROM performance_schema.replication_connection_status
       WHERE CHANNEL_NAME = 'group_replication_applier') received,
@@ -220,6 +225,7 @@ const DATA_SQL = `
     (SELECT 1 FROM information_schema.TABLES
       WHERE TABLE_SCHEMA NOT IN ${SYSTEM_SCHEMAS_SQL} LIMIT 1) hasApplicationTable,
     (${RELAY_LOG_ERROR_SQL}) relayLogError, (${APPLIER_ERROR_SQL}) applierError,
+    IS_USED_LOCK(${APPLY_CRASH_LOCK_SQL}) crashesOnApply,
     (${DATA_CONFLICT_ERROR_SQL}) conflict, ${HAS_SOURCE_CHANNEL_SQL} hasSourceChannel,
     ${HAS_CATCH_UP_CHANNEL_SQL} hasCatchUpChannel, ${HAS_CLONE_MARK_SQL} awaitsClone,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
@@ -232,6 +238,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
   const update = /^\d+\.\d+\.\d+\.(\d+)/.exec(text(row.versionWithUpdate))?.[1];
+  const pages = parsePageState(row.pages);
   const awaitsClone = Number(row.awaitsClone) > 0;
   const clone = awaitsClone ? (await readCloneStatus(session)).running : undefined;
   return {
@@ -252,6 +259,9 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     conflict: withoutValues(text(row.conflict)),
     ...row.applierError ? { applierError: parseApplierError(text(row.applierError)) } : {},
     ...row.relayLogError ? { relayLogError: text(row.relayLogError) } : {},
+    ...pages === "damaged" && { damage: UNLOCATED_DAMAGE },
+    ...(pages === "pending" || pages === "requested") && { pageCheck: pages },
+    ...Number(row.crashesOnApply) > 0 && { crashesOnApply: true },
     creating: Number(row.creating) > 0,
     expires: Number(row.expires) > 0,
     ...Number(row.hasSourceChannel) > 0 && { hasSourceChannel: true },
@@ -319,25 +329,6 @@ export async function subtractGtidSetsPairwise(
     pairs.flatMap(([i, j]) => [sets[i] ?? "", held[j] ?? ""]),
   );
   return sets.map((_, i) => held.map((_, j) => normaliseGtidSet(text(row[`beyond_${i}_${j}`]))));
-}
-
-/**
- * Reads the credentials that this server uses for distributed recovery. Returns undefined if it has
- * none.
- *
- * The agent tests these credentials, because they can be outdated. MySQL Shell changes all members'
- * recovery passwords whenever it adds or rejoins an instance, and an offline member misses that
- * change. With an outdated password, START GROUP_REPLICATION retries the login for a minute and
- * then fails.
- * @throws SqlError
- */
-export async function readRecoveryChannelCredentials(session: Session): Promise<Login | undefined> {
-  const [row] = await session.query(
-    `SELECT User_name user, User_password password FROM mysql.slave_master_info
-      WHERE Channel_name = 'group_replication_recovery'`,
-  );
-  const user = text(row?.user);
-  return user === "" ? undefined : { user, password: new Secret(text(row?.password)) };
 }
 
 function text(value: unknown): string {
