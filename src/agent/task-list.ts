@@ -47,6 +47,7 @@ export { ForeignKeyObserver } from "./tasks/settings/foreign-keys.ts";
 export { PendingRestartChecker } from "./tasks/settings/pending.ts";
 export { SettingsSaver } from "./tasks/settings/settings-saver.ts";
 export { SlowQueryLogger } from "./tasks/settings/slow-queries.ts";
+export { SlowDiskObserver } from "./tasks/slow-disk.ts";
 export { SwitchoverBlockerCheck } from "./tasks/switchover-check.ts";
 export { SwitchoverDeadlineEnforcer } from "./tasks/switchover-deadline.ts";
 export { VariableReconciler } from "./tasks/variables/reconciler.ts";

@@ -9,6 +9,7 @@ import { formatTime } from "../base/clock.ts";
 import { FINDING_REASONS } from "./agent/findings.ts";
 import { REPLICA_STATES } from "./agent/replica.ts";
 import { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
+import { WRITE_PROBLEMS } from "./agent/writes.ts";
 import { act, information, type Reasons, waitUpTo } from "./reason.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
@@ -17,7 +18,8 @@ export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 export const CLUSTER_CONDITION_TYPES = {
   Ready: "all members are ONLINE, the spec is accepted, and the agents have found no damage to " +
     "data or MySQL accounts. A secondary or source that verify has found different sets only Degraded",
-  Available: "the group has quorum and a primary, which is writable except on a standby",
+  Available: "the group has quorum and a primary. Except on a standby, the primary admits new " +
+    "clients and commits their writes in good time",
   Progressing: "the Cluster is being created, updated or recovered, or a member is joining",
   Degraded:
     "a member is missing or impaired, or spec.replica has a failure; the message also lists all warnings",
@@ -318,6 +320,12 @@ export function isConditionTrue(
   type: AnyConditionType,
 ): boolean {
   return findCondition(conditions, type)?.status === "True";
+}
+
+/** Unlike Available, this holds while the primary's clients are slow, blocked or too many. */
+export function hasPrimary(conditions: readonly Condition[] | undefined): boolean {
+  const { reason, status } = findCondition(conditions, "Available") ?? {};
+  return status === "True" || WRITE_PROBLEMS.some((one) => one === reason);
 }
 
 function truncate(message: string): string {

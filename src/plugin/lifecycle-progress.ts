@@ -2,6 +2,7 @@
 
 import { parseInstanceReport } from "../api/agent/instance-report.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { hasPrimary } from "../api/conditions.ts";
 import type { Pod } from "../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../api/labels.ts";
 import type { Progress } from "./wait.ts";
@@ -66,7 +67,7 @@ export function deriveProgress(
     action === "restart" ? "restarted and " : ""
   }ONLINE`;
   if (stall !== undefined) return { state: "failed", message: stall };
-  const isServing = conditionOf(cluster, "Available")?.status === "True";
+  const isServing = hasPrimary(status.conditions);
   if (isServing && [pods.length, status.members, status.onlineMembers].every((n) => n === online)) {
     return { state: "done", message: count };
   }

@@ -1,6 +1,7 @@
 // `kubectl mysql primary`: requests a switchover, and optionally waits for it.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { hasPrimary } from "../api/conditions.ts";
 import { CLUSTER_LABEL, ROLE_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { FlagValues, PluginCommandResult } from "./cli/command.ts";
@@ -52,7 +53,7 @@ export function deriveSwitchover(cluster: Cluster, pod: KubeObject): Progress {
     return { state: "failed", message: `another client has requested ${requested}` };
   }
   const available = conditions.find(({ type }) => type === "Available");
-  if (requested === undefined && isPrimary(cluster, pod) && available?.status === "True") {
+  if (requested === undefined && isPrimary(cluster, pod) && hasPrimary(conditions)) {
     return { state: "done", message: `${name} is the primary` };
   }
   const blocked = warnings.find(({ reason }) => reason === "SwitchoverBlocked");
@@ -60,8 +61,9 @@ export function deriveSwitchover(cluster: Cluster, pod: KubeObject): Progress {
   let cause = "Waiting for the agents to switch over";
   if (blocked) cause = `SwitchoverBlocked: ${blocked.message}`;
   else if (state !== "Online") cause = `Waiting until ${name} is ONLINE; it is ${state}`;
-  else if (available?.status === "False") cause = `${available.reason}: ${available.message}`;
-  // The operator may remove the request before it updates the status, so this is no failure.
+  else if (available && !hasPrimary(conditions)) {
+    cause = `${available.reason}: ${available.message}`;
+  } // The operator may remove the request before it updates the status, so this is no failure.
   else if (requested === undefined) {
     cause = `The request is gone, but ${name} is not the primary yet`;
   }

@@ -11,6 +11,7 @@ import {
   type ConditionReason,
   findCondition,
   isConditionTrue,
+  isDiskReason,
   SCHEDULE_CONDITION_REASONS,
 } from "../api/conditions.ts";
 import type { Event, Pod } from "../api/kinds.ts";
@@ -80,8 +81,7 @@ const WRITE_RISKS: readonly string[] = [
   "MemberUnreachable",
   "NoReport",
   "SplitBrain",
-  "DiskFull",
-  "DiskStalled",
+  "WritesSlow",
   "ResourceExists",
 ] satisfies ConditionReason[];
 
@@ -158,13 +158,18 @@ function classifyWrites(
   if (available.reason === "Stopped") return "Stopped";
   if (available.reason === "NoGroup") return "NotYet";
   if (available.reason === "StandbyOnline") return "Standby";
+  if (["WritesSlow", "ConnectionsExhausted"].includes(available.reason)) return "Doubtful";
   if (available.status === "False") return "Failing";
   if (available.reason !== "PrimaryOnline") return "Unknown";
   if (problems.some(({ reason }) => reason === "WritesBlocked")) return "Failing";
   const isAtRisk = problems.some(({ meaning, reason }) =>
     WRITE_RISKS.includes(reason) || meaning === UNKNOWN_REASON.meaning
   );
-  return isAtRisk ? "Doubtful" : "Working";
+  // In multi-primary mode, the other primaries keep the Cluster available.
+  const lacksDisk = status?.instances?.some(({ role, waiting }) =>
+    role === "primary" && isDiskReason(waiting)
+  );
+  return isAtRisk || lacksDisk ? "Doubtful" : "Working";
 }
 
 const OPERATOR_DOWN: Problem = {

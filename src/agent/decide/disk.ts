@@ -48,6 +48,20 @@ export function overrideOnDiskProblem(action: AgentAction, facts: Facts): AgentA
  * for as long as the disk problem lasts, even while another action runs.
  */
 export function diskProblemWaitAction(disk: DiskProblem): Extract<AgentAction, { type: "wait" }> {
+  if (disk.type === "inodes") {
+    return wait(
+      "DiskFull",
+      "the data volume has no free inodes, so mysqld cannot create files. Drop unused tables or " +
+        "delete stray files, or raise storage in spec.volumeClaimTemplate",
+    );
+  }
+  if (disk.type === "readOnly") {
+    return wait(
+      "DiskStalled",
+      "the data volume has become read-only, which usually follows a storage error. Read the " +
+        "node's kernel log, repair the storage, and delete the Pod if the volume stays read-only",
+    );
+  }
   return disk.type === "full"
     ? wait(
       "DiskFull",

@@ -39,6 +39,8 @@ export type LocalServerState =
     readonly clonesSinceOnline?: number;
     /** The applier's unresolved error, even if mysqld has restarted since. */
     readonly lastApplierError?: RecordedApplierError;
+    /** The address of a fit secondary whose disk is far faster (tasks/slow-disk.ts). */
+    readonly fasterMember?: string;
     /** What the checks in tasks/drift/ currently know about the member. */
     readonly drift?: { readonly errant?: string; readonly isNumberingUnchecked?: boolean };
   };
@@ -151,7 +153,7 @@ export type ActionFailureHistory = {
 
 /** Why the data volume cannot be written to, and since when. */
 export type DiskProblem = {
-  readonly type: "full" | "stalled";
+  readonly type: "full" | "inodes" | "stalled" | "readOnly";
   readonly since: number;
   readonly detail: string;
 };

@@ -38,6 +38,7 @@ export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentActi
   const repair = decideRepair(facts, local);
   return waitForBacklog(local) ??
     recordFinishedClone(facts, local) ??
+    leaveSlowDisk(facts, local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
     unlessBlocked(repair.action, facts) ??
@@ -62,6 +63,19 @@ function decideRepair(
   // The switchover stays pending, so that its blockers are checked again.
   const delay = `${waits} it can switch over. The warning SwitchoverBlocked names the cause`;
   return { action: next, offer: { plan, delay } };
+}
+
+// No client may hold this switchover, because all of them suffer until it is done.
+function leaveSlowDisk(facts: Facts, local: RunningServer): AgentAction | undefined {
+  const { cluster, self } = facts;
+  const to = local.fasterMember;
+  if (to === undefined || self.multiPrimary || !isPrimary(local.member)) return undefined;
+  // The new primary would obey a request for this member, and switch back.
+  if (cluster === undefined || cluster.wantedPrimary === self.pod) return undefined;
+  const isStaying = self.addresses.indexOf(to) < cluster.members && isOnlineAt(local, to);
+  const isUnfit = findRefusal("promote", podNameOf(facts, to), cluster) !== undefined;
+  if (!isStaying || isUnfit || isHeldBySchemas(facts)) return undefined;
+  return { type: "set-primary", to, force: true };
 }
 
 function recordFinishedClone(facts: Facts, local: RunningServer): AgentAction | undefined {

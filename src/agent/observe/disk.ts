@@ -2,7 +2,7 @@
 // the background, because a write to a frozen disk never returns. mysqld reports neither problem:
 // its commits hang while it stays ONLINE and answers reads.
 
-import { open } from "node:fs/promises";
+import { open, statfs } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { DiskProblem } from "../decide/facts.ts";
@@ -10,6 +10,8 @@ import { DataVolumeFiles, describeVolumeUsage } from "./volume.ts";
 
 export type DiskIo = {
   readonly freeBytes: () => Promise<number>;
+  /** Whether the file system has run out of inodes. */
+  readonly lacksInodes?: () => Promise<boolean>;
   /** Resolves when a write is on the disk. */
   readonly write: () => Promise<void>;
   /** Lists the volume's files. Undefined in the test simulation, whose disk has no files. */
@@ -22,6 +24,8 @@ const CHECK_INTERVAL_MS = 5_000;
  * increments, so it cannot use the remaining space.
  */
 export const MIN_FREE_BYTES = 1 << 20;
+/** mysqld aborts if it cannot create its next binary log. */
+const MIN_FREE_INODES = 8;
 /**
  * The disk counts as stalled if a test write takes this long. The timeout is generous, so that a
  * disk that is only slow does not cause a failover.
@@ -80,12 +84,21 @@ export class DiskObserver {
   async #probe(now: number): Promise<void> {
     try {
       const full = await this.#io.freeBytes() < MIN_FREE_BYTES;
-      this.#full = full ? this.#full ?? await this.#describeFull(now) : undefined;
+      const type = full ? "full" : await this.#io.lacksInodes?.() ? "inodes" : undefined;
+      if (type !== this.#full?.type) {
+        const since = this.#full?.since ?? now;
+        this.#full = full ? await this.#describeFull(since) : type && { type, since, detail: "" };
+      }
       await this.#io.write();
       this.#failing = undefined;
     } catch (error) {
       const since = this.#failing?.since ?? now;
-      this.#failing = { type: "stalled", since, detail: describeError(error) };
+      const isReadOnly = error instanceof Error && "code" in error && error.code === "EROFS";
+      this.#failing = {
+        type: isReadOnly ? "readOnly" : "stalled",
+        since,
+        detail: describeError(error),
+      };
     }
   }
 }
@@ -96,6 +109,11 @@ export function createDiskIo(directory: string): DiskIo {
   return {
     volume,
     freeBytes: async () => (await volume.space()).free,
+    lacksInodes: async () => {
+      // A file system without a fixed number of inodes reports none at all.
+      const { ffree, files } = await statfs(directory);
+      return files > 0 && ffree < MIN_FREE_INODES;
+    },
     write: async () => {
       const file = await open(`${directory}/agent-probe`, "w", 0o600);
       try {

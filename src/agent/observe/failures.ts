@@ -12,6 +12,7 @@ export class ConsecutiveFailureCounter {
   readonly #remedy: string;
   #count = 0;
   #cause = "";
+  #causeRemedy: string | undefined;
 
   /**
    * The warning reads "<activity> keeps failing: <cause>. <remedy>". An example of `activity` is
@@ -24,11 +25,13 @@ export class ConsecutiveFailureCounter {
 
   get findings(): readonly Finding[] {
     if (this.#count < FAILURE_THRESHOLD) return [];
-    const message = `${this.#activity} keeps failing: ${this.#cause}. ${this.#remedy}`;
+    const remedy = this.#causeRemedy ?? this.#remedy;
+    const message = `${this.#activity} keeps failing: ${this.#cause}. ${remedy}`;
     return [{ reason: "ActionFailing", message }];
   }
 
-  failed(error: unknown): void {
+  failed(error: unknown, remedy?: string): void {
+    this.#causeRemedy = remedy;
     const cause = describeError(error);
     this.#count++;
     // Errors that differ only in a port, duration or connection ID count as the same cause.

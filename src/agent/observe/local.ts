@@ -55,6 +55,8 @@ const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 
 /** Observes the local server and opens sessions to it. */
 export class LocalServerObserver {
+  /** Set by tasks/slow-disk.ts. Later observations include it. */
+  fasterMember: string | undefined;
   readonly #options: LocalOptions;
   readonly #session = new KeptSession();
   #data: { key: string; at: number; facts: DataFacts } | undefined;
@@ -177,6 +179,7 @@ export class LocalServerObserver {
         clonedAt: this.#clone.at,
         ...clonesSinceOnline ? { clonesSinceOnline } : {},
         drift: this.#drift,
+        ...this.fasterMember !== undefined && { fasterMember: this.fasterMember },
         ...lastApplierError && { lastApplierError },
       };
     } catch (error) {

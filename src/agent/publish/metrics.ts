@@ -53,7 +53,7 @@ export class AgentMetrics {
   readonly #online: Gauge;
   readonly #role: Gauge;
   readonly #gauges: Record<
-    "archived" | "queued" | "executed" | "members" | "restarts" | "age" | "lag",
+    "archived" | "queued" | "executed" | "members" | "restarts" | "age" | "lag" | "commit",
     Gauge
   >;
   readonly #replica: Record<keyof ReplicaFigures, Gauge>;
@@ -111,6 +111,7 @@ export class AgentMetrics {
       members: gauge("group_members", "Members in this instance's view of the group."),
       restarts: gauge("mysqld_restarts", "Restarts of mysqld inside its container."),
       age: gauge("observation_age_seconds", "Seconds since mysqld last answered the agent."),
+      commit: gauge("commit_wait_seconds", "Seconds that the primary's oldest commit has waited."),
       archived: gauge(
         "archived_until_seconds",
         "Unix time up to which the binary logs are archived.",
@@ -157,6 +158,10 @@ export class AgentMetrics {
     for (const name of Object.keys(figures) as (keyof ReplicaFigures)[]) {
       this.#set(this.#replica[name], Number(figures[name]));
     }
+  }
+
+  setCommitWait(waitMs: number): void {
+    this.#set(this.#gauges.commit, waitMs / 1000);
   }
 
   /** Sets the gauge "archived_until_seconds". `until` is a Unix time in milliseconds. */

@@ -36,6 +36,7 @@ export type HealthProbeInput = {
   readonly answered: boolean;
   /** True if the last published report says "primary", and the agent has failed to replace it. */
   readonly isFrozenAsPrimary: boolean;
+  readonly hidesFailingWrites?: boolean;
 };
 
 export type ProbeResponse = { readonly status: number; readonly body: string };
@@ -75,7 +76,8 @@ function checkServerAnswered({ answered }: HealthProbeInput): string {
   return answered ? OK : "mysqld has not answered yet";
 }
 
-function checkMemberReady({ isFrozenAsPrimary, local, now }: HealthProbeInput): string {
+function checkMemberReady(state: HealthProbeInput): string {
+  const { hidesFailingWrites, isFrozenAsPrimary, local, now } = state;
   if (local === undefined) return "mysqld has not been observed yet";
   if (now - local.at > MAX_OBSERVATION_AGE_MS) {
     return "the agent's last observation of mysqld is too old to be trusted";
@@ -89,6 +91,7 @@ function checkMemberReady({ isFrozenAsPrimary, local, now }: HealthProbeInput): 
     if (isFrozenAsPrimary && !isPrimary(local.member)) {
       return "the member is no longer the primary, and its agent cannot tell the API server";
     }
+    if (hidesFailingWrites) return "writes fail, and the agent cannot tell the API server";
     return OK;
   }
   return `the member is ${instanceState(local)}, not ONLINE in a partition with quorum`;

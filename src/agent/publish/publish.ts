@@ -11,6 +11,7 @@ import {
   isSameInstanceReport,
   renderInstanceReport,
 } from "../../api/agent/instance-report.ts";
+import { findWriteProblem } from "../../api/agent/writes.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import { clusters } from "../../api/group.ts";
 import { pods } from "../../api/kinds.ts";
@@ -35,6 +36,7 @@ export class InstanceReportPublisher {
   #notBefore = -Infinity;
   #failing = false;
   #refusals = 0;
+  #latest: InstanceReport | undefined;
 
   constructor(options: InstanceReportPublisherOptions) {
     this.#options = options;
@@ -47,6 +49,13 @@ export class InstanceReportPublisher {
 
   get isFrozenAsPrimary(): boolean {
     return this.#failing && this.published?.role === "primary";
+  }
+
+  /** True while the published report lacks the news that commits are blocked or slow. */
+  get hidesFailingWrites(): boolean {
+    const problem = findWriteProblem(this.#latest);
+    return problem !== undefined && problem !== "ConnectionsExhausted" &&
+      findWriteProblem(this.published) === undefined;
   }
 
   /** Makes the next `publish` write the report even if it is unchanged. */
@@ -62,6 +71,7 @@ export class InstanceReportPublisher {
    */
   publish(report: InstanceReport, signal: AbortSignal): void {
     const { clock, log } = this.#options;
+    this.#latest = report;
     if (this.#writing || !this.#mustWrite && isSameInstanceReport(this.#published, report)) return;
     if (clock.monotonic() < this.#notBefore) return;
     this.#writing = true;

@@ -13,6 +13,8 @@ import type { Task, TaskClass, TaskDeclaration, TaskInput, TaskView } from "./ta
 type RunnerOptions = ContextFields<"clock" | "log">;
 
 const NO_FINDINGS: readonly Finding[] = [];
+/** A failed volume breaks many tasks, whose own remedies would mislead. */
+const DISK_REMEDY = "This member's data volume does not accept writes, so repair that first";
 
 /** Pure: whether a task may run now. */
 export function decideEligibility(
@@ -166,7 +168,8 @@ class ScheduledTask {
     } catch (error) {
       const err = describeError(error);
       const isExpected = this.task.isExpected?.(error, view) === true;
-      if (!isExpected) this.#failures.failed(error);
+      const remedy = view.disk === undefined ? this.task.remedyFor?.(error) : DISK_REMEDY;
+      if (!isExpected) this.#failures.failed(error, remedy);
       this.#isFailing ||= !isExpected;
       if (err !== this.#lastError) {
         this.#options.log[isExpected ? "debug" : "warn"]("background task failed", {

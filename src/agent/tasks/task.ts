@@ -86,6 +86,8 @@ export type Task = {
   run(view: TaskView, succeeded: () => void): Promise<RunResult>;
   /** True for an error that is normal, or that something else reports. It is not counted. */
   isExpected?(error: unknown, view: TaskView): boolean;
+  /** The remedy, if this error shows its cause. It replaces that of the declaration. */
+  remedyFor?(error: unknown): string | undefined;
   /** Called when the task is no longer eligible. A run may still be in progress. */
   standDown?(): void;
   /** Called when the agent stops. */

@@ -39,7 +39,11 @@ export const FINDING_REASONS = {
     "the standby site is broken or lags, so losing this site would lose writes",
   ),
   ConnectionsExhausted: act("a member has reached max_connections and refuses new clients"),
-  WritesBlocked: act("a client has made the primary read-only, or holds its global read lock"),
+  WritesBlocked: act(
+    "a client has made the primary read-only or holds its global read lock, or logins to it fail",
+  ),
+  WritesSlow: waitUpTo(5, "for 20 s, commits on the primary have taken over 3 s or have hung"),
+  DiskSlow: information("in the last hour, a primary's disk was slow although it had little to do"),
   SettingOverridden: act(
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   ),
@@ -129,6 +133,8 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   PeerNotFollowing: "degraded",
   ConnectionsExhausted: "degraded",
   WritesBlocked: "degraded",
+  WritesSlow: "degraded",
+  DiskSlow: "warning",
   SettingOverridden: "unapplied",
   RootPasswordDiffers: "unapplied",
   SwitchoverBlocked: "unapplied",

@@ -36,8 +36,8 @@ export const WAIT_REASONS = {
   SplitBrain: act(
     "several groups with quorum claim this Cluster; an administrator must choose one",
   ),
-  DiskFull: act("the data volume is full, so commits are blocked"),
-  DiskStalled: act("writes to the data volume hang, so commits are blocked"),
+  DiskFull: act("the data volume has no free space or inodes, so commits are blocked"),
+  DiskStalled: act("writes to the data volume hang or fail, so commits are blocked"),
   ApiUnavailable: waitUpTo(5, "the agent cannot reach the Kubernetes API server"),
   ActionFailed: waitUpTo(5, "an agent action failed and is retried"),
   IncompatibleServer: act(

@@ -10,7 +10,7 @@ import {
 } from "../../api/agent/applications.ts";
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { isConditionTrue } from "../../api/conditions.ts";
+import { hasPrimary } from "../../api/conditions.ts";
 import { clusters, databases, users } from "../../api/group.ts";
 import { configMaps, pods, roleBindings, roles } from "../../api/kinds.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
@@ -143,7 +143,7 @@ function findPrimaryReport(
   { metadata, status }: Cluster,
   stores: Stores,
 ): ApplicationsReport | undefined {
-  if (!isConditionTrue(status?.conditions, "Available")) return undefined;
+  if (!hasPrimary(status?.conditions)) return undefined;
   return status?.instances?.filter(({ role }) => role === "primary").flatMap(({ name }) => {
     const pod = stores.of(pods).get(`${metadata.namespace}/${name}`);
     const report = readInstanceReport(pod);

@@ -16,7 +16,7 @@ import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
-import { findCondition, isConditionTrue } from "../../api/conditions.ts";
+import { findCondition, hasPrimary } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
 import { APPLICATIONS_REVISION_ANNOTATION, RESTORE_ANNOTATION } from "../../api/labels.ts";
@@ -104,7 +104,7 @@ export function planStartupAfterRestore(
   const isFirstOffline = instances.some(({ ordinal, state }) =>
     ordinal === 0 && state !== "Online"
   );
-  if (bootstrap?.at === undefined || !isConditionTrue(conditions, "Available") || isFirstOffline) {
+  if (bootstrap?.at === undefined || !hasPrimary(conditions) || isFirstOffline) {
     return { ...whileStarting(cluster, members), restoredTo };
   }
   if (awaitsUsers(snapshot) && now - (parseTime(bootstrap.at) ?? 0) < MAX_USERS_WAIT_MS) {

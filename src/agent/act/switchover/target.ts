@@ -33,14 +33,16 @@ type Reader = ContextFields<"client" | "identity">;
 export type SwitchoverChoice = {
   readonly target?: ViewMember | undefined;
   readonly unfit: readonly Unfitness[];
+  /** True if `target` was chosen only because there is no better member. */
+  readonly isFallback?: boolean;
   /** A member that was refused only because it is low on space, and that can still write. */
   readonly lastResort?: ViewMember | undefined;
 };
 
 /**
  * Chooses the first candidate that is fit, and whose Pod exists and is not being deleted. A member
- * that lags, is still reloading its buffer pool, or has an unready sidecar, is chosen only if there
- * is no other.
+ * that lags, had a slow disk, is still reloading its buffer pool, or has an unready sidecar, is
+ * chosen only if there is no other.
  * @throws if the API server is unavailable
  */
 export async function chooseSwitchoverTarget(
@@ -71,11 +73,12 @@ export async function chooseSwitchoverTarget(
     const mayWrite = !isDiskReason(report?.waiting?.reason);
     if (unfitness?.cause === "space" && isStaying && mayWrite) lastResort ??= target;
     if (unfitness || !isStaying) continue;
-    const isSlow = report?.warmingUp === true || reportsLag(report);
+    const isSlow = report?.warmingUp === true || reportsLag(report) || !mayWrite ||
+      report?.findings?.some(({ reason }) => reason === "DiskSlow");
     if (!isSlow && unreadySidecars(pod).length === 0) return { target, unfit };
     fallback ??= target;
   }
-  return { target: fallback, unfit, lastResort };
+  return { target: fallback, unfit, lastResort, ...fallback && { isFallback: true } };
 }
 
 /** Explains why a switchover has no target, with the remedies. */

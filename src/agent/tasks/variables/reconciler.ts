@@ -73,6 +73,8 @@ type Variables = readonly VariableWithOrigin[];
 /** While no input changes, the runs in between only check the connections. */
 const READ_INTERVAL_MS = 15_000;
 const MAX_REPORTED_OVERRIDES = 10;
+/** An unknown or read-only variable, or a wrong value or type. */
+const REJECTED_VALUE_ERRNOS = [1193, 1210, 1229, 1231, 1232, 1238, 1292];
 
 export class VariableReconciler implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -85,7 +87,6 @@ export class VariableReconciler implements Task {
     ],
     intervalMs: 2_000,
     activity: "setting server variables",
-    remedy: "Correct the value in the spec, or request a rolling restart",
     testedBy: "contract/tuning.test.ts",
   };
 
@@ -172,6 +173,11 @@ export class VariableReconciler implements Task {
     }
     if (session === undefined) return this.#reserve.original ? { skippedForMs: 0 } : "skipped";
     return this.#reserve.original ? 0 : undefined;
+  }
+
+  remedyFor(error: unknown): string | undefined {
+    if (!REJECTED_VALUE_ERRNOS.includes(sqlErrno(error) ?? 0)) return undefined;
+    return "Correct the value in the spec, or request a rolling restart";
   }
 
   /** MySQL rejects changes of its group_replication variables while the member joins or leaves. */

@@ -48,6 +48,8 @@ export function isReportFromBeforeGap(
 export function awaitsReport({ now, pods, reports }: ClusterSnapshot): boolean {
   return pods.some((pod) => {
     const report = reports.get(pod.metadata.name);
+    // The primary must then report that it has lost this member (status/writes.ts).
+    if (report?.state === "Unreachable") return true;
     return findOwedSince(pod, report) !== undefined && !isReportOverdue(pod, report, now);
   });
 }

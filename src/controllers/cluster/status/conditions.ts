@@ -46,6 +46,7 @@ import {
   doesPlanUpdateStatefulSet,
   isRestartDeferred,
 } from "./progress.ts";
+import { deriveWriteAvailability } from "./writes.ts";
 import { describeIgnoredMysqldSettings, isAppliedByRestart } from "../model/server-settings.ts";
 import { describeMaintenance } from "../operations/maintenance.ts";
 import { describeBlockedSwitchover } from "../operations/switchover.ts";
@@ -198,7 +199,7 @@ function available(facts: ClusterConditionInput): ConditionState {
     if (replica?.status?.role === "Standby") {
       return yes("StandbyOnline", `${names} is the primary of a read-only standby`);
     }
-    return yes("PrimaryOnline", `${names} ${primaries.length > 1 ? "accept" : "accepts"} writes`);
+    return deriveWriteAvailability(facts);
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (!created) {

@@ -20,7 +20,38 @@ const othersAre = (state: string): Facts["local"] =>
     a.member(0, { members: [a.row(0), a.row(1, { state }), a.row(2, { state: "RECOVERING" })] }),
   );
 
+const FASTER = a.addressOfOrdinal(2);
+const slow = (cluster: Parameters<typeof a.cluster>[0] = {}, member = a.member(0)): Facts =>
+  primary({
+    local: { server: "up", at: a.NOW, member, data: a.data(), fasterMember: FASTER },
+    cluster: a.cluster(cluster),
+  });
+const STEADY = { type: "steady" } as const;
+
 export const DISK: readonly Row[] = [
+  {
+    name: "a secondary's disk is far faster: no client holds the handover",
+    facts: { ...slow(), history: { ...failed({}), isSwitchoverBlocked: true } },
+    expect: { type: "set-primary", to: FASTER, force: true },
+  },
+  {
+    name: "the faster member is unfit",
+    facts: slow({ errantMembers: ["main-2"] }),
+    expect: STEADY,
+  },
+  {
+    name: "the faster member has left",
+    facts: slow({}, a.member(0, { members: [a.row(0), a.row(1)] })),
+    expect: STEADY,
+  },
+  {
+    name: "the slow primary is requested",
+    facts: slow({ wantedPrimary: "main-0" }),
+    expect: STEADY,
+  },
+  { name: "the slow primary is paused", facts: slow({ paused: true }), expect: { type: "idle" } },
+  { name: "no free inodes", facts: primary({ disk: trouble("inodes") }), expect: LEAVE },
+  { name: "a read-only volume", facts: primary({ disk: trouble("readOnly") }), expect: LEAVE },
   { name: "the primary's disk is full: it fails over", facts: primary(FULL), expect: LEAVE },
   { name: "the primary's disk is stalled", facts: primary(STALLED), expect: LEAVE },
   {

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
+import { diskProblemWaitAction } from "../../../../src/agent/decide/disk.ts";
 import {
   createDiskIo,
   DISK_WRITE_TIMEOUT_MS,
@@ -17,12 +18,13 @@ import { FakeClock } from "../../base/fake-clock.ts";
 /** An observer of a fake disk. `later` advances the clock and polls. */
 function observed() {
   const clock = new FakeClock();
-  const disk: { free: number; write: () => Promise<void> } = {
+  const disk: { free: number; lacksInodes?: boolean; write: () => Promise<void> } = {
     free: MIN_FREE_BYTES,
     write: () => Promise.resolve(),
   };
   const ports: DiskIo = {
     freeBytes: () => Promise.resolve(disk.free),
+    lacksInodes: () => Promise.resolve(disk.lacksInodes === true),
     write: () => disk.write(),
   };
   const observer = new DiskObserver(ports, clock);
@@ -81,8 +83,24 @@ t.test("createDiskIo() measures and writes to a real directory", async (t) => {
   t.teardown(() => rmSync(folder, { recursive: true }));
   const ports = createDiskIo(folder);
   t.ok(await ports.freeBytes() > MIN_FREE_BYTES);
+  t.equal(await ports.lacksInodes?.(), false);
   await ports.write();
   await ports.write();
   t.same(readdirSync(folder), ["agent-probe"]);
   await t.rejects(createDiskIo(join(folder, "gone")).write(), { code: "ENOENT" });
+});
+
+t.test("a volume without inodes and a read-only volume are named", async (t) => {
+  const { disk, later } = observed();
+  const describe = async () => {
+    const problem = await later(5_000);
+    return problem && diskProblemWaitAction(problem);
+  };
+  disk.lacksInodes = true;
+  t.match(await describe(), { reason: "DiskFull", message: /no free inodes/ });
+  disk.lacksInodes = false;
+  disk.write = () => Promise.reject(Object.assign(new Error("open"), { code: "EROFS" }));
+  t.match(await describe(), { reason: "DiskStalled", message: /read-only/ });
+  disk.write = () => Promise.resolve();
+  t.equal(await describe(), undefined);
 });

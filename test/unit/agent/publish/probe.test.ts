@@ -30,6 +30,7 @@ const TABLE: readonly [
   ready: number,
 ][] = [
   ["ONLINE secondary", state(), 200, 200, 200],
+  ["failing writes are not reported", state({ hidesFailingWrites: true }), 200, 200, 503],
   [
     "a lagging secondary",
     state({ local: a.up(a.member(1, { hasLagFence: true })) }),

@@ -38,7 +38,7 @@ function publishing() {
     publisher.publish(report(restarts), NEVER);
     await settle();
   };
-  return { clock, network, publish, written };
+  return { clock, network, publish, publisher, written };
 }
 
 t.test("a report is written when its meaning has changed", async (t) => {
@@ -99,4 +99,20 @@ t.test("a report that the API server refuses goes into the Cluster's status", as
     api.pod = pod;
     t.strictSame(await publish(3, 3, 3), [], "an agent whose Pod is gone writes nothing");
   }
+});
+
+t.test("failing writes are hidden until a report has said so", async (t) => {
+  const { clock, network, publish, publisher } = publishing();
+  const slow = { ...report(0), findings: [{ reason: "WritesSlow", message: "" }] };
+  await publish(0);
+  network.losesAnswers = true;
+  await publish(1);
+  t.notOk(publisher.hidesFailingWrites, "an outage of the API server alone");
+  publisher.publish(slow, NEVER);
+  t.ok(publisher.hidesFailingWrites);
+  network.losesAnswers = false;
+  await clock.advance(2_000);
+  publisher.publish(slow, NEVER);
+  await settle();
+  t.notOk(publisher.hidesFailingWrites);
 });

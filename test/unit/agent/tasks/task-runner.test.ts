@@ -3,7 +3,9 @@
 import t from "tap";
 import { TaskRunner } from "../../../../src/agent/tasks/task-runner.ts";
 import type { Task, TaskInput } from "../../../../src/agent/tasks/task.ts";
+import { VariableReconciler } from "../../../../src/agent/tasks/variables/reconciler.ts";
 import { type Logger, silentLogger } from "../../../../src/base/log.ts";
+import { SqlError } from "../../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import { declareTask } from "../poll-task.ts";
 
@@ -162,4 +164,21 @@ t.test("tasks never get a default in place of a setting that the agent cannot re
   t.strictSame([seen, runner.findings], ["recorded", []]);
   await tick(1, { cluster: { spec: "with a default", invalidSpec } });
   t.equal(seen, "recorded");
+});
+
+t.test("the spec is blamed only for a value that mysqld has rejected", async (t) => {
+  const rejected = Object.assign(Object.create(SqlError.prototype), { errno: 1231, message: "no" });
+  const rows: [Error, object, RegExp][] = [
+    [rejected, {}, /Correct the value in the spec/],
+    [new Error("EIO"), {}, /EIO. See the agent's log/],
+    [new Error("EIO"), { disk: { type: "stalled" } }, /EIO. This member's data volume/],
+  ];
+  for (const [error, input, expected] of rows) {
+    const { remedyFor } = VariableReconciler.prototype;
+    const { runner, tick } = start(
+      declareTask({ remedyFor, run: () => Promise.reject(error) }, { intervalMs: 0 }),
+    );
+    await tick(4, input);
+    t.match(runner.findings[0]?.message, expected);
+  }
 });

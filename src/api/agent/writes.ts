@@ -1,0 +1,17 @@
+// The findings with which a primary's agent says that a new client cannot write in good time.
+
+import type { FindingReason } from "./findings.ts";
+import type { InstanceReport } from "./instance-report.ts";
+
+/** The gravest first. */
+export const WRITE_PROBLEMS = [
+  "WritesBlocked",
+  "WritesSlow",
+  "ConnectionsExhausted",
+] as const satisfies FindingReason[];
+
+export type WriteProblem = (typeof WRITE_PROBLEMS)[number];
+
+export function findWriteProblem(report: InstanceReport | undefined): WriteProblem | undefined {
+  return WRITE_PROBLEMS.find((one) => report?.findings?.some(({ reason }) => reason === one));
+}
