@@ -56,7 +56,7 @@ export function planScaleDown(
     ? "They stay, because the last comparison ended in a tie and they may have the right data. " +
       `Choose with kubectl mysql verify ${name} --keep POD`
     : keepsOnlyWrongData
-    ? "The data of every remaining member differs, so the intact members stay. " +
+    ? "The data of every remaining member differs or is damaged, so the intact members stay. " +
       "Set spec.members back, and repair the others first"
     : "Members are removed one at a time, while all remaining members are ONLINE";
   const message =

@@ -150,3 +150,17 @@ for (const { name, pods, states } of instanceRows) {
     }
   });
 }
+
+t.test("a damaged member that is down shows the damage instead of the crash", async (t) => {
+  const crashed = { terminated: { exitCode: 2, reason: "Error", message: "Assertion failure" } };
+  const messageWith = (findings: { reason: string; message: string }[]) => {
+    const pod = aPod(0, {
+      report: { state: "Down", findings },
+      containers: { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: crashed },
+      agent: { state: { running: {} }, lastState: {} },
+    });
+    return deriveInstances("main", 1, aSnapshot({ pods: [pod] }))[0]?.message;
+  };
+  t.match(messageWith([]), /Assertion failure/);
+  t.equal(messageWith([{ reason: "PagesDamaged", message: "a bad page" }]), "a bad page");
+});
