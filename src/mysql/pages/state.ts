@@ -1,7 +1,7 @@
 // Shows what is known about a server's pages to everyone who can query it.
 //
-// The state is the value of a variable that only MySQL Enterprise Backup uses: a label without a
-// directory has no effect. mysqld.sh also sets the variable at the start of a damaged server, so
+// The state is the value of a variable that only MySQL Enterprise Backup uses, and only when asked
+// for its label. mysqld.sh also sets the variable at the start of a damaged server, so
 // peers see the damage even if that server's agent hangs.
 
 import type { Session } from "../session.ts";
@@ -16,7 +16,7 @@ export type PageState = "checked" | "pending" | "requested" | "damaged";
 
 const VARIABLE = "innodb_redo_log_archive_dirs";
 const STATES: readonly PageState[] = ["checked", "pending", "requested", "damaged"];
-const valueOf = (state: PageState): string => `pages-${state}:`;
+const valueOf = (state: PageState): string => `pages:${state}`;
 
 export const PAGE_STATE_SQL = `@@global.${VARIABLE}`;
 export const DAMAGED_START_OPTION = `--${VARIABLE}=${valueOf("damaged")}`;

@@ -62,10 +62,10 @@ function createMember(t: Test, donor = "main-1:3306") {
 t.test("a clone is checked once, also across restarts of the agent", async (t) => {
   const { run, start, state, write } = createMember(t);
   await run(start());
-  t.strictSame(state.shown.splice(0), ["pages-pending:", "pages-checked:"]);
+  t.strictSame(state.shown.splice(0), ["pages:pending", "pages:checked"]);
   write(withByte(1));
   t.equal(await run(start()), undefined, "no check is running");
-  t.strictSame(state.shown, ["pages-checked:"]);
+  t.strictSame(state.shown, ["pages:checked"]);
 });
 
 t.test("a page is damaged only if it is bad in the same way twice", async (t) => {
@@ -81,7 +81,7 @@ t.test("a page is damaged only if it is bad in the same way twice", async (t) =>
   await run(task);
   await run(task);
   t.match(task.findings, [{ reason: "PagesDamaged", message: /^page 1 of t\.ibd/ }]);
-  t.equal(state.shown.at(-1), "pages-damaged:");
+  t.equal(state.shown.at(-1), "pages:damaged");
   t.strictSame(state.asked, ["main-1"], "the donor is asked once");
 });
 
@@ -114,7 +114,7 @@ t.test("encrypted pages raise no alarm, and clear no mark", async (t) => {
   const { mark, run, start, state, write } = createMember(t);
   write(buildFile((page) => page.writeUInt16BE(15, 24)));
   await run(start());
-  t.equal(state.shown.at(-1), "pages-checked:");
+  t.equal(state.shown.at(-1), "pages:checked");
   writeFileSync(mark, "");
   await run(start());
   t.ok(existsSync(mark));
