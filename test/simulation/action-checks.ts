@@ -6,7 +6,8 @@ import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { Approvals, givesUp } from "./approvals.ts";
 import type { Incarnation } from "./instance.ts";
 import { PATHS } from "./objects.ts";
-import type { Mysqld, Volume } from "./server.ts";
+import type { Mysqld } from "./server.ts";
+import type { Volume } from "./volume.ts";
 import { subtractSets, TransactionLog } from "./transactions.ts";
 import type { World } from "./world.ts";
 
@@ -112,6 +113,7 @@ export class Deeds {
     if (seed.volume.foreign) this.#blame("foreign data", `${seed.address} is the seed`);
     const { all } = seed.volume;
     const plan = this.#approvals.restart(this.#approved, podOf(seed), all.text);
+    this.#world.damage.reboots(seed, plan !== undefined);
     const asks = how.force && !this.#needsForce(seed) || how.ahead ||
       recovery.completeOutage === "Manual" ||
       this.#isUnseen(seed);
@@ -150,8 +152,8 @@ export class Deeds {
       this.#approvals.allowsReclone(plan, instance, "");
     this.#promised = this.#promised.filter((volume) => volume !== target.volume);
     // The logs may lack rows, so an empty member always needs a clone of a group's tables.
-    const isNeeded = target.volume.executed.text === "" &&
-      others.some(({ volume }) => volume.valued);
+    const isNeeded = target.volume.damagedSince !== undefined ||
+      target.volume.executed.text === "" && others.some(({ volume }) => volume.valued);
     if (!isPlanned) return lost === "" && !isNeeded ? waste.clones(target) : undefined;
     this.#cloned = { plan, pod: instance, volume: target.volume };
   }
@@ -161,6 +163,7 @@ export class Deeds {
     if (!target.volume.awaitsClone) {
       this.#blame("cloned over data", `${target.address} has no mark`);
     }
+    this.#world.damage.clones(target, donor);
     const isUnfit = donor.volume.differs && this.#differing.includes(donor.volume);
     if (isUnfit) this.#blame("unfit donor", `${target.address} clones ${donor.address}`);
   }

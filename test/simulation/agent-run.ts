@@ -175,7 +175,7 @@ export class AgentRun {
       isRunning: () => Promise.resolve(home.server.status !== "down"),
       countRestarts: () => home.restarts,
       serverFiles: () => Promise.resolve({ written: { text: "" }, wanted: { text: "" }, by: "" }),
-      disk: { freeBytes: () => Promise.resolve(Infinity), write: () => Promise.resolve() },
+      disk: { freeBytes: () => Promise.resolve(Infinity), write: () => this.#writeToDisk() },
       readRestored: () => Promise.resolve(undefined),
       openArchive: () => Promise.resolve(undefined),
       saveErrant: (_session, { errant }) =>
@@ -186,6 +186,15 @@ export class AgentRun {
           })
         ),
     };
+  }
+
+  #writeToDisk(): Promise<void> {
+    const { server: { diskWriteMs, volume } } = this.#home;
+    if (volume.isReadOnly) return Promise.reject(new Error("EROFS: read-only file system"));
+    if (diskWriteMs === 0) return Promise.resolve();
+    return new Promise((resolve) =>
+      this.#world.clock.setTimer(diskWriteMs, () => this.process.deliver(resolve))
+    );
   }
 
   #exec(request: ExecRequest): Promise<ExecResult> {

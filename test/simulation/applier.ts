@@ -68,10 +68,14 @@ export const APPLIER_STATEMENTS: readonly [RegExp, Statement][] = [
 
 function queueRow({ group, slowApply, volume }: Mysqld, now: number): Row {
   const { backlog, relay } = volume;
+  const [oldest, newest] = [backlog[0], backlog.at(-1)];
   return {
     uncertified: group.memory.length,
     certified: relay.size,
     unapplied: TransactionLog.of(backlog).text,
+    committedMs: oldest && newest
+      ? now - (oldest.at ?? now) + (newest.skewMs ?? 0) - (oldest.skewMs ?? 0)
+      : 0,
     applyingMs: now - Math.max(backlog[0]?.at ?? now, slowApply?.since ?? 0),
   };
 }

@@ -33,12 +33,14 @@ class SimulatedConnection implements Listener {
   readonly #dialler: Dialler;
   readonly #server: Mysqld;
   #open = true;
+  readonly #generation: number;
   readonly #lost: (() => void)[] = [];
   #asked: Callback[] = [];
 
   constructor(dialler: Dialler, server: Mysqld) {
     this.#dialler = dialler;
     this.#server = server;
+    this.#generation = dialler.world.network.generation;
     server.listeners.add(this);
   }
 
@@ -54,15 +56,19 @@ class SimulatedConnection implements Listener {
         if (!this.#connected) return;
         const server = this.#server;
         const isCopy = sql.includes(CATCH_UP_CHANNEL);
-        if (sql.startsWith("START") && !isCopy) world.starts(server);
+        if (sql.startsWith("START") && !isCopy) world.starts(server, sql.includes("GROUP"));
         if (sql.startsWith("STOP") && !isCopy) world.stops(server);
         const answer = (rows: Row[] | Refusal): void => this.#answer(callback, rows);
         const run = (): void =>
-          server.process.deliver(() =>
-            sql.startsWith("SELECT GET_LOCK")
-              ? answer([{ locked: this.#tryLock() ? 1 : 0 }])
-              : execute(server, world, { sql, values, answer })
-          );
+          server.process.deliver(() => {
+            if (sql.startsWith("SELECT GET_LOCK")) return answer([{ locked: +this.#tryLock() }]);
+            if (!sql.startsWith("DO GET_LOCK")) {
+              return execute(server, world, { sql, values, answer });
+            }
+            const isHeld = (): boolean => this.#open && !process.dead;
+            server.crashLock = { executed: server.volume.executed.text, isHeld };
+            answer([]);
+          });
         if (server.slowMs === 0) return run();
         world.clock.setTimer(server.slowMs, run);
       }, () => sql);
@@ -98,7 +104,9 @@ class SimulatedConnection implements Listener {
 
   get #connected(): boolean {
     const { place, world } = this.#dialler;
-    return this.#open && this.#server.status === "up" &&
+    const isForgotten = this.#generation !== world.network.generation &&
+      place !== this.#server.place;
+    return this.#open && this.#server.status === "up" && !isForgotten &&
       world.network.connects(place, this.#server.place);
   }
 
@@ -137,7 +145,7 @@ export async function openSimulated(dialler: Dialler, options: SessionOptions): 
       reject(new SqlError(`no connection within ${options.connectTimeoutMs} ms`, {}));
     });
     dialler.process.act(() => {
-      if (server === undefined || !network.connects(dialler.place, server.place)) return;
+      if (server === undefined || !network.dials(dialler.place, server.place)) return;
       if (server.status !== "up") {
         return dialler.process.deliver(() => {
           cancel();

@@ -107,7 +107,8 @@ export class Agreement {
   }
 
   protected connects(a: Mysqld, b: Mysqld): boolean {
-    return b.active && this.world.network.connects(a.place, b.place);
+    const isCutOff = a !== b && (a.group.isCutOff || b.group.isCutOff);
+    return b.active && !isCutOff && this.world.network.connects(a.place, b.place);
   }
 
   protected deliver(server: Mysqld, log: readonly Transaction[], until: number): void {
@@ -132,6 +133,7 @@ export class Agreement {
   protected commit(server: Mysqld): void {
     const { group } = server;
     if (group.state !== "ONLINE" || group.view?.isPrimary(server) !== true) return;
+    if (server.volume.isReadOnly || server.volume.isCrashing) return;
     while (group.waiting.length > 0 && this.hasMajority(server)) {
       const waiting = group.waiting.shift();
       if (waiting === undefined) return;
@@ -147,7 +149,8 @@ export class Agreement {
     if (view === undefined) throw new Error("decided outside a group");
     // Each number of a log is higher than the one before.
     const number = Math.max(server.last(view.groupName), view.log.at(-1)?.number ?? 0) + 1;
-    const transaction = { source: view.groupName, number, effect, at: this.now };
+    const skewMs = this.world.wallAt(server.place) - this.world.clock.now();
+    const transaction = { source: view.groupName, number, effect, at: this.now, skewMs };
     // Commits are totally ordered, so this server first receives the other primaries' earlier
     // commits.
     this.deliver(server, view.log, view.log.length);

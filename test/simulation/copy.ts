@@ -55,6 +55,10 @@ export const COPY_STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SELECT @@GLOBAL.gtid_executed executed$/, ({ server }, answer) => {
     answer([{ executed: server.volume.executed.text }]);
   }],
+  [/^CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-'.*_catch_up'/, ({ server }, answer) => {
+    server.volume.catchUpSource = "-";
+    answer([]);
+  }],
   [
     /^CHANGE REPLICATION SOURCE.*'mysql_operator_catch_up'/s,
     ({ server, values, world }, answer) => {
@@ -83,7 +87,10 @@ function clone({ server, values, world }: Context, answer: Answer): void {
     world.network.connects(server.place, donor.place);
   if (isInGroup(server)) return answer(GROUP_RUNS);
   if (server.superReadOnly) return answer(new Refusal(1290, "super_read_only is on"));
-  if (donor === undefined || !isThere()) return answer(new Refusal(3862, "Can't connect"));
+  const isReached = donor !== undefined && world.network.dials(server.place, donor.place);
+  if (donor === undefined || !isThere() || !isReached) {
+    return answer(new Refusal(3862, "Can't connect"));
+  }
   if (server.clone || world.servers.some((one) => one.active && one.clone?.donor === donor)) {
     return answer(new Refusal(3634, "Too many concurrent clone operations"));
   }

@@ -4,12 +4,13 @@
 
 import { type Day, type Directed, triesOf } from "./scenario.ts";
 import { EXCLUSION_DAYS } from "./directed-exclusion.ts";
+import { GRAY_DAYS } from "./directed-gray.ts";
 import { LAG_DAYS } from "./directed-lag.ts";
 import { STEP_DAYS } from "./directed-steps.ts";
 
 /** All tries of all days, at most so many of each. */
 export function directed(most = Infinity): readonly Directed[] {
-  return triesOf([...DAYS, ...STEP_DAYS, ...EXCLUSION_DAYS, ...LAG_DAYS], most);
+  return triesOf([...DAYS, ...STEP_DAYS, ...EXCLUSION_DAYS, ...LAG_DAYS, ...GRAY_DAYS], most);
 }
 
 /** An outage in which main-0 loses its volume and main-2 stays away: main-1 starts the group again, by a plan. */

@@ -4,17 +4,19 @@ import { PATHS } from "./objects.ts";
 import type { World } from "./world.ts";
 import { API } from "./api-server.ts";
 import { compareMembers } from "./comparison.ts";
+import { GRAY_FAULTS } from "./gray-faults.ts";
 import type { Incarnation } from "./instance.ts";
 import { invalidateSpec } from "./invalid-spec.ts";
 import { holdLock } from "./lock-holder.ts";
 import type { Fault, FaultKind } from "./schedule.ts";
-import { Volume } from "./server.ts";
 import type { Transaction } from "./transactions.ts";
+import { Volume } from "./volume.ts";
 import { CLIENT } from "./writer.ts";
 
-type Carry = (world: World, instance: Incarnation, fault: Fault) => void;
+export type Carry = (world: World, instance: Incarnation, fault: Fault) => void;
 
 const FAULTS: Readonly<Record<FaultKind, Carry>> = {
+  ...GRAY_FAULTS,
   killServer: (_, instance) => instance.killServer(),
   stopServer: (_, instance) => instance.stopServer(),
   powerOff: (world, instance, { forMs }) => {
@@ -126,7 +128,7 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
     const { executed } = server.volume;
     const { uuid: source } = server;
     world.note(`${server.address} is written by hand`);
-    world.hasDamagedData = true;
+    world.hasDamagedData = world.hasOtherRows = true;
     const write: Transaction = {
       source,
       number: executed.last(source) + 1,
@@ -139,7 +141,7 @@ const FAULTS: Readonly<Record<FaultKind, Carry>> = {
   changeRows: (world, { server }) => {
     if (server.volume.metadata === undefined) return;
     server.volume.differs = true;
-    world.hasDamagedData = true;
+    world.hasDamagedData = world.hasOtherRows = true;
     compareMembers(world);
   },
   slowApplier: (_, { server }, { forMs }) => {

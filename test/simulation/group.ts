@@ -11,6 +11,8 @@ const EXPEL_MS = 6_200;
 const NOTICE_MS = 3_000;
 const NOTICE_SPREAD_MS = 2_500;
 const MAJORITY_TIMEOUT_MS = 10_000;
+/** How long the communication engine takes to exit if its connections have vanished. */
+const ENGINE_EXIT_MS = 30_000;
 const MOST_QUEUED = 3;
 /** How long each takes. */
 const QUEUED_MS = 500;
@@ -46,11 +48,13 @@ export class Groups extends Agreement {
   /** One try to join the group that the server belongs to; what is wrong, or undefined. */
   join(server: Mysqld): string | undefined {
     server.applyAll();
-    const { groupName, isIncomplete } = server.volume;
+    const { groupName, isCrashing, isIncomplete } = server.volume;
+    if (isCrashing) return "its applier crashes";
     if (isIncomplete) this.world.blame("incomplete clone", `${server.address} tries to join`);
     const seeds = this.world.servers().filter((other) =>
       other !== server && other.group.view?.groupName === groupName && this.hasMajority(other) &&
-      this.connects(server, other) && this.world.at(other.address) === other
+      this.connects(server, other) && this.#dialEachOther(server, other) &&
+      this.world.at(other.address) === other
     );
     // One member that has applied the new recovery passwords is enough.
     const seed = seeds.find(({ isHeldBack }) => !isHeldBack) ?? seeds[0];
@@ -80,6 +84,10 @@ export class Groups extends Agreement {
     server.superReadOnly = true;
     this.install(next, server);
     return undefined;
+  }
+
+  #dialEachOther({ place: a }: Mysqld, { place: b }: Mysqld): boolean {
+    return this.world.network.dials(a, b) && this.world.network.dials(b, a);
   }
 
   // The joiner at the group, and the group's members at the joiner.
@@ -205,6 +213,7 @@ export class Groups extends Agreement {
     const all = [...donor.holds];
     const late = all.length % (MOST_QUEUED + 1);
     for (const transaction of all.slice(0, all.length - late)) server.volume.execute(transaction);
+    if (server.volume.isCrashing) return;
     server.receiveAll();
     for (const transaction of all.slice(all.length - late)) server.volume.relay.add(transaction);
     server.applierLagMs += late * QUEUED_MS;
@@ -226,8 +235,10 @@ export class Groups extends Agreement {
     this.world.note(`${server.address} ERROR: ${why}`);
     for (const { done } of server.group.waiting) done("unknown");
     server.receiveAll();
+    const { isCutOff } = server.group;
     server.group = new Membership();
     server.group.state = "ERROR";
+    if (isCutOff) server.group.stopsAt = this.now + ENGINE_EXIT_MS;
     const tries = this.world.rejoinTries;
     server.group.rejoin = tries > 0 ? { tries, at: this.now + 1_000 } : undefined;
     if (tries === 0) server.enterOfflineMode();

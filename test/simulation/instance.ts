@@ -5,7 +5,8 @@ import { sameJson } from "../../src/base/json.ts";
 import { API } from "./api-server.ts";
 import { AgentRun } from "./agent-run.ts";
 import { PATHS } from "./objects.ts";
-import { Mysqld, type Volume } from "./server.ts";
+import { Mysqld } from "./server.ts";
+import type { Volume } from "./volume.ts";
 import type { World } from "./world.ts";
 
 export class Incarnation {
@@ -124,7 +125,10 @@ export class Incarnation {
       if (this.#off || this.#gone || server.status !== "down") return;
       server.status = "starting";
       this.#world.clock.setTimer(300 + this.#world.chance.below(1_500), () => {
-        if (!this.#off && !this.#gone && server.status === "starting") server.boot();
+        if (this.#off || this.#gone || server.status !== "starting") return;
+        if (!server.volume.isReadOnly) return server.boot();
+        server.status = "down";
+        this.#startServer(2_000);
       });
     });
   }

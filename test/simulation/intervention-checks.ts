@@ -91,7 +91,7 @@ export class Person {
       volume.metadata?.knows({ address, uuid }) === true &&
       all.every((other) => volume.all.missing(other).length === 0)
     );
-    return lostVolumes.length > 0 || !whole;
+    return lostVolumes.length > 0 || !whole || instances.some(({ server }) => server.hasGivenUp);
   }
 
   // Kept volumes, or volumes from elsewhere; those of all members lost; or a creation in which a server that was replaced went on under its

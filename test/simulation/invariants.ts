@@ -109,7 +109,7 @@ export class Judge {
     const whole = instances.every((instance) =>
       instance.agent?.process.runs === true && this.#isMember(instance, writer)
     );
-    if (this.#world.deeds.isRepairPending) return false;
+    if (this.#world.deeds.isRepairPending || this.#world.damage.isRepairPending) return false;
     return whole && instances.length === members && this.#told(writer) && this.#writes();
   }
 
@@ -125,6 +125,7 @@ export class Judge {
   get waitsForPerson(): boolean {
     const { groups, instances } = this.#world;
     const [writer] = groups.writers();
+    if (this.#world.damage.needsRestore) return true;
     if (writer === undefined) return this.#person.isAskedForGroup();
     const outside = instances.filter((instance) => this.#person.isAskedFor(instance, writer));
     const rest = instances.filter((instance) => !outside.includes(instance));
@@ -221,7 +222,7 @@ export class Judge {
     const { groups, network } = this.#world;
     const { agent, place, server } = instance;
     const told = groups.provesExpulsion(server)
-      .some((other) => other.slowMs === 0 && network.connects(place, other.place));
+      .some((other) => other.slowMs === 0 && network.dials(place, other.place));
     const watched = agent?.process.runs === true && !this.#believesPaused(instance);
     const what = "lets clients in, and the others went on without it";
     const limitMs = this.#patience(EXPELLED_MS) + 6 * server.slowMs;

@@ -4,6 +4,22 @@ export class Network {
   /** By the place that it comes from and the one that it goes to: how many drop it. */
   readonly #cuts = new Map<string, Map<string, number>>();
   readonly #off = new Set<string>();
+  readonly #filters = new Set<{ readonly from: string; readonly to: string }>();
+  /** Connections between members from an earlier generation are silently gone. */
+  generation = 0;
+
+  /** Whether a new connection can be opened in this direction. */
+  dials(from: string, to: string): boolean {
+    for (const one of this.#filters) if (one.from === from && one.to === to) return false;
+    return this.connects(from, to);
+  }
+
+  /** Drops new connections in one direction, as a NetworkPolicy does, until the result is called. */
+  filter(from: string, to: string): () => void {
+    const filter = { from, to };
+    this.#filters.add(filter);
+    return () => void this.#filters.delete(filter);
+  }
 
   /** Whether a connection between two places works. */
   connects(a: string, b: string): boolean {

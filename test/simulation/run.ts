@@ -7,6 +7,7 @@ import { Process } from "./clock.ts";
 import { carryOut } from "./faults.ts";
 import type { Incarnation } from "./instance.ts";
 import { Judge } from "./invariants.ts";
+import { stepPages } from "./pages.ts";
 import { endOf, type Plan } from "./schedule.ts";
 import { type Violation, World } from "./world.ts";
 import { Writer } from "./writer.ts";
@@ -40,6 +41,8 @@ export async function simulate(
   let outcome: Result["outcome"] | undefined;
   const step = (): void => {
     world.groups.step();
+    stepPages(world);
+    world.damage.step();
     judge.step();
     const now = world.clock.monotonic();
     if (world.violations.length > 0) outcome = "violated";

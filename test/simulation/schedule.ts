@@ -2,6 +2,7 @@
 // with its time. It is generated from a seed, and shrink.ts minimises it.
 
 import { Chance } from "../model/random.ts";
+import { FIRST_GRAY_SEED, grayScenario } from "./gray-schedule.ts";
 import type { Recovery, ReplicationLag } from "./world.ts";
 
 /** How often each is chosen. */
@@ -44,6 +45,8 @@ const WEIGHTS = {
   switchByHand: 0,
   writableByHand: 0,
   stallDisk: 0,
+  ...{ damagePage: 0, readPage: 0, updatePage: 0, checkPages: 0, crashOnApply: 0 },
+  ...{ readOnlyMount: 0, slowDisk: 0, loseConnections: 0, oneWay: 0, skewClocks: 0 },
 } as const;
 
 export type FaultKind = keyof typeof WEIGHTS;
@@ -118,6 +121,7 @@ export function planOf(seed: number): Plan {
     const at = 1_000 + chance.below(formed ? 10_000 : LAST_MS);
     faults.push({ kind: "invalidSpec", at, forMs: 0, ordinal: 0, other: 0, dice: chance.next() });
   }
+  if (formed && seed >= FIRST_GRAY_SEED) faults.push(...grayScenario(chance, Number(members)));
   const inOrder = faults.toSorted((a, b) => a.at - b.at);
   const multiPrimary = MULTI_PRIMARY_REMAINDERS.includes(seed % 8);
   // As Clusters of earlier versions have it, and as those of this one.

@@ -5,123 +5,9 @@ import { enforcedSettings } from "../../src/mysql/config/enforced-settings.ts";
 import { FENCE_MARKER, withFenceMarker } from "../../src/mysql/clients/fencing.ts";
 import { Process } from "./clock.ts";
 import type { LockHolder } from "./lock-holder.ts";
-import { Metadata } from "./metadata.ts";
 import { type Transaction, TransactionLog } from "./transactions.ts";
 import type { View, Waiting } from "./view.ts";
-
-/** What is on the disk. */
-export class Volume {
-  readonly uuid: string;
-  executed = new TransactionLog();
-  /** Received from the group, in the relay log; the applier may be behind. */
-  relay = new TransactionLog();
-  /** So much of the relay log is executed. */
-  #applied = 0;
-  purged = "";
-  groupName = "";
-  creating = false;
-  metadata: Metadata | undefined;
-  rows = 0;
-  /** Databases that no transaction has made. */
-  loose = false;
-  /** Made elsewhere, and not for this Cluster. */
-  foreign = false;
-  /** What the recovery accounts' passwords are here, and the one with which this server logs in elsewhere. */
-  passwords = 0;
-  credential: number | undefined;
-  /** Sets of transactions that were kept beside the data. */
-  readonly saved: string[] = [];
-  /** When a clone last ended, in milliseconds since 1970. */
-  clonedAt = 0;
-  /** Its rows differ from the group's under the same GTIDs. A clone copies that. */
-  differs = false;
-  /** It is marked for a clone. */
-  awaitsClone = false;
-  /** Its tables were dropped for a clone that has not ended. */
-  isIncomplete = false;
-  /** The address of the catch-up channel's source. */
-  catchUpSource: string | undefined;
-  /** Deleted, with everything on it. */
-  lost = false;
-
-  constructor(uuid: string) {
-    this.uuid = uuid;
-  }
-
-  /** How much of the relay log is not executed. */
-  get unapplied(): number {
-    return this.relay.size - this.#applied;
-  }
-
-  /** The transactions of the relay log that are not executed. */
-  get backlog(): Transaction[] {
-    return this.executed.missing(this.relay.from(this.#applied));
-  }
-
-  /** Executes what is in the relay log, or its next `count` transactions. */
-  apply(count = Infinity): void {
-    const next = this.relay.from(this.#applied).slice(0, count);
-    for (const transaction of next) this.execute(transaction);
-    this.#applied += next.length;
-  }
-
-  /** The operating system had not written the relay log. */
-  losePower(): void {
-    this.relay = this.executed.copy();
-    this.#applied = this.relay.size;
-  }
-
-  /** Executes a transaction. */
-  execute(transaction: Transaction): void {
-    if (!this.executed.add(transaction)) return;
-    const { effect } = transaction;
-    if (effect.type === "row") this.rows++;
-    if (effect.type === "account") this.passwords = effect.passwords ?? this.passwords;
-    this.metadata = Metadata.after(this.metadata, effect);
-  }
-
-  /** Everything that is on it, executed or not. */
-  get all(): TransactionLog {
-    return TransactionLog.of(this.executed, this.relay);
-  }
-
-  /** RESET BINARY LOGS AND GTIDS, and all data gone; the server's own identity stays. */
-  erase(): void {
-    this.executed = new TransactionLog();
-    this.forgetRelay();
-    this.metadata = undefined;
-    this.purged = "";
-    this.rows = 0;
-    this.loose = false;
-    this.foreign = false;
-    this.differs = false;
-    this.clonedAt = 0;
-  }
-
-  /** True if the volume holds user data. */
-  get valued(): boolean {
-    return this.rows > 0 || this.loose;
-  }
-
-  /** What a clone copies. */
-  copyFrom(donor: Volume): void {
-    this.executed = donor.executed.copy();
-    this.forgetRelay();
-    this.metadata = donor.metadata;
-    this.purged = this.executed.text;
-    this.rows = donor.rows;
-    this.differs = donor.differs;
-    this.passwords = donor.passwords;
-    this.credential = donor.credential;
-    this.awaitsClone = false;
-    this.isIncomplete = false;
-  }
-
-  forgetRelay(): void {
-    this.relay = new TransactionLog();
-    this.#applied = 0;
-  }
-}
+import type { Volume } from "./volume.ts";
 
 /** Group Replication's state of one run of a server. */
 export class Membership {
@@ -146,6 +32,10 @@ export class Membership {
   halfPromoted = false;
   /** It is the primary, and stays read-only until it has applied its backlog. */
   isPromoting = false;
+  /** Its connections to the other members are silently gone. */
+  isCutOff = false;
+  /** STOP GROUP_REPLICATION waits until then for the communication engine. */
+  stopsAt = 0;
   /** It tries to come back by itself. */
   rejoin: { tries: number; at: number } | undefined;
 }
@@ -185,6 +75,8 @@ export class Mysqld {
   weight = 50;
   /** The session that has the hold's lock. */
   holdLock: { readonly session: Listener; readonly isHeld: () => boolean } | undefined;
+  /** The lock with which its agent gives up applying, and the GTID set in the lock's name. */
+  crashLock: { readonly executed: string; readonly isHeld: () => boolean } | undefined;
   group = new Membership();
   /** The running CLONE statement. */
   clone: { readonly donor: Mysqld; readonly fail: (why: string) => void } | undefined;
@@ -199,6 +91,8 @@ export class Mysqld {
   comparesSlowly = false;
   /** Nothing is written to the relay log. */
   diskStalled = false;
+  /** How long the agent's test write takes. */
+  diskWriteMs = 0;
   /** How long its applier is behind. */
   applierLagMs = 0;
   /** Set while it lags: how long its applier needs for a transaction, and when it began the last. */
@@ -244,6 +138,11 @@ export class Mysqld {
     return (this.volume.backlog[0] ?? this.group.memory[0])?.at ?? Infinity;
   }
 
+  get hasGivenUp(): boolean {
+    return this.crashLock?.isHeld() === true &&
+      this.crashLock.executed === this.volume.executed.text;
+  }
+
   /** Whether a client may come in that is no administrator. */
   get open(): boolean {
     return !this.offlineMode && !this.refusing;
@@ -277,6 +176,9 @@ export class Mysqld {
     this.clone = undefined;
     this.channel = { isApplying: false, isReceiving: false, error: "" };
     this.holdLock = undefined;
+    this.crashLock = undefined;
+    this.volume.isCrashing = false;
+    this.volume.wasDamagedAtStart = this.volume.damagedSince !== undefined;
     this.lock = undefined;
     this.helper = undefined;
     this.status = "up";

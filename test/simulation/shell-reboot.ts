@@ -38,6 +38,7 @@ export async function reboot(run: ShellRun, args: Arguments): Promise<void> {
   if (reason !== undefined && options.force !== "true") {
     throw new ShellError(`An instance has an incompatible GTID set with the seed (${reason})`);
   }
+  for (const server of [seed, ...others]) run.lock(server);
   await run.after(300, () => {
     run.world.groups.leave(seed);
     seed.superReadOnly = false;
@@ -65,6 +66,7 @@ async function rejoinAfterReboot(run: ShellRun, seed: Mysqld, target: Mysqld): P
   try {
     if (incompatibility(seed, target) !== undefined) return;
     refuseChannels(target);
+    run.world.damage.joins(target, seed);
     await run.after(100, () => run.world.groups.leave(run.reach(target.address)));
     await shareAccount(run, seed, target);
     await run.after(100, () => run.helps(target));

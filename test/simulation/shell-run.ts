@@ -47,7 +47,7 @@ export class ShellRun {
   readonly world: World;
   readonly place: string;
   result: object | undefined;
-  #locked: Mysqld | undefined;
+  readonly #locked = new Set<Mysqld>();
   readonly #helped = new Set<Mysqld>();
   /** Servers that it is connected to, each in the run of that moment. */
   readonly #sessions = new Map<Mysqld, Process>();
@@ -107,7 +107,7 @@ export class ShellRun {
 
   reach(address: string): Mysqld {
     const server = this.world.at(address);
-    const there = server?.active && this.world.network.connects(this.place, server.place);
+    const there = server?.active && this.world.network.dials(this.place, server.place);
     if (there && server !== undefined) return server;
     throw new ShellError(`Could not open connection to '${address}': Can't connect`, 2003);
   }
@@ -140,7 +140,7 @@ export class ShellRun {
       throw new ShellError("Failed to acquire Cluster lock through primary member", 51500);
     }
     primary.lock = this.process;
-    this.#locked = primary;
+    this.#locked.add(primary);
   }
 
   /** It makes this server writable, to bring it back. */
@@ -154,7 +154,7 @@ export class ShellRun {
 
   /** It ends, however it does. */
   end(): void {
-    if (this.#locked?.lock === this.process) this.#locked.lock = undefined;
+    for (const server of this.#locked) if (server.lock === this.process) server.lock = undefined;
     for (const server of this.#helped) {
       if (server.helper === this.process) server.helper = undefined;
     }

@@ -15,7 +15,7 @@ export type SqlWorld = CopyWorld & {
   readonly clock: VirtualClock;
   readonly unknown: (sql: string) => void;
   /** Told before an agent starts its member, and before it stops it. */
-  readonly starts: (server: Mysqld) => void;
+  readonly starts: (server: Mysqld, isJoin: boolean) => void;
   readonly stops: (server: Mysqld) => void;
   /** Told before an agent makes its server read-only. */
   readonly waste: { readonly fences: (server: Mysqld) => void };
@@ -177,7 +177,8 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^STOP GROUP_REPLICATION/, ({ server, world }, answer) => {
     const stop = (): void => {
       server.group.isStopping = server.isBlocked && server.group.view !== undefined;
-      if (server.group.isStopping) return world.later(server, 500, stop);
+      const isHanging = world.clock.monotonic() < server.group.stopsAt;
+      if (server.group.isStopping || isHanging) return world.later(server, 500, stop);
       world.groups.leave(server);
       answer([]);
     };
@@ -324,6 +325,8 @@ function dataRow(server: Mysqld): Row {
     conflict: "",
     creating: volume.creating ? 1 : 0,
     expires: 0,
+    pages: `pages-${volume.damagedSince ? "damaged" : volume.pageCheck?.state ?? "checked"}:`,
+    crashesOnApply: Number(server.hasGivenUp),
     awaitsClone: Number(volume.awaitsClone),
     hasCatchUpChannel: Number(volume.catchUpSource !== undefined),
   };

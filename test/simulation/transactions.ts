@@ -7,6 +7,8 @@ export type Effect =
   | { readonly type: "account"; readonly passwords?: number }
   | { readonly type: "recordReboots"; readonly reboots: string }
   | { readonly type: "createSchema" }
+  /** It changes the page that is bad on damaged volumes. */
+  | { readonly type: "updatePage" }
   | {
     readonly type: "createMetadata";
     readonly name: string;
@@ -28,6 +30,8 @@ export type Transaction = {
   readonly source: string;
   readonly number: number;
   readonly effect: Effect;
+  /** By how much the committing server's clock was wrong. */
+  readonly skewMs?: number;
   /** When the group decided it, in monotonic time. */
   readonly at?: number;
 };

@@ -10,11 +10,13 @@ import { Chance } from "../model/random.ts";
 import { ApiServer } from "./api-server.ts";
 import { VirtualClock } from "./clock.ts";
 import { Deeds } from "./action-checks.ts";
+import { DamageChecks } from "./damage-checks.ts";
 import { Groups } from "./group.ts";
 import { Incarnation } from "./instance.ts";
 import { Network } from "./network.ts";
 import { CLUSTER, NAMESPACE, PATHS, POD_NAME_LABEL } from "./objects.ts";
-import { type Mysqld, Volume } from "./server.ts";
+import type { Mysqld } from "./server.ts";
+import { Volume } from "./volume.ts";
 import type { Transaction } from "./transactions.ts";
 import { Waste } from "./efficiency-checks.ts";
 
@@ -62,8 +64,12 @@ export class World {
   foreign = false;
   /** A fault has changed one member's data, so the agents may distrust members. */
   hasDamagedData = false;
+  /** That fault has changed rows or GTIDs, and not only pages. */
+  hasOtherRows = false;
+  hasBadPages = false;
   readonly writtenByHand: Transaction[] = [];
   readonly deeds = new Deeds(this);
+  readonly damage = new DamageChecks(this);
   readonly waste = new Waste(this);
   readonly recovery: Recovery;
   readonly replicationLag: ReplicationLag | undefined;
@@ -169,10 +175,11 @@ export class World {
     this.violations.push({ rule, what, at: this.clock.monotonic() });
   }
 
-  starts(server: Mysqld): void {
+  starts(server: Mysqld, isJoin: boolean): void {
     const home = [...this.instances, ...this.strays].find((one) => one.server === server);
     this.deeds.changes(home, "START GROUP_REPLICATION", false);
     this.waste.starts(server);
+    if (isJoin) this.damage.joins(server);
   }
 
   stops(server: Mysqld): void {
@@ -295,6 +302,7 @@ export class World {
 
   /** The end of a successful clone. */
   restartCloned(target: Mysqld): void {
+    if (this.hasBadPages) target.volume.pageCheck = { state: "pending", doneMs: 0 };
     target.volume.clonedAt = this.clock.now() + this.machineOf(target.place).wallOffsetMs;
     [...this.instances, ...this.strays].find(({ server }) => server === target)?.restartServer();
   }

@@ -46,11 +46,12 @@ export function deriveLag(before: LagState, { limitMs, now, queue }: LagInput): 
   const oldestAt = samples[0]?.at ?? now;
   const isExact = before.isExact || samples.length === 0 ||
     (before.samples[0]?.at ?? oldestAt) < oldestAt;
-  // Only the committing member's clock shows how long a transaction waited before the agent
-  // started.
-  const earlierMs = !isExact && typeof queue === "object" ? queue.committedMs : 0;
+  // Only the commit times show how long a transaction waited before the agent started. They can
+  // come from several primaries' clocks, so they count only for a member that is seen to be behind.
+  const isBehind = now - oldestAt > BEHIND_MS;
+  const earlierMs = isBehind && !isExact && typeof queue === "object" ? queue.committedMs : 0;
   const lagMs = Math.max(now - oldestAt, earlierMs);
-  const measured = { isBehind: lagMs > BEHIND_MS, isExact, samples };
+  const measured = { isBehind, isExact, samples };
   const { recoveredAt = now, staleSince } = before;
   if (staleSince === undefined) return { ...measured, ...lagMs > limitMs && { staleSince: now } };
   if (lagMs > limitMs / 2) return { ...measured, staleSince };

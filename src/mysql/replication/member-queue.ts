@@ -14,7 +14,9 @@ export type MemberQueue = {
   /** For how long the applier has worked on its oldest transaction. */
   readonly applyingMs: number;
   /**
-   * That transaction's age by the committing member's clock. 0 if it is from a standby's source.
+   * That transaction's age: how long before the newest received one it was committed, plus the time
+   * since that one arrived. No two members' clocks are compared, unless both committed. 0 if the
+   * transaction is from a standby's source.
    */
   readonly committedMs: number;
 };
@@ -25,7 +27,9 @@ const QUEUE_SQL = `
          (SELECT 1000 * (UNIX_TIMESTAMP(NOW(6)) - MIN(UNIX_TIMESTAMP(APPLYING_TRANSACTION_START_APPLY_TIMESTAMP)))
             FROM performance_schema.replication_applier_status_by_worker
            WHERE CHANNEL_NAME = 'group_replication_applier' AND APPLYING_TRANSACTION <> '') applyingMs,
-         (SELECT 1000 * (UNIX_TIMESTAMP(NOW(6)) - MIN(NULLIF(UNIX_TIMESTAMP(APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP), 0)))
+         1000 * (UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(c.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP)
+           + NULLIF(UNIX_TIMESTAMP(c.LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP), 0)) -
+         (SELECT 1000 * MIN(NULLIF(UNIX_TIMESTAMP(APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP), 0))
             FROM performance_schema.replication_applier_status_by_worker
            WHERE CHANNEL_NAME = c.CHANNEL_NAME AND LOCATE(c.GROUP_NAME, APPLYING_TRANSACTION) = 1) committedMs
     FROM performance_schema.replication_connection_status c

@@ -72,9 +72,8 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
   // Two agents can see different marks or backlogs. The Lease and MySQL Shell's locks on every
   // member then let only one of them reboot.
   const rank = (server: Server): number =>
-    8 * distrust(server) + 4 * Number(server.data.damage !== undefined) +
-    2 * Number(subtractGtidSets(server.data.received, server.data.executed) !== "") +
-    Number(server.data.pageCheck !== undefined);
+    4 * distrust(server) + 2 * Number(server.data.damage !== undefined) +
+    Number(subtractGtidSets(server.data.received, server.data.executed) !== "");
   const candidates = outage.holdings.flatMap((holding, index) => {
     const server = servers.find(({ address }) => address === holding.address);
     return server !== undefined && belongsToGroup(server, facts, cluster)

@@ -17,7 +17,7 @@ type Options = ContextFields<"client" | "clock" | "identity">;
 type SeenRequest = WriteLimitRequest & { readonly renewedAt: string; readonly seenAt: number };
 
 const EXPIRY_MS = 3 * WRITE_LIMIT_RENEWAL_MS;
-/** A restarted agent knows a request's age only by the other node's clock. */
+/** A restarted agent knows a request's age only by the other node's clock, until it is renewed. */
 const MAX_CLOCK_SKEW_MS = 300_000;
 const TIMEOUT_MS = 10_000;
 
@@ -81,11 +81,13 @@ export class WriteLimitObserver implements Task {
     const { clock } = this.#options;
     const { annotations } = (await readMemberPod(this.#options, pod, signal))?.metadata ?? {};
     const request = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])?.writeLimit;
-    if (!request || clock.now() - (parseTime(request.renewedAt) ?? 0) > MAX_CLOCK_SKEW_MS) {
-      return void this.#requests.delete(pod);
-    }
+    if (!request) return void this.#requests.delete(pod);
     const known = this.#requests.get(pod);
-    const seenAt = known?.renewedAt === request.renewedAt ? known.seenAt : clock.monotonic();
+    if (known?.renewedAt === request.renewedAt) {
+      return void this.#requests.set(pod, { ...known, ...request });
+    }
+    const isOld = !known && clock.now() - (parseTime(request.renewedAt) ?? 0) > MAX_CLOCK_SKEW_MS;
+    const seenAt = isOld ? -Infinity : clock.monotonic();
     this.#requests.set(pod, { ...request, pod, seenAt });
   }
 }

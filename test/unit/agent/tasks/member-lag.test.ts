@@ -131,7 +131,8 @@ t.test("a restarted agent counts the time that the applier has already waited", 
 t.test("another member's clock counts only for transactions that are older than the agent", async (t) => {
   const restarted = start();
   restarted.server.committedMs = 61_000;
-  t.equal(await restarted.pass(1, BLOCKED), "stale");
+  t.equal(await restarted.pass(1, BLOCKED), "current", "a wrong clock alone proves no lag");
+  t.equal(await restarted.pass(3, BLOCKED), "stale");
   const { pass, server } = start();
   await pass(1);
   server.committedMs = 3_600_000;
