@@ -2,7 +2,7 @@
 
 import type { Day } from "./scenario.ts";
 
-/** Both secondaries have a bad page, and crash on a transaction of the intact primary main-2. */
+/** Both secondaries have a bad page, and main-2 is the intact primary. */
 const TWO_DAMAGED: Day["faults"] = [
   ["switchByHand", { at: 4_000, ordinal: 2 }],
   ["damagePage", { at: 5_000, ordinal: 0 }],
@@ -40,7 +40,7 @@ export const GRAY_DAYS: readonly Day[] = [
   },
   // The new member is cloned from a secondary whose bad page nobody has read.
   {
-    guards: ["a damaged member is cloned from an unchecked copy"],
+    guards: ["a bad page that a clone has copied is found and replaced"],
     faults: [
       ["damagePage", { at: 5_000, ordinal: 1 }],
       ["loseVolume", { at: 6_000, ordinal: 2 }],
@@ -81,7 +81,10 @@ export const GRAY_DAYS: readonly Day[] = [
     faults: [
       ["skewClocks", { at: 0 }],
       ["killAgent", { at: 8_000, ordinal: 2, forMs: 1 }],
-      ["lag", { at: 8_000, ordinal: 2, forMs: 2_400, dice: 0 }],
+      ["lag", { at: 8_500, ordinal: 2, forMs: 2_000, dice: 0 }],
+      ["killAgent", { at: 15_000, ordinal: 1, forMs: 1 }],
+      ["lag", { at: 15_500, ordinal: 1, forMs: 2_000, dice: 0 }],
+      ["checkPages", { at: 22_000 }],
     ],
   },
   {

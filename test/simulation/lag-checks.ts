@@ -29,6 +29,7 @@ export class LagChecks {
   readonly #disturbedAt = new Map<Incarnation, number>();
   readonly #readableAt = new Map<Incarnation, number>();
   readonly #holders = new Map<Mysqld, { readonly id: number; readonly since: number }>();
+  readonly #mayHaveLagged = new Set<Mysqld>();
   #pausedAt = -Infinity;
 
   constructor(world: World, limit: Limit) {
@@ -115,6 +116,14 @@ export class LagChecks {
       isCurrent && server.hasLagFence,
       RETURN_MS,
     );
+    // Lag that cannot be measured counts too.
+    const isUnmeasurable = server.slowMs > 0 || server.status === "up" && !server.active;
+    if (isUnmeasurable || this.#now - server.behindSince > this.#limitMs / 2) {
+      this.#mayHaveLagged.add(server);
+    }
+    if (!this.#mayHaveLagged.has(server) && server.hasLagFence) {
+      this.#world.blame("for nothing", `${address} is fenced, and has never lagged`);
+    }
     const isSilent = isStale &&
       !this.#world.reportOf(ordinal)?.findings?.some(({ reason }) => reason === "MemberLagging");
     this.#limit(address, "lags without a warning", isSilent, STALE_READ_MS);

@@ -59,8 +59,13 @@ const rows: [string, Scene, number | string | undefined][] = [
   ["a healthy group", { online: 3 }, "no reads"],
   ["the field turns it off", { flowControl: { limitForCatchUp: false } }, "no reads"],
   ["the other node's clock is late", { ageMs: () => 120_000 }, 200],
+  ["it is ten minutes late", { ageMs: () => 600_000 }, 200],
   ["a request is not renewed", { ageMs: (elapsedMs) => elapsedMs }, undefined],
-  ["a new agent finds an old request", { ageMs: () => 600_000, seconds: 5 }, undefined],
+  [
+    "a new agent finds an old request",
+    { ageMs: (elapsedMs) => 600_000 + elapsedMs, seconds: 5 },
+    undefined,
+  ],
   ["a short outage of the API server", { ageMs: failLater, seconds: 30 }, 200],
   ["a long one", { ageMs: failLater }, undefined],
 ];
