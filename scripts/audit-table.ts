@@ -50,9 +50,12 @@ const ACTION_EFFECTS: Record<
   "rejoin-instance": ["joins the group; recovery accounts", "perform.ts"],
   "leave-group": ["disconnects clients and leaves the group", "perform.ts"],
   "leave-to-rejoin": ["disconnects clients and leaves the group", "perform.ts"],
-  "apply-received": ["applies the relay log", "apply-received.ts"],
+  "apply-received": [
+    "applies the relay log, or takes a lock that says that mysqld crashes on it",
+    "apply-received.ts",
+  ],
   "reboot-cluster": [
-    "reboots the group; under a plan **discards transactions** and marks excluded members",
+    "reboots the group, and gives members that must stay out an idle channel; under a plan **discards transactions** and marks excluded members",
     "forced-recovery.ts",
   ],
   "rebuild-metadata": ["under a plan, drops and rebuilds the metadata", "forced-recovery.ts"],

@@ -3,7 +3,11 @@
 
 import t from "tap";
 import { applyReceivedTransactions } from "../../src/agent/act/apply-received.ts";
-import { DATA_CONFLICT_ERROR_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
+import {
+  announceApplyCrash,
+  DATA_CONFLICT_ERROR_SQL,
+  readJoinProgress,
+} from "../../src/mysql/replication/applier.ts";
 import { discardRelayLog } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -145,6 +149,12 @@ await t.test("a seed that cannot apply its relay log reports a conflict, and boo
   const [rest] = await member.query(`SELECT GTID_SUBTRACT('${received}', '${executed}') gtids`);
   t.match(rest?.gtids, /:\d+$/, "one transaction");
 
+  t.notOk((await dataOf(member)).crashesOnApply);
+  await withSession(member, async (session) => {
+    await announceApplyCrash(session);
+    t.ok((await dataOf(member)).crashesOnApply, "other sessions see that an agent has given up");
+  });
+
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   await t.rejects(
     withSession(member, (session) => applyReceivedTransactions(session, permit)),
@@ -158,6 +168,7 @@ await t.test("a seed that cannot apply its relay log reports a conflict, and boo
   t.match(await dataOf(member), { conflict: "", received: "", hasApplier: false });
   await member.query("START GROUP_REPLICATION");
   await stage.eventuallySome(4102, isIn("ONLINE"));
+  t.notOk((await dataOf(member)).crashesOnApply, "that ends with the agent's session");
   t.same(await member.query(`SELECT GTID_SUBSET('${rest?.gtids}', @@gtid_executed) has`), [{
     has: 0,
   }]);

@@ -2,7 +2,9 @@
 // Cluster heals by itself and loses no acknowledged row. OUTAGE_ROUNDS sets how many outages follow
 // each other; with REAL_MYSQLSH the agents run that program instead of the stand-in.
 
+import { writeFile } from "node:fs/promises";
 import t from "tap";
+import { DAMAGE_MARK_FILE } from "../../src/agent/init/wrapper-script.ts";
 import { safety } from "../safety.ts";
 import {
   actionsSince,
@@ -23,8 +25,10 @@ type Scenario = {
   readonly primary: number;
   /** The secondaries whose applier is blocked. */
   readonly lagging: readonly number[];
-  /** Writes end just before the outage, so that main-0 has received everything and is the seed. */
+  /** Writes end just before the outage, so that main-0 has received everything. */
   readonly tie?: boolean;
+  /** The primary gets the damage mark in the outage, so that a member with a backlog is the seed. */
+  readonly damaged?: boolean;
   /** The other members purge binary logs that the lagging ones have not applied. */
   readonly purge?: boolean;
 };
@@ -32,7 +36,7 @@ type Scenario = {
 /** Each member as the primary, with one or both secondaries behind. CI runs the first three. */
 const SCENARIOS: readonly Scenario[] = [
   { primary: 1, lagging: [0], tie: true },
-  { primary: 2, lagging: [0, 1] },
+  { primary: 2, lagging: [0, 1], tie: true, damaged: true },
   { primary: 0, lagging: [2], purge: true },
   { primary: 1, lagging: [0, 2] },
   { primary: 2, lagging: [0] },
@@ -40,7 +44,7 @@ const SCENARIOS: readonly Scenario[] = [
   { primary: 1, lagging: [2] },
   { primary: 2, lagging: [1] },
   { primary: 0, lagging: [1] },
-  { primary: 2, lagging: [0, 1], tie: true },
+  { primary: 2, lagging: [0, 1] },
 ];
 const ROUNDS = Number(process.env.OUTAGE_ROUNDS ?? 3);
 const WRITERS = 4;
@@ -132,6 +136,9 @@ async function crashWithBacklog(instances: readonly Instance[], scenario: Scenar
     const ahead = instances.filter((instance) => !lagging.includes(instance));
     if (scenario.purge) await Promise.all(ahead.map(purgeBinaryLogs));
     await Promise.all(instances.map((instance) => instance.killServer()));
+    if (scenario.damaged) {
+      await writeFile(`${primary.volumeDirectory}/data/${DAMAGE_MARK_FILE}`, "");
+    }
   } finally {
     await stopWriters();
     for (const lock of locks) lock.end();
@@ -164,7 +171,12 @@ t.test("a complete outage with unapplied backlogs loses no acknowledged row", as
       const actions = instances.map((one, n) => actionsSince(one, logged[n] ?? 0));
       t.comment(`${acknowledged.length} rows so far; actions: ${JSON.stringify(actions)}`);
       const ofSeed = actions[0]?.filter((action) => action !== "set-label");
-      if (scenario.tie) t.same(ofSeed, ["apply-received", "reboot-cluster"], "main-0 is the seed");
+      if (scenario.damaged) {
+        t.same(ofSeed, ["apply-received", "reboot-cluster"], "the intact main-0 is the seed");
+        t.match(actions[scenario.primary], ["stop-copy", "clone"], "the damaged member stays out");
+      } else if (scenario.tie) {
+        t.notOk(actions.flat().includes("apply-received"), "the seed has nothing left to apply");
+      }
       for (const instance of instances) {
         await untilReady(instance);
         const rows = await rowsOf(instance);

@@ -1,8 +1,8 @@
 // applyReceivedTransactions() against a scripted server: when it stops the applier, and what it reports.
 
 import t from "tap";
-import { applyReceivedTransactions } from "../../../../src/agent/act/apply-received.ts";
-import type { Session } from "../../../../src/mysql/session.ts";
+import { ApplyCrash, applyReceivedTransactions } from "../../../../src/agent/act/apply-received.ts";
+import { type Session, SqlError } from "../../../../src/mysql/session.ts";
 import { GROUP } from "../builders.ts";
 
 type Look = { readonly backlog: string; readonly state: "ON" | "OFF" };
@@ -41,4 +41,15 @@ t.test("an applier that commits nothing is reported, and left running", async (t
 t.test("applying stops when the Lease is lost", async (t) => {
   t.match(await apply((n) => from(n + 1), 3), ["START", /the Lease was lost/]);
   t.match(await apply(() => DONE, 0), [/the Lease was lost/]);
+});
+
+t.test("only a connection that the server has closed counts as a crash", async (t) => {
+  const isCrash = async (error: SqlError, broken: boolean): Promise<boolean> => {
+    const session = { broken, query: () => Promise.reject(error) } as unknown as Session;
+    const permit = { isStillHeld: () => true, signal: new AbortController().signal };
+    return await applyReceivedTransactions(session, permit).catch((e) => e) instanceof ApplyCrash;
+  };
+  t.ok(await isCrash(new SqlError("the connection was lost", {}), true));
+  t.notOk(await isCrash(new SqlError("no answer", { timedOut: true }), true));
+  t.notOk(await isCrash(new SqlError("refused", { errno: 3139 }), false));
 });
