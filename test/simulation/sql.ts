@@ -325,7 +325,7 @@ function dataRow(server: Mysqld): Row {
     conflict: "",
     creating: volume.creating ? 1 : 0,
     expires: 0,
-    pages: `pages-${volume.damagedSince ? "damaged" : volume.pageCheck?.state ?? "checked"}:`,
+    pages: `pages:${volume.damagedSince ? "damaged" : volume.pageCheck?.state ?? "checked"}`,
     crashesOnApply: Number(server.hasGivenUp),
     awaitsClone: Number(volume.awaitsClone),
     hasCatchUpChannel: Number(volume.catchUpSource !== undefined),
