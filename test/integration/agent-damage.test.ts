@@ -129,6 +129,10 @@ t.test("a Cluster of three", async (t) => {
       // The container is restarted only while the agent runs.
       await second.stopAgent();
       await t.rejects(second.sql(READ_COLD), "mysqld aborts");
+      await waitFor("the container has ended", HEAL_MS, () => {
+        const log = second.serverLog;
+        return Promise.resolve(log.includes(`ended with exit code ${ABORTED}`) || log.slice(-500));
+      });
       await second.stopServer();
       second.startServer();
       restartAfterAborts(second);
