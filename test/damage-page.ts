@@ -24,8 +24,7 @@ export function findLeafPage(content: Buffer): { page: number; position: number 
  */
 export async function damageLeafPage(path: string): Promise<number> {
   const { page, position } = findLeafPage(await readFile(path));
-  await using file = await open(path, "r+");
-  await file.write("DAMAGED!", position);
-  await file.sync();
+  const file = await open(path, "r+");
+  await file.write("DAMAGED!", position).then(() => file.sync()).finally(() => file.close());
   return page;
 }
