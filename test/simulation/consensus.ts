@@ -107,7 +107,7 @@ export class Agreement {
   }
 
   protected connects(a: Mysqld, b: Mysqld): boolean {
-    const isCutOff = a !== b && (a.group.isCutOff || b.group.isCutOff);
+    const isCutOff = a !== b && a.group.isCutOff && b.group.isCutOff;
     return b.active && !isCutOff && this.world.network.connects(a.place, b.place);
   }
 

@@ -476,4 +476,20 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
       ],
     },
   },
+  {
+    // Its agent could not reach the Lease, and removed the idle channel without it: decide/copy.ts.
+    name: "a damaged member stays out of a reboot while API requests fail",
+    plan: {
+      seed: 144,
+      members: 3,
+      formed: true,
+      multiPrimary: true,
+      faults: [
+        fault("damagePage", { at: 9_500, ordinal: 0 }),
+        fault("updatePage", { at: 28_200, ordinal: 0 }),
+        fault("apiFails", { at: 33_100, forMs: 40_600, ordinal: 2, dice: 0.03 }),
+        fault("killAll", { at: 37_700, ordinal: 1 }),
+      ],
+    },
+  },
 ];

@@ -228,7 +228,8 @@ export class ActionRunner {
     // If the API server is down, a member rejoins without the Lease. A conflict with another agent's
     // action is unlikely, because no agent can renew the Lease without the API server.
     const proceedWithoutLease = (error: unknown): "withoutLease" => {
-      const isRejoin = SELF_REJOIN_ACTIONS.has(action.type) || action.type === "stop-copy";
+      const isRejoin = SELF_REJOIN_ACTIONS.has(action.type) ||
+        action.type === "stop-copy" && !action.needsLease;
       if (isRejoin && !signal.aborted) return "withoutLease";
       throw error;
     };

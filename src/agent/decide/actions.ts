@@ -34,8 +34,11 @@ export type AgentAction =
   | { readonly type: "clone"; readonly donor: string }
   /** Apply a member's binary logs outside the group, until little is missing. */
   | { readonly type: "catch-up"; readonly source: string }
-  /** Remove what an interrupted clone or catch-up has left. */
-  | { readonly type: "stop-copy" }
+  /**
+   * Remove what an interrupted clone or catch-up has left. `needsLease` is set if the channel may be
+   * keeping this server out of a reboot that is still running.
+   */
+  | { readonly type: "stop-copy"; readonly needsLease?: true }
   | { readonly type: "add-instance"; readonly via: string }
   | { readonly type: "start-group-replication" }
   /**

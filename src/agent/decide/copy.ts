@@ -49,7 +49,9 @@ export function decideUnfinishedCopy(local: ServerWithData, group: Group): Agent
   if (!hasUnfinishedCopy(data)) return undefined;
   // The channel's applier error is the only evidence of a conflict. It must go only for a reboot.
   const isEvidence = findLastingError(local) !== "" && !data.awaitsClone && group.type === "group";
-  return isEvidence ? undefined : { type: "stop-copy" };
+  if (isEvidence) return undefined;
+  const mayBeKeptOut = data.damage !== undefined || data.crashesOnApply === true;
+  return { type: "stop-copy", ...mayBeKeptOut && { needsLease: true } };
 }
 
 /**
