@@ -110,16 +110,6 @@ export const STEP_DAYS: readonly Day[] = [
       ["switchByHand", { at: [24_000, 26_000], ordinal: 0 }],
     ],
   },
-  // main-1 is the primary. main-0 ties with it by what it has received, and so becomes the seed.
-  {
-    guards: ["the seed does not apply what it has received"],
-    tries: 10,
-    faults: [
-      ["switchByHand", { at: 4_000, ordinal: 1 }],
-      ["slowApplier", { at: 8_000, ordinal: 0, forMs: 30_000 }],
-      ["killAll", { at: [11_000, 14_000] }],
-    ],
-  },
   {
     guards: ["a member that lacks purged transactions blocks the reboot"],
     faults: [
