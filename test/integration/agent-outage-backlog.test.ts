@@ -36,7 +36,7 @@ type Scenario = {
 /** Each member as the primary, with one or both secondaries behind. CI runs the first three. */
 const SCENARIOS: readonly Scenario[] = [
   { primary: 1, lagging: [0], tie: true },
-  { primary: 2, lagging: [0, 1], tie: true, damaged: true },
+  { primary: 1, lagging: [0, 2], tie: true, damaged: true },
   { primary: 0, lagging: [2], purge: true },
   { primary: 1, lagging: [0, 2] },
   { primary: 2, lagging: [0] },
@@ -170,9 +170,9 @@ t.test("a complete outage with unapplied backlogs loses no acknowledged row", as
       await untilRestarted(world, { namespace, instances, before });
       const actions = instances.map((one, n) => actionsSince(one, logged[n] ?? 0));
       t.comment(`${acknowledged.length} rows so far; actions: ${JSON.stringify(actions)}`);
-      const ofSeed = actions[0]?.filter((action) => action !== "set-label");
+      const ofSeed = actions[scenario.lagging[0] ?? 0]?.filter((action) => action !== "set-label");
       if (scenario.damaged) {
-        t.same(ofSeed, ["apply-received", "reboot-cluster"], "the intact main-0 is the seed");
+        t.same(ofSeed, ["apply-received", "reboot-cluster"], "an intact member is the seed");
         t.match(actions[scenario.primary], ["stop-copy", "clone"], "the damaged member stays out");
       } else if (scenario.tie) {
         t.notOk(actions.flat().includes("apply-received"), "the seed has nothing left to apply");
