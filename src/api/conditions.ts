@@ -128,7 +128,7 @@ const OPERATOR_REASONS = {
   NoGroup: waitUpTo(60, "the group has not been created yet"),
   NoPrimary: waitUpTo(5, "the group has no writable ONLINE primary"),
   NoReport: act(
-    "no agent has reported yet, or an agent cannot reach the API server or update its Pod",
+    "no agent has reported yet, or an agent hangs, or cannot reach the API server or update its Pod",
   ),
   PodPending: act("a Pod cannot be scheduled or started"),
   PodOutdated: act("a Pod with an outdated spec fails to start"),

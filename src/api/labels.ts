@@ -70,6 +70,8 @@ export const REPLACED_AGENT_ID_ANNOTATION = "mysql.oracle.com/exchanged-agent";
  * image in the running Pod.
  */
 export const AGENT_BEFORE_UPGRADE_ANNOTATION = "mysql.oracle.com/exchanged-from";
+/** On a Pod: when the operator last changed the agent's image in the running Pod. */
+export const AGENT_REPLACED_AT_ANNOTATION = "mysql.oracle.com/exchanged-at";
 /**
  * On a Pod and its template: the agent image that the operator requested. It is recorded here
  * because an admission webhook may rewrite the image in the container spec.

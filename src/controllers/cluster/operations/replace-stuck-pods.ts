@@ -6,6 +6,8 @@
 //
 // Only Pods in which mysqld has never run are replaced, one at a time. A mysqld that has run may
 // still be a group member and, without a persistent volume, may hold the only copy of some data.
+//
+// A Pod whose container `initialize` was skipped after its node's reboot is replaced too.
 
 import { isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
@@ -35,10 +37,13 @@ export function findStuckOutdatedPods(snapshot: ClusterSnapshot): OutdatedPod[] 
     .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1)
     .flatMap((pod): OutdatedPod[] => {
       const { name } = pod.metadata;
+      const isSkipped = hasSkippedInitialize(pod);
       const change = describeChangeSinceCreation(pod, snapshot);
-      if (change === undefined) return [];
-      const what = `${name} does not start and was created before ${change}`;
-      const keepReason = reasonToKeep(pod, snapshot);
+      if (!isSkipped && change === undefined) return [];
+      const what = isSkipped
+        ? `${name} does not start, because the kubelet has skipped its container initialize`
+        : `${name} does not start and was created before ${change}`;
+      const keepReason = isSkipped && !isOnEmptyDir(pod) ? undefined : reasonToKeep(pod, snapshot);
       if (keepReason !== undefined) {
         const message = `${what}. It is not replaced automatically, because ${keepReason}. ${
           remedyFor(pod)
@@ -63,6 +68,22 @@ export function planStuckPodEviction(outdated: readonly OutdatedPod[]): KubeWrit
     skipAfterFailure: true,
     event: "PodReplaced",
   }));
+}
+
+/**
+ * After a node's reboot, kubelets before 1.37 may run only the first init container. They then create
+ * the missing hosts file as a directory (render/hosts.ts), which lasts as long as the Pod.
+ */
+function hasSkippedInitialize(pod: Pod): boolean {
+  const lastRun = (name: string) => {
+    const { lastState, state } = containerStatusOf(pod, name) ?? {};
+    return state?.running ? undefined : state?.terminated ?? lastState?.terminated;
+  };
+  const isRunning = (name: string): boolean => !!containerStatusOf(pod, name)?.state?.running;
+  const since = lastRun("config")?.startedAt;
+  if (since === undefined || isRunning("initialize") || isRunning("mysql")) return false;
+  const hasEndedSince = (name: string): boolean => (lastRun(name)?.finishedAt ?? "") >= since;
+  return hasEndedSince("agent") && !hasEndedSince("initialize");
 }
 
 /** Describes the change made since the Pod was created; undefined if there is none. */

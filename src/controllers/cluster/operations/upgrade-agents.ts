@@ -12,11 +12,12 @@ import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds
 import {
   AGENT_BEFORE_UPGRADE_ANNOTATION,
   AGENT_IMAGE_ANNOTATION,
+  AGENT_REPLACED_AT_ANNOTATION,
   REPLACED_AGENT_ID_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../api/labels.ts";
-import { parseTime } from "../../../base/clock.ts";
+import { formatTime, parseTime } from "../../../base/clock.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { isCopying } from "../model/catch-up.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
@@ -25,6 +26,7 @@ import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { annotationPatch } from "./switchover.ts";
 
 const AGENT_CONTAINER_NAME = "agent";
+export const MAX_AGENT_RESTART_MINUTES = 5;
 
 export type AgentUpgradeState = "outdated" | "changing" | "current";
 
@@ -61,7 +63,7 @@ export function planAgentUpgrade(
     const { waiting, terminated } = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state ?? {};
     return (waiting ?? terminated) !== undefined;
   });
-  if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
+  if (broken !== undefined) return [upgradeAgent(broken.pod, target, snapshot.now)];
   const areAllHealthy = members.length === instances.length &&
     members.every(({ pod, report, state }) =>
       state === "Online" && !isCopying(report) && !isAgentRestarting(pod)
@@ -72,7 +74,7 @@ export function planAgentUpgrade(
   if (!isMulti && primaries.length !== 1) return [];
   const [next] = old.filter((one) => isMulti || !primaries.includes(one))
     .toSorted((a, b) => restartSortKey(a) - restartSortKey(b));
-  if (next !== undefined) return [upgradeAgent(next.pod, target)];
+  if (next !== undefined) return [upgradeAgent(next.pod, target, snapshot.now)];
   // If no secondary is fit, the requested member's agent refuses the switchover and reports why.
   const secondaries = members.filter((one) => !primaries.includes(one))
     .toSorted((a, b) => Number(reportsLag(a.report)) - Number(reportsLag(b.report)));
@@ -129,8 +131,9 @@ function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
 }
 
 /** Records the agent image in the Pod's annotations. Changing annotations restarts no container. */
-function recordAgentImage(pod: Pod, { named }: TargetImage): KubeWrite {
+function recordAgentImage(pod: Pod, { named }: TargetImage, replacedAt?: number): KubeWrite {
   const annotations = {
+    ...replacedAt !== undefined && { [AGENT_REPLACED_AT_ANNOTATION]: formatTime(replacedAt) },
     [AGENT_IMAGE_ANNOTATION]: named,
     [REPLACED_AGENT_ID_ANNOTATION]: containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
     [AGENT_BEFORE_UPGRADE_ANNOTATION]: agentContainerIdAndImage(pod),
@@ -140,12 +143,12 @@ function recordAgentImage(pod: Pod, { named }: TargetImage): KubeWrite {
   return { type: "patch", resource: pods, object: pod, body, reason };
 }
 
-function upgradeAgent(pod: Pod, target: TargetImage): KubeWrite {
+function upgradeAgent(pod: Pod, target: TargetImage, now: number): KubeWrite {
   const { image } = target;
   const initContainers = pod.spec.initContainers?.map((container) =>
     container.name === AGENT_CONTAINER_NAME ? { ...container, image } : container
   );
-  const patch = recordAgentImage(pod, target);
+  const patch = recordAgentImage(pod, target, now);
   const body = { ...patch.body, spec: { initContainers } };
   const reason = `${pod.metadata.name}'s agent is upgraded to ${image} without restarting mysqld`;
   return { ...patch, body, reason, event: "AgentReplaced" };
@@ -168,17 +171,29 @@ function requestSwitchover(name: string, { cluster }: ClusterSnapshot): KubeWrit
   return [annotationPatch(cluster, { [UPGRADE_SWITCHOVER_ANNOTATION]: name }, reason)];
 }
 
+/** True if the kubelet has ignored the new image for too long. */
+export function isAgentRestartOverdue(pod: Pod, now: number): boolean {
+  const replacedAt = parseTime(pod.metadata.annotations?.[AGENT_REPLACED_AT_ANNOTATION]) ?? 0;
+  const isRunning = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state?.running !== undefined;
+  return isRunning && hasReplacedAgent(pod) &&
+    now - replacedAt >= MAX_AGENT_RESTART_MINUTES * 60_000;
+}
+
 /** True while the old agent container is still running or the new one is not ready. */
 function isAgentRestarting(pod: Pod): boolean {
-  const agent = containerStatusOf(pod, AGENT_CONTAINER_NAME);
-  if (agent?.ready !== true) return true;
+  return containerStatusOf(pod, AGENT_CONTAINER_NAME)?.ready !== true || hasReplacedAgent(pod);
+}
+
+/** True while the Pod's status shows the container whose image was changed. */
+function hasReplacedAgent(pod: Pod): boolean {
+  const id = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID;
   const { annotations = {} } = pod.metadata;
   // An upgrade does not always restart the agent. Admission control may rewrite the new image name
   // back to the container's current one. The kubelet then sees no change, so there is no restart to
   // wait for.
   const isUnchanged =
     annotations[AGENT_BEFORE_UPGRADE_ANNOTATION] === agentContainerIdAndImage(pod);
-  return agent.containerID === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;
+  return id !== undefined && id === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;
 }
 
 /**

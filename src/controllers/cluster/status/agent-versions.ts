@@ -4,12 +4,18 @@
 // and an upgrade emits one Event.
 
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
+import { isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
-import { classifyAgent } from "../operations/upgrade-agents.ts";
+import {
+  classifyAgent,
+  isAgentRestartOverdue,
+  MAX_AGENT_RESTART_MINUTES,
+} from "../operations/upgrade-agents.ts";
 
 type AgentVersionInput = {
   readonly stored: ClusterStatus | undefined;
+  readonly now: number;
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
 };
@@ -18,8 +24,11 @@ type AgentVersionInput = {
 const UNREPORTED_VERSION = "0.3.0 or older";
 
 /** Returns the message of the warning AgentVersionDiffers, or nothing if all versions are equal. */
-export function describeAgentVersions({ instances, plan, stored }: AgentVersionInput): string[] {
+export function describeAgentVersions(input: AgentVersionInput): string[] {
+  const { instances, now, plan, stored } = input;
   if (plan.effective === undefined) return [];
+  const stuck = instances.find(({ pod }) => pod && isAgentRestartOverdue(pod, now));
+  if (stuck !== undefined) return [describeIgnoredImage(stuck)];
   const { agentImage, operatorVersion } = plan.effective.context.settings;
   const differing = instances.flatMap(({ pod, report }) => {
     if (pod === undefined || report === undefined) return [];
@@ -55,4 +64,13 @@ export function describeAgentVersions({ instances, plan, stored }: AgentVersionI
   return [
     `The operator has version ${operatorVersion}, but agents of version ${versions} are running. ${remedy}`,
   ];
+}
+
+function describeIgnoredImage({ name, node, pod }: Instance): string {
+  const remedy = pod === undefined || isOnEmptyDir(pod)
+    ? "Do not delete the Pod, because it has no volume"
+    : "Or delete the Pod, which keeps its volume";
+  return `The kubelet has not restarted the agent of ${name} within ${MAX_AGENT_RESTART_MINUTES} ` +
+    "minutes of its image's change, so the upgrade waits. Check the kubelet of the node " +
+    `${node}, and upgrade it if it has a version from 1.35.0 to 1.35.3. ${remedy}`;
 }

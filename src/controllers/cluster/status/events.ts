@@ -43,7 +43,8 @@ export const CLUSTER_EVENT_DEFINITIONS = {
   },
   PodReplaced: {
     type: "Normal",
-    when: "a Pod that never started is recreated, because its template or configuration changed",
+    when:
+      "a Pod that does not start is recreated, because its template or configuration changed, or the kubelet skipped an init container",
   },
   MemberRestarted: {
     type: "Normal",

@@ -89,7 +89,7 @@ function describeSilentAgents(
   const mayBeAll = silent.length < instances.length && faults.length === 0;
   const others = mayBeAll ? "The other members' states may be outdated for the same cause. " : "";
   const isProven = silent.every((one) => isNamedByPeer(one, "api", instances));
-  const cause = `${isProven ? "" : "hangs or "}cannot reach the API server`;
+  const cause = `cannot reach the API server${isProven ? "" : " or hangs"}`;
   const message = `The agent of ${names} ${cause}, so it can neither report, ` +
     `move the primary Service nor reboot the group. ${others}Read the error in its log, and check ` +
     `that NetworkPolicies and firewalls let the Pod connect to the API server; ${RUNBOOK}`;

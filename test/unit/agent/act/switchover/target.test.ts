@@ -3,8 +3,11 @@ import {
   chooseSwitchoverTarget,
   describeMissingTarget,
 } from "../../../../../src/agent/act/switchover/target.ts";
-import { anOnlinePod } from "../../../controllers/cluster/builders.ts";
+import { FakeClock } from "../../../base/fake-clock.ts";
+import { anOnlinePod, aPod } from "../../../controllers/cluster/builders.ts";
 import * as a from "../../builders.ts";
+
+const clock = new FakeClock();
 
 t.test("a member that is low on space is no target, unless the primary is low too", async (t) => {
   const choose = (...low: number[]) => {
@@ -16,7 +19,7 @@ t.test("a member that is low on space is no target, unless the primary is low to
         : anOnlinePod(ordinal, 3, { findings });
     };
     return chooseSwitchoverTarget(
-      { client: { of: () => ({ get }) } as never, identity: a.identity(0) },
+      { client: { of: () => ({ get }) } as never, clock, identity: a.identity(0) },
       [a.row(1), a.row(2)],
       AbortSignal.abort(),
     );
@@ -37,8 +40,21 @@ t.test("a lagging member is the target only if all lag", async (t) => {
       }));
       return name === "main" ? {} : anOnlinePod(Number(name.at(-1)), 3, { findings });
     };
-    const reader = { client: { of: () => ({ get }) } as never, identity: a.identity(0) };
+    const reader = { client: { of: () => ({ get }) } as never, clock, identity: a.identity(0) };
     const choice = await chooseSwitchoverTarget(reader, [a.row(1), a.row(2)], AbortSignal.abort());
     t.strictSame(choice.target, a.row(expected));
   }
+});
+
+t.test("a member whose Pod is unready is no target", async (t) => {
+  const get = async ({ name }: { name: string }) =>
+    name === "main-1" ? aPod(1, { report: {} }) : name === "main" ? {} : anOnlinePod(2);
+  const reader = { client: { of: () => ({ get }) } as never, clock, identity: a.identity(0) };
+  const choose = (...ordinals: number[]) =>
+    chooseSwitchoverTarget(reader, ordinals.map((n) => a.row(n)), AbortSignal.abort());
+  t.strictSame((await choose(1, 2)).target, a.row(2));
+  t.equal(
+    describeMissingTarget(await choose(1)),
+    "the switchover waits, because the Pod main-1 is not ready",
+  );
 });

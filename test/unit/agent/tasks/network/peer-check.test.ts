@@ -49,6 +49,7 @@ function setUp() {
     pod: aPod(2, { report: { state: "Offline" } }),
     logins: [] as string[],
     logged: 0,
+    unknownPods: [] as string[],
   };
   const task = new PeerConnectionChecker({
     clock,
@@ -63,7 +64,7 @@ function setUp() {
   });
   const run = async (seconds: number, members = [a.row(0), a.row(1)]) => {
     for (let second = 0; second < seconds; second++) {
-      const cluster = { ...a.cluster(), spec: { members: 3 } };
+      const cluster = { ...a.cluster({ unknownPods: world.unknownPods }), spec: { members: 3 } };
       pollTask(task, { local: a.up(a.member(0, { members })), cluster }, clock);
       await settleTask(task);
       await clock.advance(1_000);
@@ -105,4 +106,14 @@ t.test("ONLINE members take turns, which also finds a fault", async (t) => {
   t.ok(world.logins.length <= 9, `${world.logins.length} logins in two minutes`);
   world.isBroken = true;
   t.strictSame(await run(65, [...a.THREE]), ["main-2 login"]);
+});
+
+t.test("the agent is named if its server answers while its state is Unknown", async (t) => {
+  const { run, world } = setUp();
+  world.isBroken = false;
+  world.unknownPods = ["main-2"];
+  t.strictSame(await run(14, [...a.THREE]), []);
+  t.strictSame(await run(6, [...a.THREE]), ["main-2 agent"]);
+  world.unknownPods = [];
+  t.strictSame(await run(4, [...a.THREE]), []);
 });

@@ -58,6 +58,20 @@ function failing(ordinal: number, options: Failing = {}): Pod {
   return made(pod, revision);
 }
 
+/** A Pod that ran before its node's reboot. The numbers are the minutes at which containers ended. */
+function rebooted(ended: { config: number; initialize: number; agent: number }): Pod {
+  const pod = failing(2, { report: { ...down, serverVersion: "9.7.4" }, agentRestarts: 3 });
+  const initContainerStatuses = Object.entries(ended).map(([name, minute]) => {
+    const at = `2026-01-01T11:0${minute}:00Z`;
+    const terminated = { exitCode: name === "agent" ? 128 : 0, startedAt: at, finishedAt: at };
+    const states = name === "agent"
+      ? { state: CRASHES, lastState: { terminated } }
+      : { state: { terminated } };
+    return { name, image: "", imageID: "", ready: false, restartCount: 1, ...states };
+  });
+  return { ...pod, status: { ...pod.status, initContainerStatuses } };
+}
+
 const down = { state: "Down", quorum: false, hasData: true } as const;
 const STARTING = { reason: "ServerStarting", message: "mysqld is starting", since: "" } as const;
 const neverUp: Partial<InstanceReport> = { ...down, serverVersion: undefined };
@@ -198,6 +212,33 @@ const rows: Row[] = [
     pods: [seeing(2, "UNREACHABLE"), failing(2)],
     evicts: "main-2",
     ready: "PodOutdated",
+  },
+  {
+    name: "if the kubelet has skipped initialize after a reboot",
+    pods: [rebooted({ config: 5, initialize: 0, agent: 6 })],
+    changes: [],
+    evicts: "main-2",
+    ready: "PodOutdated",
+    message: /the kubelet has skipped its container initialize: it is being recreated/,
+  },
+  {
+    name: "not for that cause if it has no volume",
+    pods: [onEmptyDir(rebooted({ config: 5, initialize: 0, agent: 6 }))],
+    changes: [],
+    ready: "PodOutdated",
+    message: /skipped .* not replaced automatically.* data will be lost/,
+  },
+  {
+    name: "not if initialize has run since the reboot",
+    pods: [rebooted({ config: 5, initialize: 5, agent: 6 })],
+    changes: [],
+    ready: "PodPending",
+  },
+  {
+    name: "not if initialize is still to come",
+    pods: [rebooted({ config: 5, initialize: 0, agent: 4 })],
+    changes: [],
+    ready: "PodPending",
   },
   {
     name: "one Pod at a time",

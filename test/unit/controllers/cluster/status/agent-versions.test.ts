@@ -2,9 +2,21 @@
 
 import t from "tap";
 import type { Pod } from "../../../../../src/api/kinds.ts";
-import { REPLACED_AGENT_ID_ANNOTATION } from "../../../../../src/api/labels.ts";
+import {
+  AGENT_REPLACED_AT_ANNOTATION,
+  REPLACED_AGENT_ID_ANNOTATION,
+} from "../../../../../src/api/labels.ts";
+import { formatTime } from "../../../../../src/base/clock.ts";
 import type { OperatorOwnedStatus } from "../../../../../src/controllers/cluster/status/status.ts";
-import { aCluster, anOnlinePod, bootstrapped, DATA_VOLUME, SETTINGS } from "../builders.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  bootstrapped,
+  DATA_VOLUME,
+  NOW,
+  onEmptyDir,
+  SETTINGS,
+} from "../builders.ts";
 import { eventsBetween, healthy, statusOf, verdict } from "./builders.ts";
 
 type Agent = {
@@ -22,11 +34,12 @@ const WRONG: Agent = { ...NEW, version: "9.0.0" };
 const STOPPING: Agent = { image: NEW.image, replaced: "running" };
 const STARTED: Agent = { image: NEW.image, replaced: "gone", startedAt: "2026-01-01T13:00:00Z" };
 
-function podsWith(agents: readonly Agent[]): Pod[] {
+function podsWith(agents: readonly Agent[], replacedAgoMs = 299_000): Pod[] {
   return agents.map(({ image, replaced, startedAt = "2026-01-01T11:00:00Z", version }, ordinal) => {
     const pod = anOnlinePod(ordinal, agents.length, { agentVersion: version });
     const annotations = {
       ...pod.metadata.annotations,
+      [AGENT_REPLACED_AT_ANNOTATION]: formatTime(NOW - replacedAgoMs),
       ...(replaced && { [REPLACED_AGENT_ID_ANNOTATION]: replaced }),
     };
     const initContainerStatuses = (pod.status?.initContainerStatuses ?? [])
@@ -93,4 +106,14 @@ t.test("an upgrade keeps one message until its end, and emits one Event", async 
     }
   }
   t.strictSame(events, [`Warning AgentVersionDiffers: ${first[0]}`]);
+});
+
+t.test("an agent that the kubelet does not restart is reported after five minutes", async (t) => {
+  const pods = podsWith([OLD, OLD, STOPPING], 300_000);
+  t.match(
+    messagesOf(statusOf(pods)).join(),
+    /not restarted the agent of main-2 .* 1\.35\.0 to 1\.35\.3\. Or delete the Pod/,
+  );
+  t.match(messagesOf(statusOf(pods.map(onEmptyDir))).join(), /1\.35\.3\. Do not delete the Pod/);
+  t.strictSame(messagesOf(statusOf(podsWith([NEW, NEW, STARTED], 300_000))), []);
 });

@@ -93,6 +93,22 @@ t.test("an agent that has stopped reporting is named", async (t) => {
   t.strictSame([isPolled(back), isPolled(online)], [true, false]);
 });
 
+t.test("a hung agent is named instead of the network", async (t) => {
+  const report = { answersReadiness: true, role: "secondary" as const };
+  const hung = aPod(2, { report, readySince: ago(40) });
+  const withProbe = (livenessProbe: object): Pod => ({
+    ...hung,
+    spec: { containers: [], initContainers: [{ name: "agent", livenessProbe }] },
+  });
+  const text = summarise([...blaming("agent", 3), withProbe({ terminationGracePeriodSeconds: 5 })]);
+  t.match(text, /^False NoReport .* The agent of main-2 hangs: .* within two minutes/);
+  t.notMatch(text, /API server|NetworkPolicies/);
+  t.match(summarise([...blaming("agent", 3), withProbe({})]), /stop the container agent/);
+  t.match(summarise([...blaming("api", 3), hung]), /main-2 cannot reach the API server, so/);
+  t.match(summarise(online.with(2, hung)), /API server or hangs/, "no peer can tell");
+  t.equal(summarise([...blaming("agent", 3), online[2]!]), summarise(online), "it is back");
+});
+
 t.test("a report in the Cluster's status replaces an older one of the same Pod", async (t) => {
   const pods = online.map((pod) => ({ ...pod, metadata: { ...pod.metadata, uid: "new" } }));
   const withRefused = (podUid: string, observedAt: string, more = {}) => {

@@ -1,0 +1,130 @@
+// When main-1 takes over from the primary main-0: the task's finding, and the decision on it.
+
+import t from "tap";
+import { decide } from "../../../../src/agent/decide/decide.ts";
+import { type ActionFailureHistory, NO_FAILURES } from "../../../../src/agent/decide/facts.ts";
+import { POD_NAME_LABEL } from "../../../../src/agent/publish/roles.ts";
+import { StrandedPrimaryCheck } from "../../../../src/agent/tasks/take-over.ts";
+import type { Pod } from "../../../../src/api/kinds.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
+import { FakeClock } from "../../base/fake-clock.ts";
+import { anOnlinePod, aPod } from "../../controllers/cluster/builders.ts";
+import * as a from "../builders.ts";
+import { pollTask, settleTask } from "../poll-task.ts";
+
+const unready = (containerID = "first"): Pod => aPod(0, { report: {}, agent: { containerID } });
+const finding = (reason: string) => anOnlinePod(1, 3, { findings: [{ reason, message: "" }] });
+const HEALTHY = {
+  primary: anOnlinePod(0),
+  own: anOnlinePod(1),
+  selected: "main-0",
+  isApiDown: false,
+  isPaused: false,
+  members: a.THREE,
+};
+
+function setUp(changes: Partial<typeof HEALTHY> = {}) {
+  const clock = new FakeClock();
+  const world = { ...HEALTHY, ...changes, reads: 0, leaseReads: 0, hosts: [] as string[] };
+  let stranded: ActionFailureHistory["strandedPrimary"];
+  const get = async ({ name }: { name: string }) => {
+    world.reads++;
+    if (world.isApiDown) throw new Error("down");
+    const service = { spec: { selector: { [POD_NAME_LABEL]: world.selected } } };
+    return { "main-0": world.primary, "main-1": world.own, "main-primary": service }[name];
+  };
+  const task = new StrandedPrimaryCheck({
+    clock,
+    log: silentLogger,
+    identity: a.identity(1),
+    primaryService: "main-primary",
+    client: { of: () => ({ get, patch: async () => ({}) }) } as never,
+    actor: { setStrandedPrimary: (primary) => stranded = primary },
+    lease: { observe: async () => void world.leaseReads++ },
+    login: async () => ({}) as never,
+    open: async ({ server }) => {
+      world.hosts.push(server.host);
+      return { query: async () => [], close: () => {} } as never;
+    },
+  });
+  /** Returns after how many seconds the take-over is due, or undefined if it is not by then. */
+  const run = async (seconds: number): Promise<number | undefined> => {
+    for (let second = 0; second < seconds; second++) {
+      const local = a.up(a.member(1, { members: world.members }));
+      pollTask(task, { local, cluster: a.cluster({ paused: world.isPaused }) }, clock);
+      await settleTask(task);
+      if (stranded !== undefined) return second;
+      await clock.advance(1_000);
+    }
+    return undefined;
+  };
+  return { run, world };
+}
+
+const TABLE: Record<string, [Partial<typeof HEALTHY>, number | undefined]> = {
+  "all is well": [{}, undefined],
+  "the elected primary's agent hangs": [{ primary: unready(), selected: "main-2" }, 4],
+  "the elected primary's agent cannot reach the API server": [{ selected: "main-2" }, 15],
+  "the primary's agent hangs or is down": [{ primary: unready() }, 15],
+  "the primary's node is silent": [
+    { primary: aPod(0, { report: {}, containers: { ready: true } }) },
+    15,
+  ],
+  "the primary's agent reports a fault of its server": [
+    { primary: aPod(0, { report: { state: "Down" } }) },
+    undefined,
+  ],
+  "the API server is down": [{ primary: unready(), isApiDown: true }, undefined],
+  "the Cluster is paused": [{ primary: unready(), isPaused: true }, undefined],
+  "this member is unready": [{ primary: unready(), own: aPod(1, { report: {} }) }, undefined],
+  "this member is unfit": [{ primary: unready(), own: finding("ErrantTransactions") }, undefined],
+  "this member lags": [{ primary: unready(), own: finding("MemberLagging") }, 20],
+};
+
+for (const [name, [changes, seconds]] of Object.entries(TABLE)) {
+  t.test(`the seconds until a take-over if ${name}: ${seconds ?? "never"}`, async (t) => {
+    t.equal(await setUp(changes).run(120), seconds);
+  });
+}
+
+t.test("a restart of the agent and a failed request each start the time again", async (t) => {
+  const { run, world } = setUp({ primary: unready() });
+  t.equal(await run(14), undefined);
+  world.primary = unready("second");
+  t.equal(await run(14), undefined);
+  world.isApiDown = true;
+  t.equal(await run(2), undefined);
+  world.isApiDown = false;
+  t.equal(await run(60), 15);
+});
+
+t.test("a healthy Cluster costs one read in 10 s, and an election reads the Lease", async (t) => {
+  const { run, world } = setUp();
+  await run(60);
+  t.strictSame([world.reads, world.leaseReads], [7, 0]);
+  world.members = [a.row(0, { state: "UNREACHABLE" }), a.row(1), a.row(2)];
+  await run(1);
+  t.equal(world.leaseReads, 1);
+});
+
+t.test("a take-over closes the former primary's clients, and the next one waits", async (t) => {
+  const { run, world } = setUp({ primary: unready() });
+  await run(60);
+  world.members = [a.row(0, { role: "SECONDARY" }), a.row(1, { role: "PRIMARY" }), a.row(2)];
+  t.equal(await run(30), undefined);
+  t.strictSame(world.hosts, [a.hostOf(0)]);
+  world.members = a.THREE;
+  t.equal(await run(120), 60);
+});
+
+t.test("the decision needs a current finding, and a group that can switch over", async (t) => {
+  const decideOn = (strandedPrimary: { uuid: string; at: number }, state = "ONLINE") => {
+    const local = a.up(a.member(1, { members: [a.row(0), a.row(1), a.row(2, { state })] }));
+    return decide(a.facts(1, { local, history: { ...NO_FAILURES, strandedPrimary } }));
+  };
+  const found = { uuid: a.uuidOf(0), at: a.NOW };
+  t.strictSame(decideOn(found), { type: "set-primary", to: a.addressOfOrdinal(1), force: true });
+  t.equal(decideOn({ ...found, at: a.NOW - 6_000 }).type, "steady");
+  t.equal(decideOn({ ...found, uuid: a.uuidOf(2) }).type, "steady");
+  t.equal(decideOn(found, "RECOVERING").type, "steady");
+});
