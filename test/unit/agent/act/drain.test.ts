@@ -45,6 +45,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   };
   /** What the secondaries' agents report, by Pod. */
   const reports: Record<string, object> = {};
+  const statuses: Record<string, object> = {};
   const annotationsOf = (pod: string) => {
     const basics = { observedAt: "", quorum: true, members: [], hasData: true, mysqldRestarts: 0 };
     const report = renderInstanceReport({ ...basics, state: "Online", ...reports[pod] });
@@ -84,13 +85,14 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
             metadata: name === "main-0"
               ? { uid: "uid-0", ...own }
               : { annotations: annotationsOf(name) },
+            status: statuses[name],
           }),
       }),
     },
     clock,
     log: silentLogger,
   } as unknown as SwitchoverAndShutdownOptions);
-  return { calls, clock, done, drainer, reports, server, view, end: () => end() };
+  return { calls, clock, done, drainer, reports, server, statuses, view, end: () => end() };
 }
 
 t.test("MySQL's own timeout for open transactions follows the agent's deadline of 2 s", async (t) => {
@@ -351,5 +353,13 @@ t.test("a switchover checks its target again under the Lease", async (t) => {
     name: "SwitchoverPostponed",
     message: /main-1 has errant transactions\. Approve the plan/,
   });
+  t.strictSame(w.calls, []);
+});
+
+t.test("not even a forced switchover goes to an unready Pod", async (t) => {
+  const w = world();
+  w.statuses["main-1"] = { conditions: [{ type: "Ready", status: "False" }] };
+  const request = { to: a.addressOfOrdinal(1), force: true };
+  await t.rejects(w.drainer.switchOverTo(request, NEVER), /is not ready/);
   t.strictSame(w.calls, []);
 });

@@ -69,7 +69,7 @@ function changedInPlace(ordinal: number): Pod {
   };
 }
 
-/** A Pod with the startup limit, grace period and placement of an earlier release. */
+/** A Pod with the probes, grace period and placement of an earlier release. */
 function withEarlierDefaults(ordinal: number): Pod {
   const pod = changedInPlace(ordinal);
   const containers = pod.spec.containers.map((container) => ({
@@ -77,7 +77,13 @@ function withEarlierDefaults(ordinal: number): Pod {
     startupProbe: { ...container.startupProbe, failureThreshold: 3600 },
   }));
   const { affinity: _affinity, topologySpreadConstraints: _spread, ...spec } = pod.spec;
-  return { ...pod, spec: { ...spec, containers, terminationGracePeriodSeconds: 120 } };
+  const initContainers = (spec.initContainers ?? []).map((container) => {
+    const { terminationGracePeriodSeconds: _grace, ...livenessProbe } = container.livenessProbe ??
+      {};
+    return { ...container, livenessProbe };
+  });
+  const earlier = { containers, initContainers, terminationGracePeriodSeconds: 120 };
+  return { ...pod, spec: { ...spec, ...earlier } };
 }
 
 const rows: {
