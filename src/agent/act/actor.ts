@@ -27,7 +27,12 @@ import {
   hasSideEffects,
   isMaintenanceAction,
 } from "../decide/actions.ts";
-import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
+import {
+  type ActionFailureHistory,
+  type Facts,
+  NO_FAILURES,
+  type TakeOverFinding,
+} from "../decide/facts.ts";
 import { adviceForFailingAction, deriveCloneRetryFindings } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import {
@@ -81,7 +86,7 @@ export class ActionRunner {
   #performing = false;
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
-  #strandedPrimary: ActionFailureHistory["strandedPrimary"];
+  #takeOver: TakeOverFinding | undefined;
   /**
    * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
    * reported as healthy, so the failure is reported as a separate warning.
@@ -99,7 +104,7 @@ export class ActionRunner {
     return {
       ...this.#history,
       ...this.#isSwitchoverBlocked && { isSwitchoverBlocked: true },
-      ...this.#strandedPrimary && { strandedPrimary: this.#strandedPrimary },
+      ...this.#takeOver && { takeOver: this.#takeOver },
     };
   }
 
@@ -118,8 +123,8 @@ export class ActionRunner {
     this.#isSwitchoverBlocked = isBlocked;
   }
 
-  setStrandedPrimary(primary: ActionFailureHistory["strandedPrimary"]): void {
-    this.#strandedPrimary = primary;
+  setTakeOver(finding: TakeOverFinding | undefined): void {
+    this.#takeOver = finding;
   }
 
   /** The action in progress, if any. */

@@ -15,6 +15,7 @@ import { decideJoin, decideWhenNotInMetadata } from "./join.ts";
 import { overrideOnDamagedMetadata } from "./recovery/metadata.ts";
 import { describeActionFailure } from "./remedy.ts";
 import { decideWhenHealthy } from "./steady.ts";
+import { yieldToTakeOver } from "./take-over.ts";
 import {
   type Facts,
   findLastingError,
@@ -216,7 +217,7 @@ function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
     case "split":
       return wait("SplitBrain", group.message);
     case "group":
-      return decideJoin(facts, { ...local, data }, group);
+      return yieldToTakeOver(decideJoin(facts, { ...local, data }, group), facts, group);
     case "none":
       return decideWhenNoGroupRuns(facts, { ...local, data });
   }

@@ -124,6 +124,14 @@ export type OutageFacts = {
   readonly lackPurged: readonly string[];
 };
 
+/**
+ * What tasks/take-over.ts found at the time `at`. "due": this member should take over from the primary
+ * with this UUID. "awaited": this server has left the group, and the primary Service still selects it.
+ */
+export type TakeOverFinding =
+  | { readonly type: "due"; readonly uuid: string; readonly at: number }
+  | { readonly type: "awaited"; readonly at: number };
+
 /** Recent failures of the agent's actions. Reset when the member is healthy again. */
 export type ActionFailureHistory = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
@@ -143,8 +151,7 @@ export type ActionFailureHistory = {
    * because the members' schemas differ.
    */
   readonly isSwitchoverBlocked?: boolean;
-  /** The primary that this member should take over from, and when that was last checked. */
-  readonly strandedPrimary?: { readonly uuid: string; readonly at: number } | undefined;
+  readonly takeOver?: TakeOverFinding | undefined;
   /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
   /** When the last catch-up succeeded. */

@@ -5,8 +5,15 @@
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { isUnreadyIgnoringSidecars } from "../../api/cluster/sidecars.ts";
 import type { Pod } from "../../api/kinds.ts";
-import type { AgentAction } from "./actions.ts";
-import { type Facts, MAX_OBSERVATION_AGE_MS, primariesOf, type RunningServer } from "./facts.ts";
+import { type AgentAction, hasSideEffects, wait } from "./actions.ts";
+import {
+  type Facts,
+  MAX_OBSERVATION_AGE_MS,
+  primariesOf,
+  type RunningServer,
+  type TakeOverFinding,
+} from "./facts.ts";
+import type { RunningGroup } from "./group.ts";
 
 export type PrimaryRoute = {
   readonly now: number;
@@ -36,12 +43,24 @@ export function decideTakeOverDelay(route: PrimaryRoute): number | undefined {
 
 /** The switchover that tasks/take-over.ts has found due, if that finding is still current. */
 export function decideTakeOver(facts: Facts, { member }: RunningServer): AgentAction | undefined {
-  const { strandedPrimary } = facts.history;
-  if (strandedPrimary === undefined) return undefined;
-  const isCurrent = facts.now - strandedPrimary.at <= MAX_OBSERVATION_AGE_MS &&
-    primariesOf(member)[0]?.uuid === strandedPrimary.uuid;
+  const finding = currentFinding(facts);
+  if (finding?.type !== "due" || finding.uuid !== primariesOf(member)[0]?.uuid) return undefined;
   // MySQL refuses a switchover while a member joins or is unreachable.
-  const isPossible = member.members.every(({ state }) => state === "ONLINE");
-  if (!isCurrent || !isPossible) return undefined;
+  if (member.members.some(({ state }) => state !== "ONLINE")) return undefined;
   return { type: "set-primary", to: facts.self.address, force: true };
+}
+
+/** A former primary's rejoin would delay a take-over, so it first lets the Service move on. */
+export function yieldToTakeOver(
+  action: AgentAction,
+  facts: Facts,
+  group: RunningGroup,
+): AgentAction {
+  const mayBeDue = currentFinding(facts)?.type === "awaited" && group.online.length > 1;
+  if (!mayBeDue || !hasSideEffects(action)) return action;
+  return wait("WaitingForPrimary", "the member rejoins when a new primary has the primary Service");
+}
+
+function currentFinding({ history: { takeOver }, now }: Facts): TakeOverFinding | undefined {
+  return takeOver && now - takeOver.at <= MAX_OBSERVATION_AGE_MS ? takeOver : undefined;
 }

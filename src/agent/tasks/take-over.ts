@@ -1,6 +1,7 @@
 // On a secondary, checks that the primary Service leads to the primary, and asks the main loop for a
 // switchover to this member if it does not (decide/take-over.ts). Each secondary judges only its own
-// fitness, and the Lease lets one of them act.
+// fitness, and the Lease lets one of them act. Outside the group, checks whether a rejoin should wait
+// for that.
 
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { reportsLag } from "../../api/agent/lag.ts";
@@ -8,33 +9,35 @@ import { isReadyIgnoringSidecars } from "../../api/cluster/sidecars.ts";
 import { services } from "../../api/kinds.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
-import type { ViewMember } from "../../mysql/queries.ts";
+import type { MemberFacts, ViewMember } from "../../mysql/queries.ts";
 import type { LeaseLock } from "../../runtime/lease.ts";
 import type { ActionRunner } from "../act/actor.ts";
 import { MemberSessions, type MemberSessionsOptions } from "../act/switchover/sessions.ts";
 import { chooseSwitchoverTarget, findServiceObstacle } from "../act/switchover/target.ts";
 import type { ContextFields } from "../context.ts";
-import { isPrimary, ownMemberRow, primariesOf } from "../decide/facts.ts";
+import { isOnline, isPrimary, ownMemberRow, primariesOf } from "../decide/facts.ts";
 import { decideTakeOverDelay } from "../decide/take-over.ts";
 import { isApiRefusal, readMemberPod } from "../observe/pods.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
 import { podNameOfMember } from "../settings.ts";
-import type { ServerView, Task, TaskDeclaration } from "./task.ts";
+import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 type Options = MemberSessionsOptions & ContextFields<"client" | "log" | "primaryService"> & {
-  readonly actor: Pick<ActionRunner, "setStrandedPrimary">;
+  readonly actor: Pick<ActionRunner, "setTakeOver">;
   readonly lease: Pick<LeaseLock, "observe">;
 };
 
 const FAST_INTERVAL_MS = 1_000;
 /** Lets a secondary that does not lag go first. */
 const LAGGING_DELAY_MS = 5_000;
+/** Covers an election, the expiry of the Lease and a switchover. */
+const MAX_REJOIN_DELAY_MS = 35_000;
 const REPEAT_WINDOW_MS = 600_000;
 
 export class StrandedPrimaryCheck implements Task {
   static readonly declaration: TaskDeclaration = {
     name: "take-over",
-    runsOn: "online",
+    runsOn: "any",
     whilePaused: "skip",
     writes: ["closes the clients of a primary that this member has taken over from"],
     intervalMs: 10_000,
@@ -52,6 +55,7 @@ export class StrandedPrimaryCheck implements Task {
   /** The UUID of the primary that was ready and selected in the last run. */
   #routed: string | undefined;
   #tookOverAt = -Infinity;
+  #outsideSince: number | undefined;
 
   constructor(options: Options) {
     this.#options = options;
@@ -61,23 +65,15 @@ export class StrandedPrimaryCheck implements Task {
     return this.#options.primaryService !== null;
   }
 
-  rerunKey({ local }: ServerView): string | undefined {
-    return primariesOf(local.member)[0]?.uuid;
+  rerunKey({ local }: TaskView): string | undefined {
+    const isMember = local.server === "up" && isOnline(local.member);
+    return isMember ? primariesOf(local.member)[0]?.uuid : "outside";
   }
 
-  async run({ local: { member } }: ServerView): Promise<number | void> {
-    const { actor, clock, lease } = this.#options;
-    const at = clock.monotonic();
-    const [primary] = primariesOf(member);
-    const own = ownMemberRow(member);
+  async run({ local }: TaskView): Promise<number | void> {
     try {
-      if (own === undefined || isPrimary(member)) return await this.#finish();
-      const isDue = primary !== undefined && await this.#check(primary, own);
-      actor.setStrandedPrimary(isDue ? { uuid: primary.uuid, at } : undefined);
-      if (primary !== undefined && this.#suspicion === undefined) return;
-      // A hung agent may hold the Lease, whose expiry is counted from the first read.
-      await lease.observe(this.#closing.signal);
-      return FAST_INTERVAL_MS;
+      const isMember = local.server === "up" && isOnline(local.member);
+      return await (isMember ? this.#runAsMember(local.member) : this.#runOutside());
     } catch (error) {
       this.standDown();
       throw error;
@@ -86,11 +82,37 @@ export class StrandedPrimaryCheck implements Task {
 
   standDown(): void {
     this.#suspicion = this.#routed = undefined;
-    this.#options.actor.setStrandedPrimary(undefined);
+    this.#options.actor.setTakeOver(undefined);
   }
 
   close(): void {
     this.#closing.abort();
+  }
+
+  async #runOutside(): Promise<number | void> {
+    const { actor, clock, identity } = this.#options;
+    const at = clock.monotonic();
+    this.#outsideSince ??= at;
+    this.#suspicion = this.#routed = undefined;
+    const isAwaited = at - this.#outsideSince < MAX_REJOIN_DELAY_MS &&
+      await this.#readSelectedPod() === identity.podName;
+    actor.setTakeOver(isAwaited ? { type: "awaited", at } : undefined);
+    if (isAwaited) return FAST_INTERVAL_MS;
+  }
+
+  async #runAsMember(member: MemberFacts): Promise<number | void> {
+    const { actor, clock, lease } = this.#options;
+    const at = clock.monotonic();
+    this.#outsideSince = undefined;
+    const [primary] = primariesOf(member);
+    const own = ownMemberRow(member);
+    if (own === undefined || isPrimary(member)) return await this.#finish();
+    const isDue = primary !== undefined && await this.#check(primary, own);
+    actor.setTakeOver(isDue ? { type: "due", uuid: primary.uuid, at } : undefined);
+    if (primary !== undefined && this.#suspicion === undefined) return;
+    // A hung agent may hold the Lease, whose expiry is counted from the first read.
+    await lease.observe(this.#closing.signal);
+    return FAST_INTERVAL_MS;
   }
 
   /** Whether this member should take over now. */
@@ -99,10 +121,12 @@ export class StrandedPrimaryCheck implements Task {
     const { signal } = this.#closing;
     const name = podNameOfMember(identity, primary);
     const pod = name === undefined ? undefined : await readMemberPod(this.#options, name, signal);
+    // A missing Service is not the primary's fault.
+    const selected = this.#routed === primary.uuid ? name : await this.#readSelectedPod() ?? name;
     const delayMs = pod && decideTakeOverDelay({
       now: clock.now(),
       pod,
-      isSelected: this.#routed === primary.uuid || await this.#isSelected(pod.metadata.name),
+      isSelected: selected === name,
       isRepeat: clock.monotonic() - this.#tookOverAt < REPEAT_WINDOW_MS,
     });
     this.#routed = delayMs === undefined ? primary.uuid : undefined;
@@ -122,12 +146,12 @@ export class StrandedPrimaryCheck implements Task {
     return true;
   }
 
-  /** A missing Service is not the primary's fault. */
-  async #isSelected(pod: string): Promise<boolean> {
+  /** Undefined if the Service does not exist. */
+  async #readSelectedPod(): Promise<string | undefined> {
     const { client, identity: { namespace }, primaryService } = this.#options;
     const ref = { namespace, name: primaryService ?? "" };
     const service = await client.of(services).get(ref, this.#closing.signal);
-    return service === undefined || service.spec.selector?.[POD_NAME_LABEL] === pod;
+    return service && (service.spec.selector?.[POD_NAME_LABEL] ?? "");
   }
 
   /** Whether this member is fit, and the Service would lead to it. */

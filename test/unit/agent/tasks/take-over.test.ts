@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { decide } from "../../../../src/agent/decide/decide.ts";
-import { type ActionFailureHistory, NO_FAILURES } from "../../../../src/agent/decide/facts.ts";
+import { NO_FAILURES, type TakeOverFinding } from "../../../../src/agent/decide/facts.ts";
 import { POD_NAME_LABEL } from "../../../../src/agent/publish/roles.ts";
 import { StrandedPrimaryCheck } from "../../../../src/agent/tasks/take-over.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
@@ -26,7 +26,7 @@ const HEALTHY = {
 function setUp(changes: Partial<typeof HEALTHY> = {}) {
   const clock = new FakeClock();
   const world = { ...HEALTHY, ...changes, reads: 0, leaseReads: 0, hosts: [] as string[] };
-  let stranded: ActionFailureHistory["strandedPrimary"];
+  let found: TakeOverFinding | undefined;
   const get = async ({ name }: { name: string }) => {
     world.reads++;
     if (world.isApiDown) throw new Error("down");
@@ -39,7 +39,7 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
     identity: a.identity(1),
     primaryService: "main-primary",
     client: { of: () => ({ get, patch: async () => ({}) }) } as never,
-    actor: { setStrandedPrimary: (primary) => stranded = primary },
+    actor: { setTakeOver: (finding) => found = finding },
     lease: { observe: async () => void world.leaseReads++ },
     login: async () => ({}) as never,
     open: async ({ server }) => {
@@ -53,12 +53,12 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
       const local = a.up(a.member(1, { members: world.members }));
       pollTask(task, { local, cluster: a.cluster({ paused: world.isPaused }) }, clock);
       await settleTask(task);
-      if (stranded !== undefined) return second;
+      if (found?.type === "due") return second;
       await clock.advance(1_000);
     }
     return undefined;
   };
-  return { run, world };
+  return { isAwaited: () => found?.type === "awaited", run, world };
 }
 
 const TABLE: Record<string, [Partial<typeof HEALTHY>, number | undefined]> = {
@@ -118,13 +118,39 @@ t.test("a take-over closes the former primary's clients, and the next one waits"
 });
 
 t.test("the decision needs a current finding, and a group that can switch over", async (t) => {
-  const decideOn = (strandedPrimary: { uuid: string; at: number }, state = "ONLINE") => {
+  const decideOn = (takeOver: TakeOverFinding, state = "ONLINE") => {
     const local = a.up(a.member(1, { members: [a.row(0), a.row(1), a.row(2, { state })] }));
-    return decide(a.facts(1, { local, history: { ...NO_FAILURES, strandedPrimary } }));
+    return decide(a.facts(1, { local, history: { ...NO_FAILURES, takeOver } }));
   };
-  const found = { uuid: a.uuidOf(0), at: a.NOW };
+  const found = { type: "due", uuid: a.uuidOf(0), at: a.NOW } as const;
   t.strictSame(decideOn(found), { type: "set-primary", to: a.addressOfOrdinal(1), force: true });
   t.equal(decideOn({ ...found, at: a.NOW - 6_000 }).type, "steady");
   t.equal(decideOn({ ...found, uuid: a.uuidOf(2) }).type, "steady");
   t.equal(decideOn(found, "RECOVERING").type, "steady");
+});
+
+t.test("a former primary awaits the Service's move for 35 s, if it can read it", async (t) => {
+  const members = [a.row(1, { state: "OFFLINE" })];
+  const isAwaitedAfter = async (seconds: number, changes: Partial<typeof HEALTHY> = {}) => {
+    const { isAwaited, run } = setUp({ members, selected: "main-1", ...changes });
+    await run(seconds);
+    return isAwaited();
+  };
+  t.equal(await isAwaitedAfter(34), true);
+  t.equal(await isAwaitedAfter(36), false);
+  t.equal(await isAwaitedAfter(1, { selected: "main-0" }), false);
+  t.equal(await isAwaitedAfter(1, { isApiDown: true }), false);
+});
+
+t.test("its rejoin waits only while a secondary could take over", async (t) => {
+  const decideWith = (takeOver: TakeOverFinding | undefined, ordinals: number[]) => {
+    const members = ordinals.map((n) => a.row(n));
+    const peers = ordinals.map((n) => a.peer(n, { member: a.member(n, { members }) }));
+    const history = { ...NO_FAILURES, takeOver };
+    return decide(a.facts(1, { local: a.up(a.outside(1)), peers, relation: a.SAME, history }));
+  };
+  const awaited = { type: "awaited", at: a.NOW } as const;
+  t.match(decideWith(awaited, [0, 2]), { type: "wait", reason: "WaitingForPrimary" });
+  t.equal(decideWith(awaited, [0]).type, "start-group-replication");
+  t.equal(decideWith(undefined, [0, 2]).type, "start-group-replication");
 });
