@@ -2,8 +2,8 @@
 // group is tested in every run. The others take turns, because a new firewall rule often spares the
 // open connections, and would show only at the next failure.
 //
-// It also tests the members that the operator shows as Unknown. If such a server answers, and its
-// agent does not signal that it lacks the API server, the fault is that agent's.
+// If the server of a member in the state Unknown answers, and its running agent fails its probe without
+// signalling that it lacks the API server, the fault is that agent's.
 
 import { readInstanceReport } from "../../../api/agent/instance-report.ts";
 import { isServerUp, type PeerFault } from "../../../api/agent/unreachable.ts";
@@ -28,7 +28,7 @@ const TURN_MS = 15_000;
 /** Longer than a restart takes to show in a report, and than the usual DNS cache. */
 const REPORT_AFTER_MS = 30_000;
 /** The operator itself waits longer before it uses this report. */
-const REPORT_AGENT_AFTER_MS = 15_000;
+const REPORT_AGENT_AFTER_MS = 6_000;
 const AGENT_FAULT: ConnectionFault = { step: "agent", detail: "" };
 
 export class PeerConnectionChecker implements Task {
@@ -70,8 +70,7 @@ export class PeerConnectionChecker implements Task {
     const isUnknown = (ordinal: number): boolean =>
       cluster?.unknownPods.includes(podName(identity.clusterName, ordinal)) === true;
     const due = peers.filter((ordinal) =>
-      ordinal === inTurn || presence[ordinal] !== "online" || this.#suspicions.has(ordinal) ||
-      isUnknown(ordinal)
+      ordinal === inTurn || presence[ordinal] !== "online" || this.#suspicions.has(ordinal)
     );
     await Promise.all(due.map((ordinal) => this.#check(ordinal, isUnknown(ordinal))));
   }
@@ -92,7 +91,7 @@ export class PeerConnectionChecker implements Task {
     const pod = podName(identity.clusterName, ordinal);
     const fault = await findConnectionFault(identity.endpointOf(ordinal), this.#options) ??
       (isUnknown ? AGENT_FAULT : undefined);
-    const server = fault && await this.#identifyRunningServer(pod);
+    const server = fault && await this.#identifyRunningServer(pod, fault);
     if (fault === undefined || server === undefined) return void this.#suspicions.delete(ordinal);
     const known = this.#suspicions.get(ordinal);
     if (known?.server !== server) {
@@ -106,10 +105,12 @@ export class PeerConnectionChecker implements Task {
   }
 
   /** Undefined if the peer's mysqld is not running, or if that is unknown. */
-  async #identifyRunningServer(name: string): Promise<string | undefined> {
+  async #identifyRunningServer(name: string, fault: ConnectionFault): Promise<string | undefined> {
     const pod = await readMemberPod(this.#options, name, this.#closing.signal)
       .catch(() => undefined); // without the API server, the fault could not be reported either
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return undefined;
+    const agent = pod.status?.initContainerStatuses?.find((one) => one.name === "agent");
+    if (fault === AGENT_FAULT && (!agent?.state?.running || agent.ready)) return undefined;
     const report = readInstanceReport(pod);
     return isServerUp(report?.state) ? `${pod.metadata.uid} ${report?.mysqldRestarts}` : undefined;
   }

@@ -112,8 +112,7 @@ t.test("the agent is named if its server answers while its state is Unknown", as
   const { run, world } = setUp();
   world.isBroken = false;
   world.unknownPods = ["main-2"];
-  t.strictSame(await run(14, [...a.THREE]), []);
-  t.strictSame(await run(6, [...a.THREE]), ["main-2 agent"]);
-  world.unknownPods = [];
-  t.strictSame(await run(4, [...a.THREE]), []);
+  t.strictSame(await run(40, [...a.THREE]), ["main-2 agent"]);
+  world.pod = aPod(2, { report: {}, containers: { ready: true } });
+  t.strictSame(await run(40, [...a.THREE]), [], "its node is silent");
 });
