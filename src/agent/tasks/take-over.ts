@@ -17,6 +17,7 @@ import { chooseSwitchoverTarget, findServiceObstacle } from "../act/switchover/t
 import type { ContextFields } from "../context.ts";
 import { isOnline, isPrimary, ownMemberRow, primariesOf } from "../decide/facts.ts";
 import { decideTakeOverDelay } from "../decide/take-over.ts";
+import type { ExpulsionObserver } from "../observe/expulsion.ts";
 import { isApiRefusal, readMemberPod } from "../observe/pods.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
 import { podNameOfMember } from "../settings.ts";
@@ -24,6 +25,7 @@ import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 type Options = MemberSessionsOptions & ContextFields<"client" | "log" | "primaryService"> & {
   readonly actor: Pick<ActionRunner, "setTakeOver">;
+  readonly expulsion: Pick<ExpulsionObserver, "isSuspected">;
   readonly lease: Pick<LeaseLock, "observe">;
 };
 
@@ -67,7 +69,8 @@ export class StrandedPrimaryCheck implements Task {
 
   rerunKey({ local }: TaskView): string | undefined {
     const isMember = local.server === "up" && isOnline(local.member);
-    return isMember ? primariesOf(local.member)[0]?.uuid : "outside";
+    if (!isMember) return "outside";
+    return `${primariesOf(local.member)[0]?.uuid} ${this.#options.expulsion.isSuspected}`;
   }
 
   async run({ local }: TaskView): Promise<number | void> {
@@ -101,7 +104,7 @@ export class StrandedPrimaryCheck implements Task {
   }
 
   async #runAsMember(member: MemberFacts): Promise<number | void> {
-    const { actor, clock, lease } = this.#options;
+    const { actor, clock, expulsion, lease } = this.#options;
     const at = clock.monotonic();
     this.#outsideSince = undefined;
     const [primary] = primariesOf(member);
@@ -109,10 +112,11 @@ export class StrandedPrimaryCheck implements Task {
     if (own === undefined || isPrimary(member)) return await this.#finish();
     const isDue = primary !== undefined && await this.#check(primary, own);
     actor.setTakeOver(isDue ? { type: "due", uuid: primary.uuid, at } : undefined);
-    if (primary !== undefined && this.#suspicion === undefined) return;
-    // A hung agent may hold the Lease, whose expiry is counted from the first read.
-    await lease.observe(this.#closing.signal);
-    return FAST_INTERVAL_MS;
+    const isInDoubt = primary === undefined || this.#suspicion !== undefined;
+    // A hung agent may hold the Lease, whose expiry is counted from the first read. A peer that does
+    // not answer is the earliest sign of a crash.
+    if (isInDoubt || expulsion.isSuspected) await lease.observe(this.#closing.signal);
+    if (isInDoubt) return FAST_INTERVAL_MS;
   }
 
   /** Whether this member should take over now. */

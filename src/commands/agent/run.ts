@@ -295,6 +295,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
       actor,
       cluster,
       drainer,
+      expulsion,
       lease,
       local,
       metrics,

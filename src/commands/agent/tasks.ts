@@ -11,6 +11,7 @@ import { dataDirectoryPath } from "../../agent/init/scripts.ts";
 import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
 import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import type { ClusterResourceClient } from "../../agent/observe/cluster.ts";
+import type { ExpulsionObserver } from "../../agent/observe/expulsion.ts";
 import type { LocalServerObserver } from "../../agent/observe/local.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
 import { queryDns } from "../../agent/observe/names.ts";
@@ -39,6 +40,7 @@ type Components = ContextWithoutLeaseOrShell & {
   readonly local: LocalServerObserver;
   readonly observer: ObservationCollector;
   readonly actor: ActionRunner;
+  readonly expulsion: ExpulsionObserver;
   readonly lease: Pick<LeaseLock, "observe">;
   readonly drainer: SwitchoverAndShutdownHandler;
   readonly switchoverWarnings: SwitchoverWarnings;

@@ -20,6 +20,7 @@ const HEALTHY = {
   selected: "main-0",
   isApiDown: false,
   isPaused: false,
+  isSuspected: false,
   members: a.THREE,
 };
 
@@ -40,6 +41,7 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
     primaryService: "main-primary",
     client: { of: () => ({ get, patch: async () => ({}) }) } as never,
     actor: { setTakeOver: (finding) => found = finding },
+    expulsion: world,
     lease: { observe: async () => void world.leaseReads++ },
     login: async () => ({}) as never,
     open: async ({ server }) => {
@@ -98,13 +100,16 @@ t.test("a restart of the agent and a failed request each start the time again", 
   t.equal(await run(60), 15);
 });
 
-t.test("a healthy Cluster costs one read in 10 s, and an election reads the Lease", async (t) => {
+t.test("a healthy Cluster costs one read in 10 s, and a crash reads the Lease", async (t) => {
   const { run, world } = setUp();
   await run(60);
   t.strictSame([world.reads, world.leaseReads], [7, 0]);
+  world.isSuspected = true;
+  await run(3);
+  t.equal(world.leaseReads, 1);
   world.members = [a.row(0, { state: "UNREACHABLE" }), a.row(1), a.row(2)];
   await run(1);
-  t.equal(world.leaseReads, 1);
+  t.equal(world.leaseReads, 2);
 });
 
 t.test("a take-over closes the former primary's clients, and the next one waits", async (t) => {
