@@ -27,12 +27,7 @@ import {
   hasSideEffects,
   isMaintenanceAction,
 } from "../decide/actions.ts";
-import {
-  type ActionFailureHistory,
-  type Facts,
-  NO_FAILURES,
-  type TakeOverFinding,
-} from "../decide/facts.ts";
+import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction, deriveCloneRetryFindings } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import {
@@ -73,6 +68,8 @@ const SELF_REJOIN_ACTIONS: ReadonlySet<ActionType> = new Set([
 ]);
 
 export class ActionRunner {
+  /** Set by tasks/take-over.ts. */
+  takeOver: ActionFailureHistory["takeOver"];
   readonly #options: ActionRunnerOptions;
   readonly #failover: DiskFailover;
   #history: ActionFailureHistory = NO_FAILURES;
@@ -86,7 +83,6 @@ export class ActionRunner {
   #performing = false;
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
-  #takeOver: TakeOverFinding | undefined;
   /**
    * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
    * reported as healthy, so the failure is reported as a separate warning.
@@ -104,7 +100,7 @@ export class ActionRunner {
     return {
       ...this.#history,
       ...this.#isSwitchoverBlocked && { isSwitchoverBlocked: true },
-      ...this.#takeOver && { takeOver: this.#takeOver },
+      ...this.takeOver && { takeOver: this.takeOver },
     };
   }
 
@@ -121,10 +117,6 @@ export class ActionRunner {
   /** Records whether the periodic check found that the pending switchover is blocked. */
   setSwitchoverBlocked(isBlocked: boolean): void {
     this.#isSwitchoverBlocked = isBlocked;
-  }
-
-  setTakeOver(finding: TakeOverFinding | undefined): void {
-    this.#takeOver = finding;
   }
 
   /** The action in progress, if any. */

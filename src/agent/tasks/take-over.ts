@@ -24,7 +24,7 @@ import { podNameOfMember } from "../settings.ts";
 import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
 type Options = MemberSessionsOptions & ContextFields<"client" | "log" | "primaryService"> & {
-  readonly actor: Pick<ActionRunner, "setTakeOver">;
+  readonly actor: Pick<ActionRunner, "takeOver">;
   readonly expulsion: Pick<ExpulsionObserver, "isSuspected">;
   readonly lease: Pick<LeaseLock, "observe">;
 };
@@ -85,7 +85,7 @@ export class StrandedPrimaryCheck implements Task {
 
   standDown(): void {
     this.#suspicion = this.#routed = undefined;
-    this.#options.actor.setTakeOver(undefined);
+    this.#options.actor.takeOver = undefined;
   }
 
   close(): void {
@@ -99,7 +99,7 @@ export class StrandedPrimaryCheck implements Task {
     this.#suspicion = this.#routed = undefined;
     const isAwaited = at - this.#outsideSince < MAX_REJOIN_DELAY_MS &&
       await this.#readSelectedPod() === identity.podName;
-    actor.setTakeOver(isAwaited ? { type: "awaited", at } : undefined);
+    actor.takeOver = isAwaited ? { type: "awaited", at } : undefined;
     if (isAwaited) return FAST_INTERVAL_MS;
   }
 
@@ -111,7 +111,7 @@ export class StrandedPrimaryCheck implements Task {
     const own = ownMemberRow(member);
     if (own === undefined || isPrimary(member)) return await this.#finish();
     const isDue = primary !== undefined && await this.#check(primary, own);
-    actor.setTakeOver(isDue ? { type: "due", uuid: primary.uuid, at } : undefined);
+    actor.takeOver = isDue ? { type: "due", uuid: primary.uuid, at } : undefined;
     const isInDoubt = primary === undefined || this.#suspicion !== undefined;
     // A hung agent may hold the Lease, whose expiry is counted from the first read. A peer that does
     // not answer is the earliest sign of a crash.

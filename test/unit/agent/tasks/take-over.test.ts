@@ -27,7 +27,7 @@ const HEALTHY = {
 function setUp(changes: Partial<typeof HEALTHY> = {}) {
   const clock = new FakeClock();
   const world = { ...HEALTHY, ...changes, reads: 0, leaseReads: 0, hosts: [] as string[] };
-  let found: TakeOverFinding | undefined;
+  const actor: { takeOver: TakeOverFinding | undefined } = { takeOver: undefined };
   const get = async ({ name }: { name: string }) => {
     world.reads++;
     if (world.isApiDown) throw new Error("down");
@@ -40,7 +40,7 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
     identity: a.identity(1),
     primaryService: "main-primary",
     client: { of: () => ({ get, patch: async () => ({}) }) } as never,
-    actor: { setTakeOver: (finding) => found = finding },
+    actor,
     expulsion: world,
     lease: { observe: async () => void world.leaseReads++ },
     login: async () => ({}) as never,
@@ -55,12 +55,12 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
       const local = a.up(a.member(1, { members: world.members }));
       pollTask(task, { local, cluster: a.cluster({ paused: world.isPaused }) }, clock);
       await settleTask(task);
-      if (found?.type === "due") return second;
+      if (actor.takeOver?.type === "due") return second;
       await clock.advance(1_000);
     }
     return undefined;
   };
-  return { isAwaited: () => found?.type === "awaited", run, world };
+  return { isAwaited: () => actor.takeOver?.type === "awaited", run, world };
 }
 
 const TABLE: Record<string, [Partial<typeof HEALTHY>, number | undefined]> = {
