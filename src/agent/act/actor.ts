@@ -73,6 +73,8 @@ function isFinishingLeave(action: AgentAction): boolean {
 }
 
 export class ActionRunner {
+  /** Set by tasks/take-over.ts. */
+  takeOver: ActionFailureHistory["takeOver"];
   readonly #options: ActionRunnerOptions;
   readonly #failover: DiskFailover;
   #history: ActionFailureHistory = NO_FAILURES;
@@ -86,7 +88,6 @@ export class ActionRunner {
   #performing = false;
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
-  #strandedPrimary: ActionFailureHistory["strandedPrimary"];
   /**
    * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
    * reported as healthy, so the failure is reported as a separate warning.
@@ -104,7 +105,7 @@ export class ActionRunner {
     return {
       ...this.#history,
       ...this.#isSwitchoverBlocked && { isSwitchoverBlocked: true },
-      ...this.#strandedPrimary && { strandedPrimary: this.#strandedPrimary },
+      ...this.takeOver && { takeOver: this.takeOver },
     };
   }
 
@@ -121,10 +122,6 @@ export class ActionRunner {
   /** Records whether the periodic check found that the pending switchover is blocked. */
   setSwitchoverBlocked(isBlocked: boolean): void {
     this.#isSwitchoverBlocked = isBlocked;
-  }
-
-  setStrandedPrimary(primary: ActionFailureHistory["strandedPrimary"]): void {
-    this.#strandedPrimary = primary;
   }
 
   /** The action in progress, if any. */

@@ -12,6 +12,7 @@ import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/ser
 import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import type { ClusterResourceClient } from "../../agent/observe/cluster.ts";
 import { PageRecords } from "../../agent/observe/damage.ts";
+import type { ExpulsionObserver } from "../../agent/observe/expulsion.ts";
 import type { LocalServerObserver } from "../../agent/observe/local.ts";
 import { GtidMisnumberingMarkerFile } from "../../agent/observe/misnumbering.ts";
 import { queryDns } from "../../agent/observe/names.ts";
@@ -40,6 +41,7 @@ type Components = ContextWithoutLeaseOrShell & {
   readonly local: LocalServerObserver;
   readonly observer: ObservationCollector;
   readonly actor: ActionRunner;
+  readonly expulsion: ExpulsionObserver;
   readonly lease: Pick<LeaseLock, "observe">;
   readonly drainer: SwitchoverAndShutdownHandler;
   readonly switchoverWarnings: SwitchoverWarnings;
