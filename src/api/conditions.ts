@@ -9,7 +9,6 @@ import { formatTime } from "../base/clock.ts";
 import { FINDING_REASONS } from "./agent/findings.ts";
 import { REPLICA_STATES } from "./agent/replica.ts";
 import { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
-import { WRITE_PROBLEMS } from "./agent/writes.ts";
 import { act, information, type Reasons, waitUpTo } from "./reason.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
@@ -320,12 +319,6 @@ export function isConditionTrue(
   type: AnyConditionType,
 ): boolean {
   return findCondition(conditions, type)?.status === "True";
-}
-
-/** Unlike Available, this holds while the primary's clients are slow, blocked or too many. */
-export function hasPrimary(conditions: readonly Condition[] | undefined): boolean {
-  const { reason, status } = findCondition(conditions, "Available") ?? {};
-  return status === "True" || WRITE_PROBLEMS.some((one) => one === reason);
 }
 
 function truncate(message: string): string {

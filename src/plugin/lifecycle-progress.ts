@@ -2,7 +2,7 @@
 
 import { parseInstanceReport } from "../api/agent/instance-report.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
-import { hasPrimary } from "../api/conditions.ts";
+import { hasPrimary } from "../api/agent/writes.ts";
 import type { Pod } from "../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../api/labels.ts";
 import type { Progress } from "./wait.ts";

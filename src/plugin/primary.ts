@@ -1,7 +1,7 @@
 // `kubectl mysql primary`: requests a switchover, and optionally waits for it.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
-import { hasPrimary } from "../api/conditions.ts";
+import { hasPrimary } from "../api/agent/writes.ts";
 import { CLUSTER_LABEL, ROLE_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { FlagValues, PluginCommandResult } from "./cli/command.ts";

@@ -87,9 +87,11 @@ t.test("slow writes", { skip }, async (t) => {
     const primary = await stage.primary();
     await primary.sql("CREATE TABLE app.bulk (id SERIAL PRIMARY KEY, v LONGBLOB)");
     const small = "INSERT INTO app.bulk (v) VALUES ('x')";
-    const large = "INSERT INTO app.bulk (v) SELECT RANDOM_BYTES(1000) FROM app.altered";
+    const large = "INSERT INTO app.bulk (v) SELECT RANDOM_BYTES(1000) FROM app.altered LIMIT 5000";
     await inCgroups({ controller: "cpu", instances: [primary] }, async ([pid = 0]) => {
       writeFileSync(`${cgroupFolder(pid, "cpu")}/cpu.cfs_quota_us`, "50000");
+      // Other processes must not take that half, or the group would expel the member.
+      writeFileSync(`${cgroupFolder(pid, "cpu")}/cpu.shares`, "16384");
       for (const statements of [Array<string>(64).fill(small), [large]]) {
         let [isRunning, commits] = [true, 0];
         const clients = statements.map(async (sql) => {

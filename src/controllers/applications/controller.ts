@@ -10,7 +10,7 @@ import {
 } from "../../api/agent/applications.ts";
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { hasPrimary } from "../../api/conditions.ts";
+import { hasPrimary } from "../../api/agent/writes.ts";
 import { clusters, databases, users } from "../../api/group.ts";
 import { configMaps, pods, roleBindings, roles } from "../../api/kinds.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";

@@ -1,12 +1,13 @@
 import t from "tap";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
-import type { ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
-import { hasPrimary } from "../../../../../src/api/conditions.ts";
+import { hasPrimary } from "../../../../../src/api/agent/writes.ts";
 import type { Pod } from "../../../../../src/api/kinds.ts";
 import { formatTime } from "../../../../../src/base/clock.ts";
 import { assessCluster } from "../../../../../src/plugin/status-verdict.ts";
 import { aCluster, anOnlinePod, bootstrapped, DATA_VOLUME, NOW } from "../builders.ts";
 import { healthy, statusOf, verdict } from "./builders.ts";
+
+type Status = ReturnType<typeof statusOf>;
 
 const group = (reports: Record<number, Partial<InstanceReport>>): Pod[] =>
   [0, 1, 2].map((ordinal) => anOnlinePod(ordinal, 3, reports[ordinal]));
@@ -14,7 +15,7 @@ const finding = (reason: string) => ({ findings: [{ reason, message: "why" }] })
 const MULTI_PRIMARY = aCluster({ ...DATA_VOLUME, multiPrimary: true }, bootstrapped());
 const STALLED = { waiting: { reason: "DiskStalled", message: "EIO", since: "" } } as const;
 
-function summarise(status: ClusterStatus): string {
+function summarise(status: Status): string {
   const evidence = { pods: undefined, events: [], schedules: [], leases: [], now: NOW };
   const { writes } = assessCluster({ ...healthy, status }, evidence);
   return `${verdict(status, "Available")}, ${writes}, ${hasPrimary(status.conditions)}`;
@@ -42,7 +43,7 @@ t.test("Available and the first line follow what the primary has measured", asyn
 });
 
 t.test("a primary's report that misses the loss of a member proves nothing", async (t) => {
-  const after = (seconds: number, before: ClusterStatus, pods: Pod[]): ClusterStatus => {
+  const after = (seconds: number, before: Status, pods: Pod[]): Status => {
     const since = formatTime(NOW - seconds * 1_000);
     const instances = (before.instances ?? []).map((one) => ({ ...one, since }));
     return statusOf(pods, { ...healthy, status: { ...before, instances } });
