@@ -80,7 +80,9 @@ t.test("slow writes", { skip }, async (t) => {
     });
   const switchovers = (): number =>
     instances.flatMap(({ lines }) => lines)
-      .filter(({ action, msg }) => msg === "instance action begins" && action === "set-primary")
+      .filter(({ action, msg }) =>
+        msg === "instance action begins" && /^(set-primary|leave-group)$/.test(String(action))
+      )
       .length;
 
   await t.test("64 clients and a bulk load on half a CPU cause nothing", async (t) => {
@@ -124,7 +126,9 @@ t.test("slow writes", { skip }, async (t) => {
       await waitFor(
         "the handover",
         HEAL_MS,
-        async () => (await stage.reportOf(primary))?.role === "secondary" || "not yet",
+        async () =>
+          (await stage.reportOf(await stage.primary()))?.role === "primary" &&
+            await stage.primary() !== primary || "not yet",
       );
       await stage.untilWritten();
       t.comment(`handed over after ${Math.round(performance.now() - start)} ms`);

@@ -39,8 +39,8 @@ export type LocalServerState =
     readonly clonesSinceOnline?: number;
     /** The applier's unresolved error, even if mysqld has restarted since. */
     readonly lastApplierError?: RecordedApplierError;
-    /** The address of a fit secondary whose disk is far faster (tasks/slow-disk.ts). */
-    readonly fasterMember?: string;
+    /** A fit secondary whose disk is far faster. `isStalled` means that local syncs take seconds. */
+    readonly fasterMember?: { readonly address: string; readonly isStalled: boolean };
     /** What the checks in tasks/drift/ currently know about the member. */
     readonly drift?: { readonly errant?: string; readonly isNumberingUnchecked?: boolean };
   };

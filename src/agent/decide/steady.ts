@@ -68,13 +68,15 @@ function decideRepair(
 // No client may hold this switchover, because all of them suffer until it is done.
 function leaveSlowDisk(facts: Facts, local: RunningServer): AgentAction | undefined {
   const { cluster, self } = facts;
-  const to = local.fasterMember;
+  const { address: to, isStalled } = local.fasterMember ?? {};
   if (to === undefined || self.multiPrimary || !isPrimary(local.member)) return undefined;
   // The new primary would obey a request for this member, and switch back.
   if (cluster === undefined || cluster.wantedPrimary === self.pod) return undefined;
   const isStaying = self.addresses.indexOf(to) < cluster.members && isOnlineAt(local, to);
   const isUnfit = findRefusal("promote", podNameOf(facts, to), cluster) !== undefined;
   if (!isStaying || isUnfit || isHeldBySchemas(facts)) return undefined;
+  // A switchover would wait for the commits that hang.
+  if (isStalled) return { type: "leave-group", diskFailover: true };
   return { type: "set-primary", to, force: true };
 }
 

@@ -56,7 +56,7 @@ const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 /** Observes the local server and opens sessions to it. */
 export class LocalServerObserver {
   /** Set by tasks/slow-disk.ts. Later observations include it. */
-  fasterMember: string | undefined;
+  fasterMember: RunningServer["fasterMember"];
   readonly #options: LocalOptions;
   readonly #session = new KeptSession();
   #data: { key: string; at: number; facts: DataFacts } | undefined;

@@ -3,12 +3,18 @@
 // primary hands over to this member, so the role cannot go back and forth.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import { type DiskActivity, readDiskActivity } from "../../mysql/clients/commits.ts";
+import { readDiskActivity } from "../../mysql/clients/commits.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { chooseSwitchoverTarget, switchoverCandidates } from "../act/switchover/target.ts";
 import type { ContextFields } from "../context.ts";
-import { addressOf, isPrimary } from "../decide/facts.ts";
-import { classifyDisk, type DiskSample, isFarFaster, SLOW_SYNC_MS } from "../decide/slow-disk.ts";
+import { addressOf, isPrimary, type RunningServer } from "../decide/facts.ts";
+import {
+  classifyDisk,
+  type DiskSample,
+  isFarFaster,
+  meanSyncMs,
+  SLOW_SYNC_MS,
+} from "../decide/slow-disk.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
 import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "./task.ts";
@@ -18,10 +24,14 @@ type Options = PeerConnectionOptions & ContextFields<"client" | "identity" | "lo
 };
 
 /** Consecutive slow samples. `peers` has each secondary's first sample, by server UUID. */
-type SlowPeriod = { count: number; first: DiskSample; peers: Map<string, DiskActivity> };
+type SlowPeriod = { count: number; first: DiskSample; peers: Map<string, DiskSample> };
 
 /** At least 30 s. */
 const MIN_SLOW_SAMPLES = 6;
+/** A secondary has time to apply whatever a slow primary commits. */
+const MAX_QUEUED = 10;
+/** A switchover waits for several commits, each of which needs several syncs. */
+const STALLED_SYNC_MS = 2_000;
 const WARNING_DURATION_MS = 3_600_000;
 
 export class SlowDiskObserver implements Task {
@@ -57,7 +67,7 @@ export class SlowDiskObserver implements Task {
   }
 
   async run(view: TaskView): Promise<void> {
-    let faster: string | undefined;
+    let faster: RunningServer["fasterMember"];
     try {
       faster = await this.#measure(view);
     } finally {
@@ -69,23 +79,26 @@ export class SlowDiskObserver implements Task {
     this.#last = this.#period = this.#options.local.fasterMember = undefined;
   }
 
-  /** Returns the address of the member that should take over. */
-  async #measure(view: TaskView): Promise<string | undefined> {
+  /** Returns the member that should take over. */
+  async #measure(view: TaskView): Promise<RunningServer["fasterMember"]> {
     const { clock, local: { anySession } } = this.#options;
     if (anySession === undefined) return undefined;
     const sample = { ...await readDiskActivity(anySession), at: clock.monotonic() };
-    const verdict = classifyDisk(this.#last ?? sample, sample);
+    const last = this.#last ?? sample;
+    const verdict = classifyDisk(last, sample, this.#period?.first);
     this.#last = sample;
     if (verdict === "fine") this.#period = undefined;
     if (verdict !== "slow") return undefined;
-    const period = this.#period ??= { count: 0, first: sample, peers: new Map() };
+    const period = this.#period ??= { count: 0, first: last, peers: new Map() };
     const faster = await this.#listFasterMembers(view, period, sample);
     if (++period.count < MIN_SLOW_SAMPLES) return undefined;
     this.#slowAt = sample.at;
     if (faster.length === 0) return undefined;
     const { signal } = new AbortController();
     const { isFallback, target } = await chooseSwitchoverTarget(this.#options, faster, signal);
-    return target === undefined || isFallback ? undefined : addressOf(target);
+    if (target === undefined || isFallback) return undefined;
+    const isStalled = meanSyncMs(period.first, sample) >= STALLED_SYNC_MS;
+    return { address: addressOf(target), isStalled };
   }
 
   async #listFasterMembers(
@@ -95,11 +108,12 @@ export class SlowDiskObserver implements Task {
   ): Promise<ViewMember[]> {
     const faster: ViewMember[] = [];
     for (const member of switchoverCandidates(local)) {
-      const now = await withPeerSession(addressOf(member), this.#options, readDiskActivity)
+      const activity = await withPeerSession(addressOf(member), this.#options, readDiskActivity)
         .catch((err: unknown) =>
           void this.#options.log.debug("cannot read a peer's disk", { err })
         );
-      if (now === undefined) continue;
+      if (activity === undefined || member.queued > MAX_QUEUED) continue;
+      const now = { ...activity, at: own.at };
       const before = peers.get(member.uuid);
       if (before === undefined) peers.set(member.uuid, now);
       else if (isFarFaster([before, now], [first, own])) faster.push(member);

@@ -21,9 +21,19 @@ const othersAre = (state: string): Facts["local"] =>
   );
 
 const FASTER = a.addressOfOrdinal(2);
-const slow = (cluster: Parameters<typeof a.cluster>[0] = {}, member = a.member(0)): Facts =>
+const slow = (
+  cluster: Parameters<typeof a.cluster>[0] = {},
+  member = a.member(0),
+  isStalled = false,
+): Facts =>
   primary({
-    local: { server: "up", at: a.NOW, member, data: a.data(), fasterMember: FASTER },
+    local: {
+      server: "up",
+      at: a.NOW,
+      member,
+      data: a.data(),
+      fasterMember: { address: FASTER, isStalled },
+    },
     cluster: a.cluster(cluster),
   });
 const STEADY = { type: "steady" } as const;
@@ -50,6 +60,7 @@ export const DISK: readonly Row[] = [
     expect: STEADY,
   },
   { name: "the slow primary is paused", facts: slow({ paused: true }), expect: { type: "idle" } },
+  { name: "syncs take seconds on the primary", facts: slow({}, a.member(0), true), expect: LEAVE },
   { name: "no free inodes", facts: primary({ disk: trouble("inodes") }), expect: LEAVE },
   { name: "a read-only volume", facts: primary({ disk: trouble("readOnly") }), expect: LEAVE },
   { name: "the primary's disk is full: it fails over", facts: primary(FULL), expect: LEAVE },
