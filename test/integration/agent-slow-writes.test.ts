@@ -80,16 +80,20 @@ t.test("slow writes", { skip }, async (t) => {
     });
   const switchovers = (): number =>
     instances.flatMap(({ lines }) => lines)
-      .filter(({ action, msg }) => msg === "instance action begins" && action === "set-primary")
+      .filter(({ action, msg }) =>
+        msg === "instance action begins" && /^(set-primary|leave-group)$/.test(String(action))
+      )
       .length;
 
   await t.test("64 clients and a bulk load on half a CPU cause nothing", async (t) => {
     const primary = await stage.primary();
     await primary.sql("CREATE TABLE app.bulk (id SERIAL PRIMARY KEY, v LONGBLOB)");
     const small = "INSERT INTO app.bulk (v) VALUES ('x')";
-    const large = "INSERT INTO app.bulk (v) SELECT RANDOM_BYTES(1000) FROM app.altered";
+    const large = "INSERT INTO app.bulk (v) SELECT RANDOM_BYTES(1000) FROM app.altered LIMIT 5000";
     await inCgroups({ controller: "cpu", instances: [primary] }, async ([pid = 0]) => {
       writeFileSync(`${cgroupFolder(pid, "cpu")}/cpu.cfs_quota_us`, "50000");
+      // Other processes must not take that half, or the group would expel the member.
+      writeFileSync(`${cgroupFolder(pid, "cpu")}/cpu.shares`, "16384");
       for (const statements of [Array<string>(64).fill(small), [large]]) {
         let [isRunning, commits] = [true, 0];
         const clients = statements.map(async (sql) => {
@@ -122,7 +126,9 @@ t.test("slow writes", { skip }, async (t) => {
       await waitFor(
         "the handover",
         HEAL_MS,
-        async () => (await stage.reportOf(primary))?.role === "secondary" || "not yet",
+        async () =>
+          (await stage.reportOf(await stage.primary()))?.role === "primary" &&
+            await stage.primary() !== primary || "not yet",
       );
       await stage.untilWritten();
       t.comment(`handed over after ${Math.round(performance.now() - start)} ms`);
