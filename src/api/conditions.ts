@@ -20,7 +20,7 @@ export const CLUSTER_CONDITION_TYPES = {
   Available: "the group has quorum and a primary, which is writable except on a standby",
   Progressing: "the Cluster is being created, updated or recovered, or a member is joining",
   Degraded:
-    "a member is missing or impaired, or spec.replica has a failure; the message also lists all warnings",
+    "a member is missing or impaired, or spec.replica has a failure; the message also names the warnings' reasons",
   Upgradeable: "spec.version can be changed now",
   Applied: "the entire spec is in effect on the members",
   Archiving: "the binary log archive is current, and has a backup to start from",

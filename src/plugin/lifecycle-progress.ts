@@ -2,6 +2,7 @@
 
 import { parseInstanceReport } from "../api/agent/instance-report.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { explainCondition } from "../api/cluster/explain.ts";
 import type { Pod } from "../api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../api/labels.ts";
 import type { Progress } from "./wait.ts";
@@ -28,7 +29,7 @@ export function findRefusal(action: LifecycleAction, cluster: Cluster): string |
 function findStall(cluster: Cluster): string | undefined {
   const stalled = conditionOf(cluster, "Stalled");
   return stalled?.status === "True" && conditionOf(cluster, "Ready")?.status === "False"
-    ? `${stalled.reason}: ${stalled.message}`
+    ? `${stalled.reason}: ${explainCondition(cluster.status, "Stalled")}`
     : undefined;
 }
 
@@ -72,5 +73,8 @@ export function deriveProgress(
   }
   if (reason === "Stable") return { state: "waiting", message: count };
   const lead = online === status.members ? "The status still says: " : "";
-  return { state: "waiting", message: `${count}. ${lead}${message}` };
+  return {
+    state: "waiting",
+    message: `${count}. ${lead}${explainCondition(status, "Progressing")}`,
+  };
 }

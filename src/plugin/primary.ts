@@ -1,6 +1,7 @@
 // `kubectl mysql primary`: requests a switchover, and optionally waits for it.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { explainCondition } from "../api/cluster/explain.ts";
 import { CLUSTER_LABEL, ROLE_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { FlagValues, PluginCommandResult } from "./cli/command.ts";
@@ -60,8 +61,9 @@ export function deriveSwitchover(cluster: Cluster, pod: KubeObject): Progress {
   let cause = "Waiting for the agents to switch over";
   if (blocked) cause = `SwitchoverBlocked: ${blocked.message}`;
   else if (state !== "Online") cause = `Waiting until ${name} is ONLINE; it is ${state}`;
-  else if (available?.status === "False") cause = `${available.reason}: ${available.message}`;
-  // The operator may remove the request before it updates the status, so this is no failure.
+  else if (available?.status === "False") {
+    cause = `${available.reason}: ${explainCondition(cluster.status, "Available")}`;
+  } // The operator may remove the request before it updates the status, so this is no failure.
   else if (requested === undefined) {
     cause = `The request is gone, but ${name} is not the primary yet`;
   }

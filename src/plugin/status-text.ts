@@ -11,7 +11,6 @@ import {
 } from "../api/agent/recovery-plan.ts";
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
 import { LINE_WIDTH, wrap } from "./cli/wrap.ts";
-import { createRepeatFilter } from "./repeats.ts";
 import type { Assessment, EventSummary, Problem } from "./status-verdict.ts";
 
 export type StatusDetails = {
@@ -35,25 +34,23 @@ export function renderClusterStatus(
   width = LINE_WIDTH,
 ): string {
   const { instances = [], plans = [] } = status ?? {};
-  // The first call keeps a sentence. Conditions come late, because they quote all other messages.
-  const once = createRepeatFilter();
-  const specific = assessment.problems.filter(({ isSummary }) => !isSummary)
-    .map((problem) => ({ ...problem, text: once(problem.message) }));
   const memberRows = instances.map((instance) => {
     const { message = "", name, role = "", state, version = "", waiting = "" } = instance;
     const seconds = lag.has(name) ? `${lag.get(name)?.toFixed(0)} s` : "";
-    return [name, state, role, version, seconds, once(message) || waiting];
+    const isListed = assessment.problems.some(({ member }) => member === name);
+    return [name, state, role, version, seconds, isListed ? waiting : message || waiting];
   });
-  const replica = status?.replica && { ...status.replica, message: once(status.replica.message) };
+  let replica = status?.replica;
+  if (replica && assessment.problems.some(({ reason }) => reason === replica?.state)) {
+    replica = { ...replica, message: "" };
+  }
   const verification = verificationOf(status);
-  const comparison = verification &&
-    describeVerification({ ...verification, message: once(verification.message ?? "") });
-  const summaries = assessment.problems.filter(({ isSummary }) => isSummary)
-    .map((problem) => ({ ...problem, text: once(problem.message) }));
-  const problems = Object.groupBy([...specific, ...summaries], ({ level }) => level);
+  const comparison = verification && describeVerification(verification);
+  const problems = Object.groupBy(assessment.problems, ({ level }) => level);
   const notes = problems.information ?? [];
+  const meanings = new Map(notes.map(({ meaning, reason }) => [reason, meaning]));
   const eventRows = events.filter(({ reason }) => isVerbose || reason !== "Synced")
-    .map(({ at, message, reason }) => [at, reason, once(message)]);
+    .map(({ at, message, reason }) => [at, reason, message]);
   const parts = [
     section("Act on:", problemRows(problems.act)),
     ...plans.map((plan) =>
@@ -74,8 +71,10 @@ export function renderClusterStatus(
       : "",
     isVerbose
       ? section("Information:", problemRows(notes))
-      : section("Information (--verbose for details):", oneLineRows(notes, width)),
-    section("Recent Events:", eventRows),
+      : section("Information (--verbose for details):", [...meanings], width),
+    isVerbose
+      ? section("Recent Events:", eventRows)
+      : section("Recent Events (--verbose for details):", eventRows, width),
     missing.join("\n"),
   ];
   const body = parts.filter((part) => part !== "").map((part) => `\n\n${part}`).join("");
@@ -84,15 +83,18 @@ export function renderClusterStatus(
   return `${metadata.namespace}/${metadata.name}: ${assessment.summary}${wrapped.join("")}`;
 }
 
-function section(title: string, rows: readonly (readonly string[])[]): string {
-  return rows.length === 0 ? "" : `${title}\n${columns(rows.map((row) => ["", ...row]))}`;
+/** With a width, each row is cut to one line. */
+function section(title: string, rows: readonly (readonly string[])[], width = Infinity): string {
+  if (rows.length === 0) return "";
+  const lines = columns(rows.map((row) => ["", ...row])).split("\n");
+  const cut = (line: string): string => line.length > width ? `${line.slice(0, width - 1)}…` : line;
+  return [title, ...lines.map(cut)].join("\n");
 }
 
-/** Names each reason once, with the texts of all its problems. */
-function problemRows(problems: readonly (Problem & { text: string })[] = []): string[][] {
+/** Names each reason once, with the messages of all its problems. */
+function problemRows(problems: readonly Problem[] = []): string[][] {
   return [...Map.groupBy(problems, ({ reason }) => reason)].flatMap(([reason, alike]) => {
-    const texts = alike.map(({ text }) => text).filter((text) => text !== "");
-    if (texts.length === 0) texts.push(alike[0]?.meaning ?? "");
+    const texts = alike.map(({ message }) => message);
     const limit = alike.find(({ exceededMinutes }) => exceededMinutes)?.exceededMinutes;
     if (limit) {
       texts.push(
@@ -101,15 +103,6 @@ function problemRows(problems: readonly (Problem & { text: string })[] = []): st
     }
     return texts.map((text, at) => [at === 0 ? reason : "", text]);
   });
-}
-
-function oneLineRows(problems: readonly Problem[], width: number): string[][] {
-  const meanings = new Map(problems.map(({ meaning, reason }) => [reason, meaning]));
-  const room = width - 4 - Math.max(...problems.map(({ reason }) => reason.length));
-  return [...meanings].map(([reason, meaning]) => [
-    reason,
-    meaning.length <= room ? meaning : `${meaning.slice(0, room - 1)}…`,
-  ]);
 }
 
 function shortenGtidSet(gtids: string): string {

@@ -49,8 +49,8 @@ export type Problem = {
   readonly level: Level;
   readonly meaning: string;
   readonly message: string;
-  /** True for a condition of the Cluster, whose message quotes members and warnings. */
-  readonly isSummary?: boolean;
+  /** Set if the message is that of this member. */
+  readonly member?: string;
   /** The limit of a wait that has lasted too long. Its level is then "act". */
   readonly exceededMinutes?: number;
 };
@@ -98,6 +98,14 @@ const HEALTHY_STATUS: Readonly<Record<string, Condition["status"]>> = {
   Stalled: "False",
 };
 
+/** With these, Progressing and Degraded describe the same members as Ready does. */
+const MISSING_MEMBER_REASONS: readonly string[] = [
+  "Creating",
+  "Joining",
+  "Rejoining",
+  "MemberDown",
+];
+
 const UNKNOWN_REASON = act("this plugin does not know the reason; upgrade the plugin");
 const MAX_OUTAGE_MINUTES = 5;
 const MAX_REASONS_IN_SUMMARY = 3;
@@ -107,12 +115,12 @@ export function assessCluster(cluster: Cluster, evidence: Evidence): Assessment 
   const ownPods = pods?.filter((pod) => isInNamespaceOf(cluster, pod));
   const contradicted = ownPods ? listContradictedMembers(cluster, ownPods, now) : [];
   const operatorDown = isOperatorDown(leases ?? [], now);
+  const specific = [...listMemberProblems(cluster, now), ...listWarnings(cluster, now)];
   const found = [
     ...operatorDown ? [OPERATOR_DOWN] : [],
     ...findOutdatedStatus(cluster, contradicted),
-    ...listMemberProblems(cluster, now),
-    ...listWarnings(cluster, evidence),
-    ...listConditionProblems(cluster, now),
+    ...specific,
+    ...listConditionProblems(cluster, specific, now),
     ...listScheduleProblems(cluster, evidence),
   ];
   const problems = withBackups(found, cluster, evidence.backups);
@@ -198,39 +206,43 @@ function listMemberProblems(cluster: Cluster, now: number): Problem[] {
       const isTimed = isMissing && !(reason.startsWith("WaitingFor") && hasCatchUp(cluster));
       const start = isTimed ? parseTime(since) ?? 0 : now;
       const text = `${name}: ${message.replace(`${reason}: `, "")}`;
-      return judge({ reason, message: text }, declarationOf(reason), now - start);
+      return {
+        ...judge({ reason, message: text }, declarationOf(reason), now - start),
+        member: name,
+      };
     },
   ).filter(({ level }) => level === "act");
 }
 
-/** A warning has no time of its own. A wait whose Event is gone has lasted for an hour or more. */
-function listWarnings(cluster: Cluster, evidence: Evidence): Problem[] {
-  const { conditions = [], warnings = [] } = cluster.status ?? {};
-  const events = listEventsOf(cluster, evidence);
-  return warnings.map(({ message, reason }) => {
-    const start = events.findLast((event) => event.reason === reason)?.at ??
-      conditions.find((one) => one.reason === reason && isUnhealthy(one))?.lastTransitionTime;
-    const age = evidence.now - (parseTime(start) ?? 0);
+function listWarnings(cluster: Cluster, now: number): Problem[] {
+  return (cluster.status?.warnings ?? []).map(({ message, reason, since }) => {
+    const age = now - (parseTime(since) ?? now);
     return judge({ reason, message }, declarationInContext(reason, cluster), age);
   });
 }
 
-function listConditionProblems(cluster: Cluster, now: number): Problem[] {
-  const { conditions = [] } = cluster.status ?? {};
+/** Leaves out a condition that only names the reason of a member, a warning or another condition. */
+function listConditionProblems(
+  cluster: Cluster,
+  specific: readonly Problem[],
+  now: number,
+): Problem[] {
+  const { conditions = [], maintenance } = cluster.status ?? {};
   const progressing = findCondition(conditions, "Progressing");
   const operationStart = progressing?.status === "True"
     ? progressing.lastTransitionTime
     : undefined;
-  const problems = conditions.flatMap((condition): Problem | [] => {
+  const listed: Problem[] = [];
+  for (const condition of conditions) {
     const { lastTransitionTime, message, reason, type } = condition;
     // This only refers to the condition Available, which has the cause.
-    if (type === "Archiving" && reason === "NoPrimary") return [];
+    if (type === "Archiving" && reason === "NoPrimary") continue;
     let declared = declarationInContext(reason, cluster);
-    if (!isUnhealthy(condition) && declared !== UNKNOWN_REASON && reason !== "Paused") return [];
+    if (!isUnhealthy(condition) && declared !== UNKNOWN_REASON && reason !== "Paused") continue;
     if (type === "Stalled" && condition.status === "True") declared = act(declared.meaning);
     if (type === "Progressing" && reason === "Stopped") declared = waitUpTo(15, declared.meaning);
     if (declared.level === "information" && !["Paused", "MaintenancePending"].includes(reason)) {
-      return [];
+      continue;
     }
     const isOutage = type === "Available" && !hasNoGroupOnPurpose(cluster);
     if (isOutage && declared.level === "wait") {
@@ -240,14 +252,19 @@ function listConditionProblems(cluster: Cluster, now: number): Problem[] {
     const isPlanned = type === "Applied" || !isConditionTrue(conditions, "Degraded");
     const starts = isPlanned ? [lastTransitionTime, operationStart] : [lastTransitionTime];
     const start = Math.max(...starts.map((time) => parseTime(time) ?? 0));
-    return { ...judge({ reason, message }, declared, now - start), isSummary: true };
-  });
-  // Several conditions describe one fault, each under a reason of its own.
-  return problems.filter(({ level, message }, at) =>
-    !problems.slice(0, at).some((earlier) =>
-      earlier.message.includes(message) && (earlier.level === "act" || earlier.level === level)
-    )
-  );
+    const problem = judge({ reason, message }, declared, now - start);
+    const isAsUrgent = ({ level }: Problem): boolean => level === "act" || level === problem.level;
+    const isNamed = (others: readonly Problem[]): boolean =>
+      others.some((other) => other.reason === reason && isAsUrgent(other));
+    // A warning has its own start time, whereas a condition may have had other reasons before.
+    const isWarning = specific.some((one) => one.reason === reason && one.member === undefined);
+    const isCovered = isWarning && type !== "Stalled" || isNamed(specific) || isNamed(listed) ||
+      MISSING_MEMBER_REASONS.includes(reason) && listed.some(isAsUrgent);
+    const addsChanges = type === "Applied" && isConditionTrue(conditions, "Ready") &&
+      (reason === "RestartNeeded" || maintenance?.waiting !== undefined);
+    if (!isCovered || addsChanges) listed.push(problem);
+  }
+  return listed;
 }
 
 function listScheduleProblems(cluster: Cluster, { schedules = [] }: Evidence): Problem[] {

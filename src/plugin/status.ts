@@ -27,7 +27,7 @@ const POLL_INTERVAL_MS = 2_000;
 
 const FLAGS = {
   "all-namespaces": { short: "A", help: "Print one line for each Cluster in any namespace" },
-  "verbose": { help: "Print whole GTID sets and information, and routine Events" },
+  "verbose": { help: "Print whole GTID sets, information and Events, also routine ones" },
   "watch": { short: "w", help: "Print the status again whenever it changes" },
   ...OUTPUT_FLAG,
 } as const;

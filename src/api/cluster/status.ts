@@ -129,6 +129,7 @@ const warningSchema = z.object({
     description: "The Pods with lag, errant transactions, or other schemas than the primary.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
+  since: timestampSchema("When the problem began.").optional(),
 }).describe("One problem.");
 
 const replicaStatusSchema = replicaReportSchema.extend({

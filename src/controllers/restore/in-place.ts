@@ -13,6 +13,7 @@
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { withDistrustWarning } from "../../api/backup/distrust.ts";
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
+import { explainCondition } from "../../api/cluster/explain.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
@@ -158,11 +159,12 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
     return problem === undefined ? [] : [`${pod.metadata.name}: ${problem}`];
   });
   const ready = findCondition(cluster?.status?.conditions, "Ready");
+  const details = explainCondition(cluster?.status, "Ready");
   const isBlocked = ready !== undefined && !TRANSIENT_REASONS.includes(ready.reason);
-  const cause = problems[0] ?? (isBlocked ? ready.message : undefined);
+  const cause = problems[0] ?? (isBlocked ? details : undefined);
   if (cause === undefined) {
     return running(
-      ready?.reason === "Creating" ? `${MEMBERS_STARTING}. ${ready.message}` : MEMBERS_STARTING,
+      ready?.reason === "Creating" ? `${MEMBERS_STARTING}. ${details}` : MEMBERS_STARTING,
     );
   }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +

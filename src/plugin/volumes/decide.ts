@@ -4,6 +4,7 @@
 import { findRefusal, trustEvidenceOf } from "../../api/agent/fitness.ts";
 import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
+import { explainCondition } from "../../api/cluster/explain.ts";
 import type { VolumeClaimTemplate } from "../../api/cluster/volume-claim.ts";
 import {
   findVolumeMove,
@@ -164,7 +165,8 @@ function deriveEnd(facts: MoveFacts): Progress {
  * the StatefulSet again, and has no refused change or manual setting that a new member would lack.
  */
 function findSpecObstacle({ cluster }: MoveFacts): string | undefined {
-  const { message, reason } = findCondition(cluster.status?.conditions, "Applied") ?? {};
+  const { reason } = findCondition(cluster.status?.conditions, "Applied") ?? {};
+  const message = explainCondition(cluster.status, "Applied");
   if (reason === "AsExpected") {
     return "Waiting for the operator to report the move";
   }
@@ -179,7 +181,9 @@ function findScaling({ spec, status }: Cluster): string | undefined {
 function findHealthObstacle({ cluster, members, now }: MoveFacts): string | undefined {
   const { conditions, instances = [] } = cluster.status ?? {};
   const ready = findCondition(conditions, "Ready");
-  if (ready?.status !== "True") return `Waiting until the Cluster is Ready. ${ready?.message}`;
+  if (ready?.status !== "True") {
+    return `Waiting until the Cluster is Ready. ${explainCondition(cluster.status, "Ready")}`;
+  }
   const contradicted = listContradictedMembers(
     cluster,
     members.flatMap(({ pod }) => pod ?? []),
@@ -198,7 +202,7 @@ function findCloneObstacle(
 ): string | undefined {
   const degraded = findCondition(status?.conditions, "Degraded");
   const problem = degraded?.status === "True"
-    ? degraded
+    ? { ...degraded, message: explainCondition(status, "Degraded") }
     : status?.warnings?.find(({ reason }) => BLOCKING_WARNINGS.includes(reason));
   if (problem) return `Waiting for the end of ${problem.reason}: ${problem.message}`;
   const evidence = trustEvidenceOf(status);

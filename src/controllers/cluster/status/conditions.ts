@@ -6,17 +6,18 @@
 //   Progressing: the Cluster is moving towards Ready without user action
 //   Degraded: the group has lost members, or has less redundancy than it appears to have
 //   Upgradeable: the MySQL version may be changed now
-//   Applied: everything in the spec has reached the members
+//   Applied: everything in the spec has reached the members (applied.ts)
 //   Archiving: point-in-time recovery is possible up to now (archiving.ts)
 //   Replicating: a standby follows its source (replica.ts)
 //   Warning: the last restore could not prove its result
 //   Reconciling, Stalled: a summary for deployment tools (progress.ts)
 //
-// Each message gives the blocking reason and the remedy, so that `kubectl describe` is enough.
+// No message quotes a member or a warning. It names their reasons, and the field with the remedy.
 
 import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import { describeRecoveryPoint } from "../../../api/backup/recovery-point.ts";
 import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
+import { deriveApplied } from "./applied.ts";
 import {
   awaitsRecoveryApproval,
   type ClusterConditionInput,
@@ -32,23 +33,16 @@ import {
   type ReconcileOutcome,
   shutdownInEffect,
 } from "./member-health.ts";
-import { describePendingChanges, findPendingChanges } from "./pending-changes.ts";
-import { describeProblems, filterByConditionImpact } from "./problems.ts";
+import { filterByConditionImpact, referToWarnings } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
-  describeLoweredMemory,
-  describeOutdatedPods,
-  describePendingGroupSettings,
-  describeResizingBufferPools,
-  describeSupersededSettings,
   describeUpdateInProgress,
   doesPlanUpdateStatefulSet,
-  isRestartDeferred,
+  join,
+  no,
+  yes,
 } from "./progress.ts";
-import { describeIgnoredMysqldSettings, isAppliedByRestart } from "../model/server-settings.ts";
-import { describeMaintenance } from "../operations/maintenance.ts";
-import { describeBlockedSwitchover } from "../operations/switchover.ts";
 import {
   describeAllowedVersions,
   reportedServerVersions,
@@ -74,7 +68,11 @@ export function deriveConditions(
       !hasFullOrStalledDisk(one) && !one.report?.readOnly && !one.report?.isUnrouted
     ),
   };
-  const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
+  const main = {
+    ready: ready(facts),
+    progressing: progressing(facts),
+    applied: deriveApplied(facts),
+  };
   const awaitsPromotion = main.ready.reason === "CutoverPending" &&
     !!summary.replica?.needsDecision;
   const { restoredTo } = cluster.status ?? {};
@@ -123,7 +121,7 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
   const { effective, verdict } = plan;
   if (verdict.state !== "free" && verdict.state !== "paused") {
-    return no(verdict.reason, [verdict.message, failure].filter(Boolean).join(". "));
+    return no(verdict.reason, join(verdict.message, failure));
   }
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
@@ -137,20 +135,12 @@ function ready(facts: ClusterConditionInput): ConditionState {
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
   const damage = filterByConditionImpact(facts.problems, "unready");
+  const details = join(describeMembersAndPods(facts), referToWarnings(damage));
   if (online.length < members || instances.some(hasFullOrStalledDisk)) {
-    const missing = { message: `${count}. ${describeUnhealthyMembers(facts)}` };
-    return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
+    return no(reasonForMissingMembers(facts), join(count, details));
   }
-  if (primaries.length === 0) {
-    const sentences = [
-      count,
-      NO_PRIMARY_MESSAGE,
-      describeUnhealthyMembers(facts),
-      describeProblems(damage),
-    ];
-    return no("NoPrimary", sentences.filter((sentence) => sentence !== "").join(". "));
-  }
-  if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
+  if (primaries.length === 0) return no("NoPrimary", join(count, NO_PRIMARY_MESSAGE, details));
+  if (damage[0] !== undefined) return no(damage[0].reason, join(count, details));
   const pending = facts.replica?.pending;
   if (pending !== undefined) return no(pending.reason, `${count}. ${pending.message}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
@@ -159,18 +149,21 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const restored = restoredTo === undefined
     ? ""
     : `Restored to ${describeRecoveryPoint(restoredTo)}`;
-  const sentences = [count, describeUnhealthyMembers(facts), restored].filter((sentence) =>
-    sentence !== ""
-  );
+  const summary = join(count, details, restored);
   // kubectl get shows this reason, and must not make a standby look writable, or a broken one healthy.
   const { replicating, status } = facts.replica ?? {};
   if (status?.role === "Standby" && replicating && isReplicaFailure(replicating.reason)) {
-    return yes(replicating.reason, [...sentences, replicating.message].join(". "));
+    return yes(replicating.reason, join(summary, "See the condition Replicating"));
   }
   if (status?.role === "Standby") {
-    return yes("StandbyOnline", [...sentences, "The Cluster is a read-only standby"].join(". "));
+    return yes("StandbyOnline", join(summary, "The Cluster is a read-only standby"));
   }
-  return yes("AllMembersOnline", sentences.join(". "));
+  return yes("AllMembersOnline", summary);
+}
+
+function describeMembersAndPods(facts: ClusterConditionInput): string {
+  const { outdated = [] } = facts.plan;
+  return join(describeUnhealthyMembers(facts), ...outdated.map(({ message }) => message));
 }
 
 /** The reason why fewer members than desired are ONLINE. */
@@ -242,10 +235,10 @@ function progressing(facts: ClusterConditionInput): ConditionState {
     return no(severe, describeUnhealthyMembers(facts));
   }
   const cause = findNetworkCause(facts);
-  if (cause !== undefined) return no(cause.reason, cause.message);
+  if (cause !== undefined) return no(cause.reason, referToWarnings([cause]));
   if (outdated.length > 0) {
     const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
-    return (isInProgress ? yes : no)("PodOutdated", describeUnhealthyMembers(facts));
+    return (isInProgress ? yes : no)("PodOutdated", describeMembersAndPods(facts));
   }
   const isRejoining = isStartingAfterStop(facts) || hasLostMembers(facts);
   const reason = !created ? "Creating" : isRejoining ? "Rejoining" : "Joining";
@@ -260,16 +253,16 @@ function degraded(facts: ClusterConditionInput): ConditionState {
     const persistent = mostSevereAgentWaitReason(facts, PERSISTENT_FAULT_REASONS);
     if (persistent !== undefined) return yes(persistent, describeUnhealthyMembers(facts));
     const cause = findNetworkCause(facts);
-    if (cause !== undefined) return yes(cause.reason, cause.message);
+    if (cause !== undefined) return yes(cause.reason, referToWarnings([cause]));
     return no("Rejoining", "The members are starting again after a stop; see the condition Ready");
   }
   if (created && absent.length > 0 && hasLostMembers(facts)) {
-    const message = describeProblems([{ message: describeUnhealthyMembers(facts) }, ...problems]);
+    const message = join(describeUnhealthyMembers(facts), referToWarnings(problems));
     return yes(mostSevereAgentWaitReason(facts) ?? "MemberDown", message);
   }
   const [worst] = problems;
   if (worst === undefined) return no("AsExpected", "No member is missing");
-  return (worst.effect === "warning" ? no : yes)(worst.reason, describeProblems(problems));
+  return (worst.effect === "warning" ? no : yes)(worst.reason, referToWarnings(problems));
 }
 
 function upgradeable(facts: ClusterConditionInput): ConditionState {
@@ -293,49 +286,4 @@ function upgradeable(facts: ClusterConditionInput): ConditionState {
     "UpgradeObstacle",
     `${where}. An upgrade to the next release series is blocked by: ${obstacles.join(". ")}`,
   );
-}
-
-function applied(
-  { snapshot, plan, failure, instances, problems, replica }: ClusterConditionInput,
-): ConditionState {
-  const { rollout, effective, verdict } = plan;
-  if (verdict.state !== "free") return no(verdict.reason, verdict.message);
-  if (failure !== undefined) return no("ReconcileFailed", failure);
-  const refusals = effective?.refusals ?? [];
-  const maintenance = describeMaintenance(snapshot, plan.maintenance);
-  const isDeferred = isRestartDeferred(plan) &&
-    findPendingChanges(snapshot).changes.every(isAppliedByRestart);
-  const pending = isDeferred ? undefined : describePendingChanges(snapshot, rollout);
-  const ignored = describeIgnoredMysqldSettings(snapshot);
-  const switchover = describeBlockedSwitchover(snapshot, instances);
-  const withReason = (
-    reason: ConditionReason,
-    messages: readonly string[],
-  ): Omit<ConditionState, "status">[] => messages.map((message) => ({ reason, message }));
-  const all = [
-    ...withReason("ChangeRefused", refusals),
-    ...withReason(rollout?.isLive ? "Updating" : "RestartNeeded", pending ? [pending] : []),
-    ...withReason("SettingIgnored", ignored),
-    ...filterByConditionImpact(problems, "unapplied"),
-    ...(replica?.pending === undefined ? [] : [replica.pending]),
-    ...withReason("MembersNotOnline", switchover),
-    ...withReason("Updating", pending === undefined ? describeOutdatedPods(snapshot, plan) : []),
-    ...withReason("Updating", describePendingGroupSettings(snapshot)),
-    ...withReason("Updating", describeResizingBufferPools(instances)),
-    ...withReason("Updating", pending === undefined ? describeSupersededSettings(snapshot) : []),
-    ...withReason("MaintenancePending", maintenance),
-  ];
-  const message = instances.some(({ pod }) => pod !== undefined)
-    ? ["The spec is applied to every member", ...describeLoweredMemory(snapshot)].join(". ")
-    : "No member is running. The settings are checked when the members start";
-  if (all[0] === undefined) return yes("AsExpected", message);
-  return no(all[0].reason, describeProblems(all));
-}
-
-function yes(reason: ConditionReason, message: string): ConditionState {
-  return { status: "True", reason, message };
-}
-
-function no(reason: ConditionReason, message: string): ConditionState {
-  return { status: "False", reason, message };
 }

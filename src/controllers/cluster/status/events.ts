@@ -4,7 +4,7 @@
 import type { ClusterStatus, InstanceStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type ConditionType, findCondition } from "../../../api/conditions.ts";
 import { FINDING_REASONS } from "../../../api/agent/findings.ts";
-import { sameJson } from "../../../base/json.ts";
+import { explainCondition } from "../../../api/cluster/explain.ts";
 import type { EventContent } from "../../write/recorder.ts";
 import type { KubeWrite, KubeWriteResults } from "../../write/apply.ts";
 import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
@@ -215,13 +215,16 @@ const WARNINGS_WITH_EVENT = new Set([
   "VolumeMovePending",
   "EphemeralStorage",
   "SidecarNotReady",
+  "SettingIgnored",
 ]);
 
 /** Returns one Event for each new entry of `status.warnings`, with the same reason as the entry. */
 function warningEvents({ before, after }: ClusterStatusChange): EventContent[] {
   return (after.warnings ?? [])
     .filter(({ reason }) => WARNINGS_WITH_EVENT.has(reason))
-    .filter((warning) => !before?.warnings?.some((known) => sameJson(known, warning)))
+    .filter(({ message, reason }) =>
+      !before?.warnings?.some((known) => known.reason === reason && known.message === message)
+    )
     .map(({ reason, message }) => ({ type: "Warning", reason, message }));
 }
 
@@ -231,9 +234,7 @@ function warningEvents({ before, after }: ClusterStatusChange): EventContent[] {
  */
 function pendingChangeEvents(change: ClusterStatusChange): EventContent[] {
   const is = condition(change.after, "Applied");
-  if (is?.reason !== "RestartNeeded") {
-    return eventOnNewReason(change, "Applied", ["SettingIgnored"]);
-  }
+  if (is?.reason !== "RestartNeeded") return [];
   const was = condition(change.before, "Applied");
   const isReported = was?.reason === is.reason &&
     was.message.startsWith(describeChangedSettings(change.pending));
@@ -283,13 +284,15 @@ function transitionEvents({ before, after }: ClusterStatusChange): EventContent[
     events.push(event("Stopped", message("Ready")));
   }
   if (changedTo("Available", "False") && !isStopped) {
-    events.push(event("Unavailable", message("Available")));
+    events.push(event("Unavailable", explainCondition(after, "Available")));
   }
   if (before?.primary && after.primary && before.primary !== after.primary) {
     events.push(event("PrimaryChanged", `The primary is ${after.primary}, was ${before.primary}`));
   }
   // Every other cause of Degraded has its own Event.
-  if (showsNewLoss(before, after)) events.push(event("Degraded", message("Degraded")));
+  if (showsNewLoss(before, after)) {
+    events.push(event("Degraded", explainCondition(after, "Degraded")));
+  }
   if (changedTo("Degraded", "False") && !isStopped) {
     events.push(event("Recovered", message("Ready")));
   }

@@ -199,19 +199,25 @@ export function mostSevereAgentWaitReason(
 }
 
 /**
- * Builds a status message about the unhealthy members. A member is included if it is not ONLINE, if
- * its agent is blocked, or if it is a primary that clients cannot write to. The message also lists
- * Pods that fail to start with an outdated configuration.
+ * Names the unhealthy members with their reasons, or returns "". A member is included if it is not
+ * ONLINE, if its agent is blocked, or if it is a primary that clients cannot write to.
  */
-export function describeUnhealthyMembers(
-  { instances, plan: { outdated = [] } }: ClusterConditionInput,
-): string {
-  const clauses = instances
-    .filter(({ state, report }) =>
-      state !== "Online" || report?.waiting || report?.readOnly || report?.isUnrouted
-    )
-    .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);
-  return [clauses.join("; "), ...outdated.map(({ message }) => message)].join(". ");
+export function describeUnhealthyMembers({ instances }: ClusterConditionInput): string {
+  const clauses = instances.flatMap((instance) => {
+    const { name, state } = instance;
+    const reason = nameMemberProblem(instance);
+    if (reason !== undefined) return `${name} is ${state} (${reason})`;
+    return state === "Online" ? [] : `${name} is ${state}`;
+  });
+  return clauses.length === 0 ? "" : `${clauses.join(", ")}; see status.instances`;
+}
+
+function nameMemberProblem({ problem, report, state }: Instance): string | undefined {
+  const { isUnrouted, readOnly, waiting } = state === "Unknown" ? {} : report ?? {};
+  if (waiting !== undefined) return waiting.reason;
+  if (isUnrouted) return "outside the primary Service";
+  if (readOnly) return "read-only";
+  return state !== "Online" && problem !== undefined ? "PodPending" : undefined;
 }
 
 /**

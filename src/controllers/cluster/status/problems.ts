@@ -14,7 +14,7 @@ import { isReplicaFailure } from "../../../api/agent/replica.ts";
 import type { ReplicaStatus } from "../../../api/cluster/status.ts";
 import { describeVerdict, noticesOf, verificationOf } from "../../../api/cluster/verification.ts";
 import { describeDisabledFeature } from "../../../api/disabled-features.ts";
-import { parseTime } from "../../../base/clock.ts";
+import { formatTime, parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Problem } from "../model/problem.ts";
@@ -35,6 +35,7 @@ type ProblemInput = {
   readonly unservedRequests?: readonly string[];
   readonly disabledFeatures: readonly string[];
   readonly relaxedDurability: readonly string[];
+  readonly ignoredSettings: readonly string[];
   readonly zones?: ReadonlyMap<string, string> | undefined;
   /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: ConditionReason; readonly message: string };
@@ -63,7 +64,8 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     message,
     effect: "unapplied",
   }));
-  if (plan.effective?.stopping !== undefined) return [...keepWarnings(observed, []), ...unserved];
+  const ofSpec = [...unserved, ...ignoredSettings(observed)];
+  if (plan.effective?.stopping !== undefined) return [...keepWarnings(observed, []), ...ofSpec];
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
   const findings = findingsOf(observed);
   const problems = [
@@ -88,7 +90,7 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...(plan.reclone === undefined ? [] : [warning("ReclonePending", plan.reclone.message)]),
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
-    ...unserved,
+    ...ofSpec,
     ...observed.relaxedDurability.map((message) => warning("DurabilityRelaxed", message)),
     ...redundancyWarnings(observed),
     ...describeMissingUpdates(instances).map((message) => warning("SettingIgnored", message)),
@@ -169,6 +171,11 @@ function dataDifferences({ instances, stored }: ProblemInput): Problem[] {
     { reason: "DataDiffers", message, effect: isServed ? "unready" : "degraded" },
     ...problems,
   ];
+}
+
+function ignoredSettings({ ignoredSettings: lines }: ProblemInput): Problem[] {
+  if (lines.length === 0) return [];
+  return [{ reason: "SettingIgnored", message: lines.join(". "), effect: "unapplied" }];
 }
 
 function skippedRestore({ skippedRestore: message }: ProblemInput): Problem[] {
@@ -269,6 +276,26 @@ export function filterByConditionImpact(
   return problems.filter(({ effect }) => effects.includes(effect));
 }
 
-export function describeProblems(problems: readonly Pick<Problem, "message">[]): string {
-  return problems.map(({ message }) => message).join(". ");
+/** Names the reasons, so that each message is in the status only once. Empty without a problem. */
+export function referToWarnings(problems: readonly Problem[]): string {
+  const reasons = [...new Set(problems.map(({ reason }) => reason))];
+  return reasons.length === 0 ? "" : `See status.warnings for ${reasons.join(", ")}`;
+}
+
+/**
+ * Gives each problem its start time. A message may change while its problem lasts, so a new message
+ * takes the time of one that has gone with the same reason.
+ */
+export function deriveWarnings(
+  problems: readonly Problem[],
+  stored: ClusterStatus | undefined,
+  now: number,
+): NonNullable<ClusterStatus["warnings"]> {
+  return problems.map(({ members, message, reason }) => {
+    const alike = (stored?.warnings ?? []).filter((one) => one.reason === reason);
+    const before = alike.find((one) => one.message === message) ??
+      alike.find((one) => !problems.some((current) => current.message === one.message));
+    const since = before?.since ?? formatTime(now);
+    return { reason, message, ...(members && { members }), since };
+  });
 }

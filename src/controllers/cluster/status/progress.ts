@@ -19,6 +19,18 @@ import { describeRollout } from "./pending-changes.ts";
 
 export type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
+export function yes(reason: ConditionReason, message: string): ConditionState {
+  return { status: "True", reason, message };
+}
+
+export function no(reason: ConditionReason, message: string): ConditionState {
+  return { status: "False", reason, message };
+}
+
+export function join(...sentences: (string | undefined)[]): string {
+  return sentences.filter(Boolean).join(". ");
+}
+
 /**
  * Reasons of the Ready condition that make Stalled True, because only the user can resolve them.
  */

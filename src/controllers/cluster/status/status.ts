@@ -20,10 +20,13 @@ import { type ReconcileOutcome, shutdownInEffect } from "./member-health.ts";
 import { deriveMemberStateHistory } from "./history.ts";
 import { describeUnservedRequests } from "../model/disabled-features.ts";
 import { buildInstanceStatus, deriveInstances, type Instance } from "../model/instances.ts";
-import { describeRelaxedDurability } from "../model/server-settings.ts";
+import {
+  describeIgnoredMysqldSettings,
+  describeRelaxedDurability,
+} from "../model/server-settings.ts";
 import { countKnownMembers, ownedStatefulSet } from "../model/snapshot.ts";
 import { deriveReplicaSummary } from "./replica.ts";
-import { findClusterProblems } from "./problems.ts";
+import { deriveWarnings, findClusterProblems } from "./problems.ts";
 import { deriveGrownVolumeSize } from "../operations/in-place/expand-volumes.ts";
 import { deriveVolumeClass } from "../operations/move-volumes.ts";
 import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
@@ -113,6 +116,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ],
     disabledFeatures,
     relaxedDurability: describeRelaxedDurability(snapshot),
+    ignoredSettings: describeIgnoredMysqldSettings(snapshot),
     zones: snapshot.zones,
     archiving,
     replica: replica?.status,
@@ -123,7 +127,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     ? undefined
     : cluster.status?.maintenance?.begunFor;
   const maintenance = begunFor === undefined ? plan.maintenance : { begunFor };
-  const warnings = problems.map(({ effect: _effect, ...warning }) => warning);
+  const warnings = deriveWarnings(problems, cluster.status, now);
   const summary = { members, instances, online, primaries, archiving, replica, problems };
   const conditions = deriveConditions(outcome, summary);
   return {
