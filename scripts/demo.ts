@@ -77,7 +77,9 @@ async function untilReady(applied: number): Promise<number> {
     if (text !== shown) say(`${(since / 1000).toFixed(1).padStart(6)} s  ${text}`);
     shown = text;
     const ready = cluster.status?.conditions?.find((condition) => condition.type === "Ready");
-    if (ready !== undefined) cause = `${ready.reason}: ${ready.message}`;
+    const { instances = [], warnings = [] } = cluster.status ?? {};
+    const details = [ready, ...instances, ...warnings].flatMap((one) => one?.message ?? []);
+    if (ready !== undefined) cause = `${ready.reason}: ${details.join(". ")}`;
     if (ready?.status === "True") {
       done.abort();
       return since;

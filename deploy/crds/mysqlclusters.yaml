@@ -2503,6 +2503,10 @@ spec:
                         description: The Pods with lag, errant transactions, or other schemas than the primary.
                         items:
                           type: string
+                      since:
+                        type: string
+                        description: When the problem began.
+                        format: date-time
                 stopped:
                   type: string
                   description: When the last member stopped because of spec.stopped. Cleared once all members are ONLINE again.

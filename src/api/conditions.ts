@@ -152,7 +152,7 @@ const OPERATOR_REASONS = {
   Paused: information("spec.paused is set: the operator only updates the status"),
   Stopped: information("spec.stopped is set: the members are stopping or stopped"),
   Deleting: waitUpTo(15, "the Cluster is being deleted"),
-  Restoring: waitUpTo(60, "members are stopped while a backup or copy fills the first volume"),
+  Restoring: waitUpTo(60, "a backup or copy fills the first volume, or the members start on it"),
   RestoreDoubtful: act(
     "the restored data may be wrong or incomplete; see status.restoredTo.warning",
   ),

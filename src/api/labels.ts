@@ -92,6 +92,8 @@ export const GROUP_ANNOTATION = "mysql.oracle.com/group";
 export const LARGER_NODES_ANNOTATION = "mysql.oracle.com/move-to-larger-nodes";
 /** On a Cluster: the `spec.members` to which `kubectl mysql move-volumes` returns at its end. */
 export const MEMBERS_BEFORE_MOVE_ANNOTATION = "mysql.oracle.com/members-before-move";
+/** On a Cluster: the last time at which `kubectl mysql move-volumes` was known to be running. */
+export const MOVING_VOLUMES_ANNOTATION = "mysql.oracle.com/moving-volumes";
 /** On a Cluster, set by the user: each new value starts a comparison of the data. */
 export const VERIFY_ANNOTATION = "mysql.oracle.com/verify";
 /** On a Cluster, set by the user: the percentage of the time in which a comparison may read. */

@@ -10,6 +10,8 @@ const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"])
 /** The scheduler's message does not mention the usual cause. */
 const UNBOUND_CLAIM_REMEDY = "if the claim stays Pending, check that it names a StorageClass " +
   "that exists, or that Kubernetes has a default StorageClass";
+const REUSED_CLAIM_REMEDY =
+  "A recreated Cluster reuses its claims, so delete a Pending one that has a wrong class";
 
 /** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
 export function describePodProblem(pod: Pod): string | undefined {
@@ -18,12 +20,21 @@ export function describePodProblem(pod: Pod): string | undefined {
   const isReleased = scheduled?.reason === "SchedulingGated" && !pod.spec.schedulingGates?.length;
   if (scheduled?.status === "False" && !isReleased) {
     const problem = describeProblem("its Pod cannot be scheduled", scheduled);
-    return problem.includes("unbound immediate PersistentVolumeClaims")
-      ? `${problem} (${UNBOUND_CLAIM_REMEDY})`
-      : problem;
+    const claims = claimNamesOf(pod);
+    const remedies: string[] = [];
+    if (problem.includes("unbound immediate PersistentVolumeClaims")) {
+      remedies.push(UNBOUND_CLAIM_REMEDY);
+      if (claims.length > 1) remedies.push(`It mounts ${claims.join(", ")}`, REUSED_CLAIM_REMEDY);
+    } else if (claims.length > 1 && /volume('s)? node affinity/i.test(problem)) {
+      remedies.push(`one node must be able to mount the claims ${claims.join(" and ")}`);
+    }
+    return remedies.length === 0 ? problem : `${problem} (${remedies.join(". ")})`;
   }
   for (const status of containersOf(pod)) {
-    const ended = describeExit(status);
+    const mustExit = pod.spec.initContainers?.some(({ name, restartPolicy }) =>
+      name === status.name && restartPolicy !== "Always"
+    );
+    const ended = describeExit(status, mustExit);
     if (ended !== undefined) return ended;
     const { waiting } = status.state ?? {};
     if (waiting && !NORMAL_WAITING_REASONS.has(waiting.reason ?? "")) {
@@ -35,17 +46,22 @@ export function describePodProblem(pod: Pod): string | undefined {
     : undefined;
 }
 
+export function claimNamesOf({ spec }: Pod): string[] {
+  return spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
+}
+
 /** True once the mysql container has started, which implies that the init containers succeeded. */
 export function hasMysqlContainerStarted(pod: Pod): boolean {
   return containerStatusOf(pod, "mysql")?.started === true;
 }
 
-/** Describes a container's last failure, unless it has started successfully since. */
+/** Describes a container's last failure, unless it has started since, or exited if it must. */
 function describeExit(
   { name, started, state = {}, lastState = {} }: ContainerStatus,
+  mustExit = false,
 ): string | undefined {
   const { terminated: now, running } = state;
-  const ended = now ?? (running && started ? undefined : lastState.terminated);
+  const ended = now ?? (running && started && !mustExit ? undefined : lastState.terminated);
   if (ended === undefined || ended.exitCode === 0) return undefined;
   if (ended.reason === "OOMKilled") {
     return `its Pod's container ${name} was killed because it exceeded its memory limit`;

@@ -2,10 +2,12 @@
 
 import { MEMBERS_CA_FILE, POD_PATHS } from "../api/agent/pod-paths.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { mountedRootSecretOf } from "../api/cluster/root-secret.ts";
+import type { Pod } from "../api/kinds.ts";
 import { rootPasswordSecretName } from "../api/names.ts";
 import { passwordFromSecret } from "../base/secret.ts";
 import { renderOptionFile } from "../mysql/accounts/accounts.ts";
-import { type Kubectl, KubectlError } from "./kubectl.ts";
+import { createOptionalReader, type Kubectl, KubectlError } from "./kubectl.ts";
 
 /**
  * Two shell scripts that run in the Pod. STORE_LOGIN_SCRIPT writes the MySQL credentials to a
@@ -44,11 +46,15 @@ export function requireMember({ metadata, status }: Cluster, member: string): st
   );
 }
 
-/** @throws KubectlError */
-export function readRootPassword(kubectl: Kubectl, { metadata, spec }: Cluster): string {
+/** The password that is in force, also while a new Secret is rolled out. @throws KubectlError */
+export function readRootPassword(kubectl: Kubectl, { metadata, spec, status }: Cluster): string {
+  const [primary] = status?.primary?.split(",") ?? [];
+  const pod = primary === undefined
+    ? undefined
+    : createOptionalReader().optional("Pod", () => kubectl.get<Pod>("pod", primary));
   const secret = kubectl.get<{ data: Record<string, string> }>(
     "secret",
-    rootPasswordSecretName(metadata.name, spec),
+    mountedRootSecretOf(pod) ?? rootPasswordSecretName(metadata.name, spec),
   );
   return passwordFromSecret(
     Buffer.from(secret.data["password"] ?? "", "base64").toString(),

@@ -94,7 +94,7 @@ function section(title: string, rows: readonly (readonly string[])[], width = In
 /** Names each reason once, with the messages of all its problems. */
 function problemRows(problems: readonly Problem[] = []): string[][] {
   return [...Map.groupBy(problems, ({ reason }) => reason)].flatMap(([reason, alike]) => {
-    const texts = alike.map(({ message }) => message);
+    const texts = [...new Set(alike.map(({ message }) => message))];
     const limit = alike.find(({ exceededMinutes }) => exceededMinutes)?.exceededMinutes;
     if (limit) {
       texts.push(

@@ -1,7 +1,6 @@
 // Pure: decides whether a Cluster takes writes, and whether a person must act. It starts from the
 // declared level of each reason (api/reason.ts). Whatever it cannot judge counts as "act".
 
-import { listUnprovenMembers } from "../api/agent/recovery-plan.ts";
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import type { Cluster, ClusterStatus } from "../api/cluster/cluster.ts";
@@ -14,7 +13,6 @@ import {
   SCHEDULE_CONDITION_REASONS,
 } from "../api/conditions.ts";
 import type { Event, Pod } from "../api/kinds.ts";
-import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import {
   act,
   information,
@@ -27,6 +25,7 @@ import { parseTime } from "../base/clock.ts";
 import type { KubeObject, Lease } from "../kube/object.ts";
 import { withBackups } from "./status-backups.ts";
 import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
+import { awaitsApproval, withRunningRepairs } from "./status-repairs.ts";
 
 /** The lists may cover other Clusters too. A list that could not be read is undefined. */
 export type Evidence = {
@@ -123,7 +122,7 @@ export function assessCluster(cluster: Cluster, evidence: Evidence): Assessment 
     ...listConditionProblems(cluster, specific, now),
     ...listScheduleProblems(cluster, evidence),
   ];
-  const problems = withBackups(found, cluster, evidence.backups);
+  const problems = withBackups(withRunningRepairs(found, cluster, now), cluster, evidence.backups);
   const isUnverified = contradicted.length > 0 || operatorDown && pods === undefined;
   const writes = isUnverified ? "Unknown" : classifyWrites(cluster.status, problems);
   const reasonsAt = (level: Level): string[] =>
@@ -258,7 +257,8 @@ function listConditionProblems(
       others.some((other) => other.reason === reason && isAsUrgent(other));
     // A warning has its own start time, whereas a condition may have had other reasons before.
     const isWarning = specific.some((one) => one.reason === reason && one.member === undefined);
-    const isCovered = isWarning && type !== "Stalled" || isNamed(specific) || isNamed(listed) ||
+    const isCovered = isWarning && type !== "Stalled" && type !== "Available" ||
+      isNamed(specific) || isNamed(listed) ||
       MISSING_MEMBER_REASONS.includes(reason) && listed.some(isAsUrgent);
     const addsChanges = type === "Applied" && isConditionTrue(conditions, "Ready") &&
       (reason === "RestartNeeded" || maintenance?.waiting !== undefined);
@@ -321,14 +321,6 @@ function judge(found: Pick<Problem, "reason" | "message">, declared: Reason, ms:
     return { ...found, meaning, level: "act", exceededMinutes: declared.limitMinutes };
   }
   return { ...found, meaning, level };
-}
-
-/** A plan that lacks a proof does not count, because the missing member may still return. */
-function awaitsApproval({ metadata, status }: Cluster): boolean {
-  return (status?.plans ?? []).some((plan) =>
-    plan.hash !== metadata.annotations?.[APPROVE_PLAN_ANNOTATION] &&
-    listUnprovenMembers(plan).length === 0
-  );
 }
 
 function hasNoGroupOnPurpose({ status }: Cluster): boolean {

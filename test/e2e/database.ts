@@ -2,6 +2,7 @@
 // its own servers, and compared as a whole (members, roles, Services, status) with what it should be.
 
 import { CLUSTER_LABEL, ROLE_LABEL } from "../../src/api/labels.ts";
+import { explainCondition } from "../../src/api/cluster/explain.ts";
 import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { read } from "./api.ts";
 import { ask } from "./mysql.ts";
@@ -69,8 +70,10 @@ export async function getPods({ namespace, name }: Database): Promise<Pod[]> {
   return list.items;
 }
 
+/** The message includes those of the members and warnings that the condition names. */
 export function condition(object: ClusterObject, type: string): Condition | undefined {
-  return object.status?.conditions?.find((each) => each.type === type);
+  const found = object.status?.conditions?.find((each) => each.type === type);
+  return found && { ...found, message: explainCondition(object.status as never, type as never) };
 }
 
 /** Each Pod's UID, which changes when the Pod is recreated. */

@@ -1,6 +1,7 @@
 // What people change of a Cluster that runs. Each change is made as they make it, and says how to see that it has arrived.
 
 import { randomUUID } from "node:crypto";
+import type { ClusterStatus } from "../../src/api/cluster/cluster.ts";
 import { quantityValue } from "../../src/api/quantity.ts";
 import { DEFAULT_MYSQL_VERSION } from "../../src/api/cluster/version.ts";
 import { read } from "./api.ts";
@@ -109,6 +110,9 @@ export function untilTold(database: Database, cause: RegExp, limitMs = 120_000):
   return waitFor(`the cause ${cause}`, limitMs, async () => {
     const object = await getCluster(database);
     const told = ["Ready", "Applied"].map((type) => condition(object, type)?.message ?? "");
+    const { warnings = [] } = (object.status ?? {}) as ClusterStatus;
+    const named = warnings.filter(({ reason }) => told.some((message) => message.includes(reason)));
+    told.push(...named.map(({ message }) => message));
     return told.some((message) => cause.test(message)) || told.join("; ");
   });
 }

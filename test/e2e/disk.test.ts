@@ -169,7 +169,8 @@ function held(t: Test, end: End): End {
 async function says(database: Database, pod: string, reason: string): Promise<void> {
   await waitFor(`Ready says that ${pod} has ${reason}`, 90_000, async () => {
     const ready = condition(await getCluster(database), "Ready");
-    const said = ready?.message.includes(`${pod} is `) && ready.message.includes(`(${reason}: `);
+    const said = ready?.message.includes(`${pod} is `) &&
+      ready.message.includes(`${pod}: ${reason}: `);
     return said && ready?.status === "False" && ready.reason === reason ||
       `${ready?.status} ${ready?.reason}: ${ready?.message}`;
   });

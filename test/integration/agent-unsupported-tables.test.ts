@@ -65,10 +65,10 @@ async function untilNamed(lead: string, schema: string): Promise<string> {
   );
   let found: string | undefined;
   await waitFor(`the status says: ${lead}`, JOIN_MS, async () => {
-    const { conditions = [] } = (await world.client.of(clusters).get(key, LIMIT))?.status ?? {};
-    // Without a kubelet, the conditions do not quote what the members wait for.
+    const { warnings = [] } = (await world.client.of(clusters).get(key, LIMIT))?.status ?? {};
+    // Without a kubelet, the status does not show what the members wait for.
     const waits = (await membersOf(world, namespace)).map(({ state }) => state);
-    const messages = [...waits, ...conditions.map(({ message }) => message)].join("\n");
+    const messages = [...waits, ...warnings.map(({ message }) => message)].join("\n");
     found = pattern.exec(messages)?.[0];
     return found !== undefined || messages;
   });

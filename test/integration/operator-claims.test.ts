@@ -2,6 +2,7 @@
 // permissions.
 
 import t from "tap";
+import { explainCondition } from "../../src/api/cluster/explain.ts";
 import { persistentVolumes } from "../../fixtures/kubernetes/kinds.ts";
 import { findCondition } from "../../src/api/conditions.ts";
 import { clusters } from "../../src/api/group.ts";
@@ -80,7 +81,8 @@ t.test("a new attributes class reaches the claims, and Applied follows the drive
   const until = (expected: RegExp) =>
     waitFor(`Applied is ${expected}`, 60_000, async () => {
       const { status } = await world.cluster(namespace);
-      const { message, reason } = findCondition(status?.conditions, "Applied") ?? {};
+      const { reason } = findCondition(status?.conditions, "Applied") ?? {};
+      const message = explainCondition(status, "Applied");
       const requested = (await claims.get(claim, LIMIT))?.spec.volumeAttributesClassName;
       return expected.test(`${requested} ${reason} ${message}`) ||
         `${requested} ${reason} ${message}`;

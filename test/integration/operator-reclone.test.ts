@@ -116,7 +116,7 @@ await t.test("a reclone completes although the operator exits after every write"
   t.strictSame(await world.list(secrets, namespace), secretsBefore, "no Secret has changed");
 
   const operator = world.operator(t, args);
-  await world.untilCondition(namespace, "Ready", "False Creating");
+  await world.untilCondition(namespace, "Ready", "False Restoring");
   await world.pretendBootstrapped(namespace);
   t.not(await diverge(namespace), hash, "the same failure needs a new approval");
   t.equal((await world.list(jobs, namespace)).length, 1);

@@ -2,6 +2,7 @@
 // and StatefulSet controllers. The test writes what the kubelets and agents would report.
 
 import t from "tap";
+import { explainCondition } from "../../src/api/cluster/explain.ts";
 import { clusters, restores } from "../../src/api/group.ts";
 import { jobs, type Pod, pods, statefulSets } from "../../src/api/kinds.ts";
 import { quantityValue } from "../../src/api/quantity.ts";
@@ -213,8 +214,7 @@ for (const { change, isInPlace, name, obstacle, refusal, sizes = [1, 3] } of ROW
       await change.make(subject);
       if (refusal !== undefined) {
         await waitFor("the platform's words", WAIT_MS, async () => {
-          const { conditions = [] } = (await world.cluster(namespace)).status ?? {};
-          const { message = "" } = conditions.find(({ type }) => type === "Applied") ?? {};
+          const message = explainCondition((await world.cluster(namespace)).status, "Applied");
           return refusal.words.test(message) && /keep running/.test(message) || message;
         });
         const identify = ({ metadata, spec }: Pod) => [

@@ -3,6 +3,7 @@
 // the StatefulSet controller and stay Pending; what an agent would report, a test writes itself.
 
 import { readFileSync } from "node:fs";
+import { explainCondition } from "../../src/api/cluster/explain.ts";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import {
@@ -186,6 +187,7 @@ export class World {
     await waitFor(`${type} is ${expected}`, TEST_LIMIT_MS, async () => {
       const { status } = await this.cluster(namespace);
       found = status?.conditions?.find((one) => one.type === type);
+      found &&= { ...found, message: explainCondition(status, type as never) };
       const seen = found === undefined ? "none" : `${found.status} ${found.reason}`;
       return seen === expected || `${seen}: ${found?.message}`;
     });

@@ -163,8 +163,10 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
   const isBlocked = ready !== undefined && !TRANSIENT_REASONS.includes(ready.reason);
   const cause = problems[0] ?? (isBlocked ? details : undefined);
   if (cause === undefined) {
+    const [first] = cluster?.status?.instances ?? [];
+    const isCreating = ready?.reason === "Restoring" && members.length > 0 && first?.message;
     return running(
-      ready?.reason === "Creating" ? `${MEMBERS_STARTING}. ${details}` : MEMBERS_STARTING,
+      isCreating ? `${MEMBERS_STARTING}. ${first.name}: ${first.message}` : MEMBERS_STARTING,
     );
   }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +

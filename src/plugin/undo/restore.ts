@@ -5,7 +5,9 @@ import { PERMANENT_FAILURE_EXIT_CODE } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { explainCondition } from "../../api/cluster/explain.ts";
 import { SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
+import type { ConditionType } from "../../api/conditions.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { formatExactTime } from "../../base/clock.ts";
 import { parseJson } from "../../base/json.ts";
@@ -250,18 +252,21 @@ async function runCheck(
 function follow(io: UndoIo, object: string): Promise<PluginCommandResult> {
   io.onInterrupt(() => io.progress(`The restore continues. To cancel it, delete ${object}`));
   return poll(io, () => {
-    const { conditions = [], restoredTo } = io.kubectl.get<Cluster | Restore>(object).status ?? {};
+    const { status } = io.kubectl.get<Cluster | Restore>(object);
+    const { conditions = [], restoredTo } = status ?? {};
+    const explain = ({ type }: { type: string }): string =>
+      explainCondition(status as Cluster["status"], type as ConditionType);
     const findTrue = (...types: string[]) =>
       conditions.find(({ status, type }) => status === "True" && types.includes(type));
     const failed = findTrue("Failed", "Stalled");
-    if (failed) return { text: `${failed.reason}: ${failed.message}\n`, code: 1 };
+    if (failed) return { text: `${failed.reason}: ${explain(failed)}\n`, code: 1 };
     if (findTrue("Ready", "Complete")) {
       return {
         text: `Restored to ${restoredTo?.time ?? "the target"}.${describeWarning(restoredTo)}\n`,
       };
     }
     const current = conditions.find(({ type }) => type === "Ready" || type === "Running");
-    io.progress(current?.message ?? "Waiting for the operator");
+    io.progress(current ? explain(current) : "Waiting for the operator");
     return undefined;
   });
 }

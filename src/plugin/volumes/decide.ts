@@ -165,13 +165,13 @@ function deriveEnd(facts: MoveFacts): Progress {
  * the StatefulSet again, and has no refused change or manual setting that a new member would lack.
  */
 function findSpecObstacle({ cluster }: MoveFacts): string | undefined {
-  const { reason } = findCondition(cluster.status?.conditions, "Applied") ?? {};
-  const message = explainCondition(cluster.status, "Applied");
+  const { message, reason } = findCondition(cluster.status?.conditions, "Applied") ?? {};
   if (reason === "AsExpected") {
     return "Waiting for the operator to report the move";
   }
-  if (reason !== "VolumeMovePending") return `Waiting for the end of ${reason}: ${message}`;
-  return findScaling(cluster);
+  if (reason === "VolumeMovePending") return findScaling(cluster);
+  const warning = cluster.status?.warnings?.find((one) => one.reason === reason);
+  return `Waiting for the end of ${reason}: ${warning?.message ?? message}`;
 }
 
 function findScaling({ spec, status }: Cluster): string | undefined {

@@ -27,6 +27,7 @@ import { type Contents, findLackOfRoom, findMissingCopy, inspectVolumes } from "
 import { decideMoveStep, type MoveFacts, type MoveStep } from "./decide.ts";
 import { renderPlan } from "./plan-text.ts";
 import {
+  announceMove,
   deleteStatefulSet,
   deleteVolume,
   lacksStorageClass,
@@ -101,7 +102,7 @@ export async function moveVolumes(
   const end = { text: `${subject}: all volumes match the spec, and all members are ONLINE\n` };
   let planned = NO_CONTENTS;
   let compares = false;
-  let step = await takeStep(run, (step, facts) => {
+  const step = await takeStep(run, (step, facts) => {
     compares = !step.isUnbound && needsComparison(facts);
     if (lacksStorageClass(io, step.wanted)) {
       const message =
@@ -116,11 +117,24 @@ export async function moveVolumes(
   io.print(renderPlan(subject, step, planned, compares));
   const objection = await findLackOfConsent(yes, io.confirm, "Continue?");
   if (objection !== undefined) return { text: `${objection}\n`, code: 1 };
-  const comparison = compares ? await io.compare() : undefined;
-  if (comparison?.code) {
-    const text = `${comparison.text}The move needs members with equal data. Nothing was deleted.\n`;
-    return { text, code: 1 };
+  const endAnnouncement = announceMove(io, name);
+  try {
+    const comparison = compares ? await io.compare() : undefined;
+    if (comparison?.code) {
+      const text =
+        `${comparison.text}The move needs members with equal data. Nothing was deleted.\n`;
+      return { text, code: 1 };
+    }
+    await takeAllSteps(run, step, planned);
+  } finally {
+    endAnnouncement();
   }
+  return end;
+}
+
+async function takeAllSteps(run: Run, first: MoveStep, planned: Contents): Promise<void> {
+  const { io } = run;
+  let step: MoveStep | undefined = first;
   const changed = new Set<string>();
   while (step !== undefined) {
     await testVolume(run, step);
@@ -138,7 +152,6 @@ export async function moveVolumes(
     } while (step !== undefined && step.action !== "replace");
     step &&= await takeStep(run, () => undefined);
   }
-  return end;
 }
 
 /**

@@ -6,12 +6,16 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { VolumeClaimTemplate } from "../../api/cluster/volume-claim.ts";
 import { dataTemplateOf, isOnEmptyDir, lastSpecBytes } from "../../api/cluster/volume-move.ts";
 import type { Event, Job, PersistentVolumeClaim, Pod, StatefulSet } from "../../api/kinds.ts";
-import { MEMBERS_BEFORE_MOVE_ANNOTATION, SPEC_SIZE_ANNOTATION } from "../../api/labels.ts";
+import {
+  MEMBERS_BEFORE_MOVE_ANNOTATION,
+  MOVING_VOLUMES_ANNOTATION,
+  SPEC_SIZE_ANNOTATION,
+} from "../../api/labels.ts";
 import { dataClaimName, OPERATOR_NAME, podName } from "../../api/names.ts";
 import { formatBinaryQuantity } from "../../api/quantity.ts";
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, formatTime } from "../../base/clock.ts";
 import type { KubeObject, Lease } from "../../kube/object.ts";
-import { CLUSTER_RESOURCE, getCluster } from "../cluster-commands.ts";
+import { annotate, CLUSTER_RESOURCE, getCluster } from "../cluster-commands.ts";
 import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts";
 import { isOperatorDown } from "../status-freshness.ts";
 import type { Progress } from "../wait.ts";
@@ -68,6 +72,22 @@ export function observeMove({ checks, clock, kubectl }: StepIo, name: string): M
   });
   const now = clock.now();
   return { cluster, statefulSet, members, isOperatorDown: isOperatorDown(leases ?? [], now), now };
+}
+
+/** Tells `status` that the move is running. Returns the function that ends that. */
+export function announceMove({ clock, kubectl }: StepIo, name: string): () => void {
+  const write = (suffix: string): void =>
+    createOptionalReader().optional(
+      "Annotation",
+      () => annotate(kubectl, name, MOVING_VOLUMES_ANNOTATION + suffix),
+    );
+  const renew = (): void => write(`=${formatTime(clock.now())}`);
+  renew();
+  const timer = setInterval(renew, 60_000);
+  return () => {
+    clearInterval(timer);
+    write("-");
+  };
 }
 
 /** False also if the user may not read StorageClasses. The test of a volume then finds the typo. */

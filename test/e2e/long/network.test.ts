@@ -3,6 +3,7 @@
 
 import t, { type Test } from "tap";
 import type { ClusterStatus } from "../../../src/api/cluster/cluster.ts";
+import type { ClusterStatus } from "../../../src/api/cluster/cluster.ts";
 import { SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
 import {
   condition,
@@ -92,7 +93,7 @@ t.test("each fault is named", async (t) => {
       Degraded: new RegExp(`^True .*step "connection"[^.]*reach ${secondary}.*NetworkPolicies`),
     });
     await waitFor("the join's last error", HEALING_MS, async () => {
-      const { message = "" } = condition(await getCluster(database), "Degraded") ?? {};
+      const message = describeWarnings(await getCluster(database));
       return /cannot join the group. The last error/.test(message) || message;
     });
     const log = await kubectl(["-n", database.namespace, "logs", secondary, "-c", "agent"]);
@@ -187,7 +188,7 @@ async function expectStatus(t: Test, database: Database, fault: string, expected
     const object = await getCluster(database);
     lines = Object.keys(expected).map((type) => {
       const { message, reason, status } = condition(object, type) ?? {};
-      return `${status} ${reason}: ${message}`;
+      return `${status} ${reason}: ${message}. ${describeWarnings(object)}`;
     });
     return Object.values(expected).every((pattern, n) => pattern.test(lines[n] ?? "")) ||
       lines.join("\n");
@@ -240,4 +241,8 @@ async function breakWebhook({ namespace }: Database, resources: string[]): Promi
     () => kubectl(probe).then(() => "the update is admitted", () => true as const),
   );
   return async () => void await kubectl(["delete", kind, namespace]);
+}
+
+function describeWarnings({ status = {} }: { status?: object }): string {
+  return ((status as ClusterStatus).warnings ?? []).map(({ message }) => message).join(". ");
 }

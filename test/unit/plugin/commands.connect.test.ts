@@ -1,6 +1,7 @@
 import t from "tap";
 import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
-import type { Kubectl } from "../../../src/plugin/kubectl.ts";
+import { type Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
+import { readRootPassword } from "../../../src/plugin/mysql-client.ts";
 
 t.test("connect reads root's password as the agents do", async (t) => {
   for (const text of ["secret", "secret\n", "secret\r\n"]) {
@@ -99,4 +100,22 @@ t.test("connect passes arguments to the client, and statements as its input", as
   t.match(connect({ execute: ["DO 1"] }), { code: 7 });
   t.strictSame(call, ["shop", "-t", "DO 1\n"]);
   t.throws(() => connect({ replica: true }), /no secondary of main is ONLINE/);
+});
+
+t.test("root's password comes from the Secret that the primary still mounts", async (t) => {
+  const cluster = {
+    metadata: { name: "main" },
+    spec: { rootPasswordSecret: { name: "new" } },
+    status: { primary: "main-1" },
+  };
+  const pod = { spec: { volumes: [{ name: "root-password", secret: { secretName: "old" } }] } };
+  const read = (mayReadPods: boolean): string => {
+    const get = (kind: string, name: string): object => {
+      if (kind === "secret") return { data: { password: btoa(`of ${name}`) } };
+      if (!mayReadPods || name !== "main-1") throw new KubectlError("forbidden");
+      return pod;
+    };
+    return readRootPassword({ get } as unknown as Kubectl, cluster as never);
+  };
+  t.strictSame([read(true), read(false)], ["of old", "of new"]);
 });

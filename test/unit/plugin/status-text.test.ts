@@ -57,7 +57,6 @@ t.test("status shows a degraded Cluster's members, warnings, pending plan and Ev
 
 Act on:
   Diverged  1 of 2 members is ONLINE
-            main-1 has rows of its own
 
 A plan waits for approval: Reclone
   main-1  Reclone
@@ -72,7 +71,7 @@ main-1  Offline                         it waits for a person
 Information (--verbose for details):
   EvenMembers  one member fewer would tolerate as many failures
 
-Recent Events:
+Recent Events (--verbose for details):
   2026-01-02T03:04:05Z  Diverged  look
 
 Lag not shown: no right
@@ -131,20 +130,25 @@ t.test("status shows a long message once, wrapped, and keeps its command whole",
   const cause = "this member has errant transactions: uuid:1-2";
   const message = `${cause}. The member stays outside the group and read-only, and no data is ` +
     `discarded. To replace its data with a clone from the group: ${command}`;
-  const quoted = `main-1 is Offline (${message})`;
+  const named = "main-1 is Offline (Diverged); see status.instances";
   const status = {
     instances: [{ name: "main-1", state: "Offline", message, waiting: "Diverged" }],
     conditions: [
-      condition("Ready", "False", "Diverged", `1 of 2 members are ONLINE. ${quoted}`),
-      condition("Degraded", "True", "Diverged", quoted),
+      condition("Ready", "False", "Diverged", `1 of 2 members are ONLINE. ${named}`),
+      condition("Degraded", "True", "Diverged", named),
     ],
   };
-  const events = [quoted, `main-1 is Offline: ${message}`, `${cause}5`]
-    .map((message) => ({ at: "noon", reason: "Diverged", message }));
+  const events = [{
+    at: "noon",
+    reason: "InstanceStuck",
+    message: `main-1 is Offline: ${message}`,
+  }];
   const text = render({ metadata, status } as never, { events });
-  t.match(text, / 1 of 2 members are ONLINE. main-1 is Offline\n/);
   t.match(text.replace(/\n +/g, " "), message);
-  for (const part of ["discarded", command, `${cause}5`]) t.equal(text.split(part).length, 2, part);
+  for (const part of ["discarded", command]) t.equal(text.split(part).length, 2, part);
+  t.notMatch(text, named);
+  const verbose = render({ metadata, status } as never, { events, isVerbose: true });
+  t.equal(verbose.split("discarded").length, 3, "--verbose shows whole Events");
   t.notMatch(text, /.{101}/);
 });
 

@@ -1,6 +1,8 @@
 // The first line of `kubectl mysql status`, for statuses that the operator derives.
 
 import t from "tap";
+import { healthy, statusOf, verdict } from "../controllers/cluster/status/builders.ts";
+import { APPROVE_PLAN_ANNOTATION, MOVING_VOLUMES_ANNOTATION } from "../../../src/api/labels.ts";
 import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import { anOnlinePod, aPod } from "../controllers/cluster/builders.ts";
 import { ON_CALL_STATES } from "./on-call-states.ts";
@@ -53,6 +55,17 @@ check("a wait needs action once it has exceeded its time, or cannot end", {
   "a rolling restart": [{ ...state("a rolling restart"), minutes: 20 }, /Action needed/],
   "lag": [{ ...lag, minutes: 20 }, /Action needed: MemberLagging/],
   "lag whose Event has expired": [{ ...lag, minutes: 300 }, /Action needed: MemberLagging/],
+  "short lag, for a user who may not list Events": [
+    { ...lag, evidence: { events: undefined } },
+    /No action needed yet; wait: MemberLagging\.$/,
+  ],
+  "new lag in a Cluster that was already Degraded": [
+    {
+      ...lag,
+      edit: ({ status }) => status!.conditions!.forEach((one) => one.lastTransitionTime = ago(900)),
+    },
+    /No action needed yet; wait: MemberLagging\.$/,
+  ],
   "a member that is down beside a clone": [
     { ...clone, pods: clone.pods!.with(1, aPod(1)) },
     /Action needed: MemberDown/,
@@ -136,4 +149,47 @@ check("a stale status is not trusted", {
     /No action needed\.$/,
   ],
   "no permission for Leases": [{ evidence: { leases: undefined } }, /Not checked: operator\.$/],
+});
+
+const annotated = (name: string, value: string, more: object = {}) => (cluster: Cluster): void => {
+  Object.assign(cluster.metadata, { annotations: { [name]: value } });
+  Object.assign(cluster.status!, more);
+};
+const differing = state("a secondary with differing data");
+const plans = [{ hash: "abc", action: "Reclone", seed: "", members: [] }];
+const recovery = { plan: "abc", action: "Reclone", instance: "main-2", at: ago(30) };
+const approving = (hash: string, status: object): Stage => ({
+  ...differing,
+  edit: annotated(APPROVE_PLAN_ANNOTATION, hash, status),
+});
+const moving = (minutes: number): Stage => ({
+  edit: annotated(MOVING_VOLUMES_ANNOTATION, ago(minutes), {
+    warnings: [{ reason: "VolumeMovePending", message: "run it", since: ago(600) }],
+  }),
+});
+
+check("a remedy that has begun is not asked for again", {
+  "an approved plan": [approving("abc", { plans }), /wait: DataDiffers\.$/],
+  "a running plan": [approving("abc", { recovery }), /wait: DataDiffers\.$/],
+  "another plan": [approving("old", { plans }), /Action needed: a plan to approve, DataDiffers/],
+  "a finished plan": [
+    approving("abc", { recovery: { ...recovery, completedAt: ago(1) } }),
+    /Action needed: DataDiffers/,
+  ],
+  "a running move": [moving(1), /wait: VolumeMovePending\.$/],
+  "an interrupted move": [moving(4), /Action needed: VolumeMovePending/],
+});
+
+t.test("an approved plan neither stalls the Cluster nor is offered again", async (t) => {
+  t.notMatch(
+    renderStaged(approving("abc", { plans })).split("Recent Events")[0],
+    /Approve|plan approve/,
+  );
+  const plan = { hash: "abc", action: "RestartGroup" as const, seed: "main-0", members: [] };
+  const offering = [waitingPod(0, "CompleteOutage", "", { plan })];
+  const stalled = (hash: string): string => {
+    const metadata = { ...healthy.metadata, annotations: { [APPROVE_PLAN_ANNOTATION]: hash } };
+    return verdict(statusOf(offering, { ...healthy, metadata }), "Stalled");
+  };
+  t.strictSame([stalled("old"), stalled("abc")], ["True CompleteOutage", "False AsExpected"]);
 });

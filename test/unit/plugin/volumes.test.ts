@@ -6,6 +6,7 @@ import type { PersistentVolumeClaim, StatefulSet } from "../../../src/api/kinds.
 import {
   AGENT_REPORT_ANNOTATION,
   MEMBERS_BEFORE_MOVE_ANNOTATION,
+  MOVING_VOLUMES_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
 } from "../../../src/api/labels.ts";
 import * as checks from "../../../src/controllers/cluster/volume-move-checks.ts";
@@ -62,6 +63,7 @@ function aWorld() {
       spec: volume("old"),
       status: { phase: "Bound" },
     })),
+    announcements: [] as string[],
     contents: "100000\tdata\n",
     /** The result of waiting for the other member's transactions, and the ONLINE members. */
     view: "0\n3\n",
@@ -102,6 +104,7 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
     }
     if (line.includes("--dry-run=server")) throw new KubectlError(world.dryRunError);
     if (line.startsWith("create --filename")) return '{"metadata":{"name":"test"}}';
+    if (line.includes(MOVING_VOLUMES_ANNOTATION)) return String(world.announcements.push(line));
     if (/^exec|dryRun|^delete job|^annotate --overwrite pvc/.test(line)) return "";
     throw new Error(line);
   };
@@ -274,3 +277,13 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
 for (const [name, [change, expected]] of Object.entries(rows)) {
   t.test(name, async (t) => t.match(await firstWrite(change), expected));
 }
+
+t.test("an approved move is announced until the command ends", async (t) => {
+  const announced = async (hasTerminal: boolean): Promise<string[]> => {
+    let lines: string[] = [];
+    await firstWrite((world) => lines = Object.assign(world, { hasTerminal }).announcements);
+    return lines.map((line) => line.split(MOVING_VOLUMES_ANNOTATION)[1] ?? "");
+  };
+  t.strictSame(await announced(true), ["=2026-01-02T03:04:05Z", "-"]);
+  t.strictSame(await announced(false), []);
+});

@@ -1,7 +1,9 @@
 // Decides whether spec.maintenanceWindow lets disruptive work begin or continue.
 
 import { findWindow, type Period } from "../../../api/cluster/maintenance.ts";
+import { mountedRootSecretOf } from "../../../api/cluster/root-secret.ts";
 import { START_MAINTENANCE_ANNOTATION } from "../../../api/labels.ts";
+import { rootPasswordSecretName } from "../../../api/names.ts";
 import { listServerImagesOfPods, tagOf } from "./repository.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
@@ -20,21 +22,29 @@ export type MaintenanceGate = {
 /** A certificate must outlast the window by this time, because the restart may be held up. */
 const CERTIFICATE_MARGIN_MS = 86_400_000;
 
-/** Returns undefined for a Cluster without a window, or without a group. */
+/** True while a Pod mounts the Secret that spec.rootPasswordSecret named before. */
+export function hasEarlierRootSecret({ cluster, parsed, pods }: ClusterSnapshot): boolean {
+  if (!parsed.ok) return false;
+  const wanted = rootPasswordSecretName(cluster.metadata.name, parsed.spec);
+  return pods.some((pod) => (mountedRootSecretOf(pod) ?? wanted) !== wanted);
+}
+
+/** Returns undefined for a Cluster without a window. Without a group, only its version waits. */
 export function decideMaintenanceGate(snapshot: ClusterSnapshot): MaintenanceGate | undefined {
   const { cluster: { metadata, status }, now, parsed, pods } = snapshot;
-  if (!parsed.ok || status?.bootstrap?.at === undefined) return undefined;
+  if (!parsed.ok) return undefined;
   const { maintenanceWindow, stopped, version } = parsed.spec;
   if (maintenanceWindow === undefined) return undefined;
   const window = findWindow(maintenanceWindow, now);
-  const begunFor = status.maintenance?.begunFor;
+  const begunFor = status?.maintenance?.begunFor;
   // A stopped Cluster may be started after the window.
   const isInWindow = window !== undefined && window.start <= now && !stopped;
   const isMixed = new Set(listServerImagesOfPods(pods).map(tagOf)).size > 1;
   const mayChangeVersion = isInWindow || isMixed || begunFor === version ||
     !NO_REQUEST.test(metadata.annotations?.[START_MAINTENANCE_ANNOTATION] ?? "no");
   const { replacedCertificateExpiry = Infinity } = snapshot;
-  const isUrgent = replacedCertificateExpiry < (window?.end ?? Infinity) + CERTIFICATE_MARGIN_MS;
+  const isUrgent = status?.bootstrap?.at === undefined || hasEarlierRootSecret(snapshot) ||
+    replacedCertificateExpiry < (window?.end ?? Infinity) + CERTIFICATE_MARGIN_MS;
   return {
     isOpen: mayChangeVersion || begunFor !== undefined || isUrgent,
     mayChangeVersion,

@@ -4,7 +4,7 @@
 
 import { type Pod, type StatefulSet, statefulSets } from "../../../api/kinds.ts";
 import { kindAndNameKey } from "./owned-objects.ts";
-import { hasMysqlContainerStarted } from "../../pod-problem.ts";
+import { claimNamesOf, hasMysqlContainerStarted } from "../../pod-problem.ts";
 
 /** The message of each object's latest warning Event. Keys have the form "Pod main-0". */
 export type PodWarnings = ReadonlyMap<string, string>;
@@ -16,10 +16,6 @@ export function hasUnstartedPods(
 ): boolean {
   const { replicas = 0 } = statefulSet?.spec ?? {};
   return pods.length < replicas || !pods.every(hasMysqlContainerStarted);
-}
-
-export function claimNamesOf({ spec }: Pod): string[] {
-  return spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
 }
 
 /** The warning that explains why a Pod does not exist or has not started. */

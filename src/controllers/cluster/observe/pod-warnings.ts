@@ -8,7 +8,8 @@ import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
-import { claimNamesOf, hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
+import { claimNamesOf } from "../../pod-problem.ts";
+import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
 import { fetchNamedClaims } from "./claims.ts";
 
 /** Events are read only after a Pod has been starting for this long. */

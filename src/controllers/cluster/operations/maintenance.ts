@@ -5,6 +5,7 @@ import { START_MAINTENANCE_ANNOTATION } from "../../../api/labels.ts";
 import { formatTime } from "../../../base/clock.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
+import { isAppliedByRestart } from "../model/server-settings.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { EffectiveSpec } from "./effective-spec.ts";
 import type { Rollout } from "./rolling-restart.ts";
@@ -65,6 +66,11 @@ function listWaitingWork({ effective, instances, needed, rollout, snapshot }: In
     waiting.push(
       `the ${needed.rejoin ? "rejoin" : "restart"} of ${names} (${[...causes].join("; ")})`,
     );
+    // An agent applies all changed settings or none.
+    const held = instances.flatMap(({ report }) =>
+      report?.pending?.filter((name) => report.needRestart?.includes(name) === false) ?? []
+    ).filter(isAppliedByRestart);
+    if (held.length > 0) waiting.push(`with it the change of ${[...new Set(held)].join(", ")}`);
   }
   if (hasOutdatedAgents(snapshot, instances)) waiting.push("the upgrade of the agents");
   return waiting;

@@ -13,9 +13,10 @@ import {
   type Pod,
   pods,
   type StatefulSet,
+  type Volume,
 } from "../../../api/kinds.ts";
 import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
-import { configMapName, preflightPodName } from "../../../api/names.ts";
+import { configMapName, dataClaimName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS, STALE_CONFIG_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
 import {
@@ -27,7 +28,7 @@ import type { KubeWrite } from "../../write/apply.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../../placement.ts";
-import { containerStatusOf, describePodProblem } from "../../pod-problem.ts";
+import { claimNamesOf, containerStatusOf, describePodProblem } from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
@@ -219,7 +220,25 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
       ],
       // A sidecar that ignores SIGTERM must not hold up the next check.
       terminationGracePeriodSeconds: 2,
-      volumes: [...spec.template.spec.volumes ?? [], ...emptyDirsForClaimTemplates(statefulSet)],
+      volumes: [
+        ...spec.template.spec.volumes ?? [],
+        ...emptyDirsForClaimTemplates(statefulSet),
+        ...listClaimsBesideNewArchive(snapshot),
+      ],
     },
   };
+}
+
+/**
+ * A single member may get an archive claim that only one node can mount. The scheduler also
+ * considers a volume that no container mounts, so the check shows whether a node can have both.
+ */
+function listClaimsBesideNewArchive({ parsed, pods: [pod, ...others] }: ClusterSnapshot): Volume[] {
+  if (!parsed.ok || pod === undefined || others.length > 0) return [];
+  const { archive, volumeClaimTemplate: { metadata, spec } } = parsed.spec;
+  const wanted = archive?.storageProvider.persistentVolumeClaim?.claimName;
+  const [mounted, claimName] = [claimNamesOf(pod), dataClaimName(metadata.name, pod.metadata.name)];
+  if (wanted === undefined || mounted.includes(wanted) || !mounted.includes(claimName)) return [];
+  const isExclusive = spec.accessModes?.includes("ReadWriteOncePod");
+  return isExclusive ? [] : [{ name: "member-data", persistentVolumeClaim: { claimName } }];
 }

@@ -68,6 +68,10 @@ export function planStuckPodEviction(outdated: readonly OutdatedPod[]): KubeWrit
 /** Describes the change made since the Pod was created; undefined if there is none. */
 function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   if (isFromOldStatefulSetRevision(pod, snapshot)) return "the StatefulSet's template was changed";
+  // The operator also writes records of its own to the ConfigMap, so the agent's comparison wins.
+  const { pending = [], pendingBy } = snapshot.reports.get(pod.metadata.name) ?? {};
+  const isCompared = pendingBy !== undefined && pendingBy === snapshot.configHash;
+  if (isCompared && pending.length === 0) return undefined;
   const podCreatedAt = pod.metadata.creationTimestamp ?? "";
   // Find a ConfigMap that changed after the Pod was created. Timestamps are in whole seconds, so
   // the two times can be equal. An update in the same second counts as a change, to be safe. The

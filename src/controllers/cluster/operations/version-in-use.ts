@@ -69,6 +69,9 @@ export function findWaitingVersionChange(
   wanted: string,
 ): Pick<KeptVersion, "image" | "version"> | undefined {
   const recorded = listRecordedVersions(snapshot);
+  if (snapshot.cluster.status?.bootstrap?.at === undefined && recorded.length === 0) {
+    return undefined;
+  }
   const ofPods = listServerImagesOfPods(snapshot.pods);
   const hasAllPods = ofPods.length >= (ownedStatefulSet(snapshot)?.spec.replicas ?? 0);
   const image = (hasAllPods ? ofPods[0] : undefined) ??

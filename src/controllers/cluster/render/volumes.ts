@@ -18,6 +18,7 @@ import {
 } from "../../../api/names.ts";
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
+import { ROOT_PASSWORD_VOLUME } from "../../../api/cluster/root-secret.ts";
 import { backupStorageVolumes } from "../../storage-volumes.ts";
 import { CA_VOLUME_NAME } from "../model/certificate-authority.ts";
 import type { RenderContext } from "./context.ts";
@@ -44,7 +45,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
     ...renderHostsParts(context).volumes,
     { name: "tmp", emptyDir: {} },
     { name: "config", configMap: { name: configMapName(name) } },
-    passwordVolume("root-password", rootPasswordSecretName(name, spec)),
+    passwordVolume(ROOT_PASSWORD_VOLUME, rootPasswordSecretName(name, spec)),
     passwordVolume("agent-password", agentSecretName(name)),
     apiTokenVolume(),
     ...exporterVolumes(context),
@@ -117,7 +118,7 @@ export function mountsForOperatorImageContainers({ hasAuthority, spec }: RenderC
   const mounts: Mount[] = [
     { name: "agent-files", mountPath: POD_PATHS.agent },
     { name: "config", mountPath: POD_PATHS.config, readOnly: true },
-    { name: "root-password", mountPath: POD_PATHS.rootPassword, readOnly: true },
+    { name: ROOT_PASSWORD_VOLUME, mountPath: POD_PATHS.rootPassword, readOnly: true },
     { name: "agent-password", mountPath: POD_PATHS.agentPassword, readOnly: true },
   ];
   if (spec.config !== undefined) {

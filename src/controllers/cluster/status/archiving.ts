@@ -20,6 +20,8 @@ export type ArchivingConditionInput = {
   /** The ONLINE primaries. A primary in any other state may have an out-of-date report. */
   readonly primaries: readonly Instance[];
   readonly stopping: EffectiveSpec["stopping"];
+  /** True while a restart waits for the maintenance window. */
+  readonly awaitsWindow?: boolean;
   readonly disabledFeatures?: readonly string[];
   /** Milliseconds since 1970. */
   readonly now: number;
@@ -98,7 +100,7 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
       "Point-in-time recovery becomes possible with the next checkpoint";
     return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
   }
-  return unresolvedFailure(facts) ?? unconfirmedCondition(primaries);
+  return unresolvedFailure(facts) ?? unconfirmedCondition(facts);
 }
 
 /**
@@ -118,11 +120,18 @@ function unresolvedFailure(
     : undefined;
 }
 
-function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
+function unconfirmedCondition(
+  { awaitsWindow, cluster, primaries: [primary] }: ArchivingConditionInput,
+): ConditionState {
   if (primary === undefined) {
     const message =
       "The archive's state is unknown without an ONLINE primary; see the condition Available";
     return { status: "Unknown", reason: "NoPrimary", message };
+  }
+  if (awaitsWindow && cluster.status?.recoveryWindow === undefined) {
+    const message = "Nothing is archived yet. A new spec.archive needs a restart, and restarts " +
+      "wait for the maintenance window; see the condition Applied";
+    return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
     "It does so after its first checkpoint, which follows a start, a Restore or a change of the " +

@@ -107,6 +107,7 @@ export function deriveConditions(
   }));
 }
 
+const RESTORED_MESSAGE = "The members are starting on the restored data; see status.instances";
 const NO_PRIMARY_MESSAGE = "No member is an ONLINE primary that accepts writes";
 
 function describePreflightProblem({ trial }: ClusterConditionInput["plan"]): string[] {
@@ -137,7 +138,9 @@ function ready(facts: ClusterConditionInput): ConditionState {
   const damage = filterByConditionImpact(facts.problems, "unready");
   const details = join(describeMembersAndPods(facts), referToWarnings(damage));
   if (online.length < members || instances.some(hasFullOrStalledDisk)) {
-    return no(reasonForMissingMembers(facts), join(count, details));
+    const reason = reasonForMissingMembers(facts);
+    // Each new message of that reason is an Event.
+    return no(reason, reason === "Restoring" ? RESTORED_MESSAGE : join(count, details));
   }
   if (primaries.length === 0) return no("NoPrimary", join(count, NO_PRIMARY_MESSAGE, details));
   if (damage[0] !== undefined) return no(damage[0].reason, join(count, details));
@@ -176,9 +179,13 @@ function reasonForMissingMembers(facts: ClusterConditionInput): ConditionReason 
   if (verdict.state === "paused") return verdict.reason;
   if (outdated.length > 0) return "PodOutdated";
   if (absent.some(({ problem }) => problem !== undefined)) return "PodPending";
-  if (!created) return "Creating";
+  if (!created) return reasonForNewGroup(facts);
   if (isStartingAfterStop(facts)) return "Rejoining";
   return hasLostMembers(facts) ? "MembersNotOnline" : "Joining";
+}
+
+function reasonForNewGroup({ snapshot }: ClusterConditionInput): ConditionReason {
+  return snapshot.cluster.status?.bootstrap?.restore === undefined ? "Creating" : "Restoring";
 }
 
 function available(facts: ClusterConditionInput): ConditionState {
@@ -227,7 +234,8 @@ function progressing(facts: ClusterConditionInput): ConditionState {
     const update = describeUpdateInProgress(facts.snapshot, plan);
     if (update !== undefined) return yes("Updating", update);
     const { needsDecision, pending } = facts.replica ?? {};
-    if (pending === undefined) return no("Stable", "No change is in progress");
+    const waiting = plan.maintenance?.waiting && "See the condition Applied for MaintenancePending";
+    if (pending === undefined) return no("Stable", join("No change is in progress", waiting));
     return (needsDecision ? no : yes)(pending.reason, pending.message);
   }
   const severe = mostSevereAgentWaitReason(facts);
@@ -241,7 +249,7 @@ function progressing(facts: ClusterConditionInput): ConditionState {
     return (isInProgress ? yes : no)("PodOutdated", describeMembersAndPods(facts));
   }
   const isRejoining = isStartingAfterStop(facts) || hasLostMembers(facts);
-  const reason = !created ? "Creating" : isRejoining ? "Rejoining" : "Joining";
+  const reason = !created ? reasonForNewGroup(facts) : isRejoining ? "Rejoining" : "Joining";
   return yes(reason, describeUnhealthyMembers(facts));
 }
 

@@ -11,6 +11,7 @@ import {
   isDiskReason,
   type WaitReason,
 } from "../../../api/conditions.ts";
+import { APPROVE_PLAN_ANNOTATION } from "../../../api/labels.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
@@ -221,13 +222,16 @@ function nameMemberProblem({ problem, report, state }: Instance): string | undef
 }
 
 /**
- * True if the agents propose a recovery plan and can reach every member in it. An unreachable
+ * True if the agents propose an unapproved plan and can reach every member in it. An unreachable
  * ("Absent") member may still return and make the plan unnecessary.
  */
-export function awaitsRecoveryApproval({ instances, stopping }: ClusterConditionInput): boolean {
+export function awaitsRecoveryApproval(
+  { instances, snapshot, stopping }: ClusterConditionInput,
+): boolean {
+  const approved = snapshot.cluster.metadata.annotations?.[APPROVE_PLAN_ANNOTATION];
   return stopping === undefined &&
     instances.some(({ report }) =>
-      report?.plan?.action !== "Promote" &&
+      report?.plan?.action !== "Promote" && report?.plan?.hash !== approved &&
       report?.plan?.members.every(({ fate }) => fate !== "Absent")
     );
 }

@@ -13,6 +13,7 @@ import {
   VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../model/server-settings.ts";
 import { deriveInstances } from "../model/instances.ts";
+import { hasEarlierRootSecret } from "../model/maintenance.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { classifyPodChange } from "../operations/in-place/pod-change.ts";
 import { differsFromPodTemplate } from "../operations/replace-stuck-pods.ts";
@@ -87,6 +88,9 @@ export function describePendingChanges(
     `Not yet applied to ${withUnresizedMembers(members, snapshot).join(", ")}`,
     ...ADVICE_BY_CHANGE_KIND.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
   ];
+  if (hasEarlierRootSecret(snapshot)) {
+    sentences.push("Root's new password takes effect when a restarted member becomes the primary");
+  }
   const needRestart = findSettingsThatNeedRestart(snapshot);
   if (needRestart.length > 0) {
     sentences.push(`A restart is needed for ${needRestart.join(", ")}`);

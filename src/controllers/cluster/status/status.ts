@@ -25,6 +25,7 @@ import {
   describeRelaxedDurability,
 } from "../model/server-settings.ts";
 import { countKnownMembers, ownedStatefulSet } from "../model/snapshot.ts";
+import { isRestartDeferred } from "./progress.ts";
 import { deriveReplicaSummary } from "./replica.ts";
 import { deriveWarnings, findClusterProblems } from "./problems.ts";
 import { deriveGrownVolumeSize } from "../operations/in-place/expand-volumes.ts";
@@ -100,6 +101,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedSta
     cluster,
     primaries,
     stopping,
+    awaitsWindow: isRestartDeferred(plan),
     disabledFeatures,
     now,
   });

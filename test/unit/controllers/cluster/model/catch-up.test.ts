@@ -2,6 +2,7 @@
 // and how it is protected from autoscalers.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import { findCondition, type WaitReason } from "../../../../../src/api/conditions.ts";
@@ -103,7 +104,7 @@ t.test("the conditions, the instance and the plugin show the phase and its progr
       name,
     );
     for (const type of ["Ready", "Progressing"] as const) {
-      t.match(findCondition(status.conditions, type)?.message, `(${message})`, name);
+      t.match(explainCondition(status, type), `main-2: ${message}`, name);
     }
     const text = renderClusterStatus({ ...healthy, status }, {
       assessment: { writes: "Working", level: "wait", summary: "", problems: [] },

@@ -1,6 +1,7 @@
 // What the operator plans and reports for a Cluster that asks for a feature that is off.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import { type Feature, FEATURE_NAMES } from "../../../../../src/api/features.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../../src/api/kinds.ts";
@@ -212,7 +213,7 @@ t.test("turning backups off is reported until it is acknowledged", async (t) => 
   const on = next({}, []);
   const off = next(on, ["backups"]);
   t.equal(verdict(off, "Ready"), "True AllMembersOnline");
-  t.match(findCondition(off.conditions, "Applied")?.message, `backups-off=${formatTime(NOW)}`);
+  t.match(explainCondition(off, "Applied"), `backups-off=${formatTime(NOW)}`);
   t.match(eventsBetween(on, off), ["Warning FeatureDisabled: No more backups are taken"]);
   const earlier = { ...off, backupsTurnedOffAt: formatTime(NOW - 5000) };
   const cases: [string, string][] = [

@@ -1,6 +1,7 @@
 // A Cluster without volumes keeps its objects until its move, and keeps its members during it.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type {
   PersistentVolumeClaim,
   PodDisruptionBudget,
@@ -26,13 +27,17 @@ import {
 function reconcile(options: Parameters<typeof aSnapshot>[0]) {
   const snapshot = aSnapshot(options);
   const plan = planCluster(snapshot, OPTIONS);
-  const { conditions, warnings = [] } = deriveClusterStatus({ snapshot, plan, now: NOW });
+  const status = deriveClusterStatus({ snapshot, plan, now: NOW });
+  const { conditions, warnings = [] } = status;
   return {
     writes: plan.actions.map(({ object, type }) =>
       `${type} ${object.kind} ${object.metadata.name}`
     ),
     warning: warnings.find(({ reason }) => reason === "EphemeralStorage")?.message,
-    applied: findCondition(conditions, "Applied"),
+    applied: {
+      ...findCondition(conditions, "Applied"),
+      message: explainCondition(status, "Applied"),
+    },
   };
 }
 

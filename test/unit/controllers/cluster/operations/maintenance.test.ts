@@ -1,12 +1,15 @@
 // What waits for the maintenance window, and what never does.
 
 import t from "tap";
+import { claimNamesOf } from "../../../../../src/controllers/pod-problem.ts";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
 import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
   AGENT_IMAGE_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
+  SERVER_VERSION_ANNOTATION,
   START_MAINTENANCE_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
 import { RESTARTED_AT_ANNOTATION } from "../../../../../src/controllers/cluster/model/live-settings.ts";
@@ -55,14 +58,18 @@ function made(pod: Pod, spec: Spec = {}, annotations = {}): Pod {
 const group = (report: Partial<InstanceReport> = {}, annotations = {}): Pod[] =>
   [0, 1, 2].map((ordinal) => made(anOnlinePod(ordinal, 3, report), {}, annotations));
 
-type Stage = Partial<Pick<ClusterSnapshot, "configHash" | "pods" | "replacedCertificateExpiry">> & {
-  readonly spec?: Spec;
-  /** The spec that the StatefulSet has. By default it is `spec`. */
-  readonly applied?: Spec;
-  readonly status?: ClusterStatus;
-  readonly isRequested?: boolean | "false";
-  readonly isUntested?: boolean;
-};
+type Stage =
+  & Partial<
+    Pick<ClusterSnapshot, "configHash" | "dataClaims" | "pods" | "replacedCertificateExpiry">
+  >
+  & {
+    readonly spec?: Spec;
+    /** The spec that the StatefulSet has. By default it is `spec`. */
+    readonly applied?: Spec;
+    readonly status?: ClusterStatus;
+    readonly isRequested?: boolean | "false";
+    readonly isUntested?: boolean;
+  };
 
 function reconcile({ spec = {}, applied = spec, isRequested, isUntested, status, ...rest }: Stage) {
   const build = (more: ClusterStatus) => {
@@ -228,4 +235,76 @@ t.test("an unknown time zone is reported, and opens no window", async (t) => {
     spec: { ...RESTART, maintenanceWindow: { ...OPEN, timeZone: "Berlin" } },
   });
   t.strictSame([verdict(status, "Ready"), writes], ["False ChangeRefused", ""]);
+});
+
+t.test("a change of root's Secret never waits", async (t) => {
+  const spec = { rootPasswordSecret: { name: "other" } };
+  const { status, writes } = reconcile({ spec });
+  t.match(writes, /main-2 is restarted/);
+  t.equal(status.maintenance, undefined);
+  t.match(explainCondition(status, "Applied"), "new password takes effect when");
+  const pods = group().map((pod, at) => at === 0 ? pod : made(anOnlinePod(at), spec));
+  t.match(reconcile({ spec, pods }).writes, /main-0 is restarted/, "nor for the last member");
+  const withUpgrade = reconcile({ spec: { ...spec, ...UPGRADE }, applied: spec });
+  t.match(withUpgrade.status.maintenance?.waiting, ["the change to MySQL 9.7.5"]);
+});
+
+t.test("a recreated Cluster keeps the version of its volumes until the window", async (t) => {
+  const metadata = { name: "data-main-0", annotations: { [SERVER_VERSION_ANNOTATION]: "9.7.4" } };
+  const versionOf = (maintenanceWindow: typeof OPEN, hasData: boolean): string | undefined => {
+    const cluster = aCluster({ ...OLD, ...UPGRADE, maintenanceWindow });
+    const dataClaims = hasData ? [{ metadata, spec: {} } as never] : [];
+    const { effective } = planCluster(aSnapshot({ cluster, dataClaims }), OPTIONS);
+    return effective?.context.serverImage.split(":").at(-1);
+  };
+  t.equal(versionOf(CLOSED, true), "9.7.4");
+  t.equal(versionOf(OPEN, true), "9.7.5");
+  t.equal(versionOf(CLOSED, false), "9.7.5");
+  const cluster = aCluster({ ...OLD, ...UPGRADE, maintenanceWindow: CLOSED });
+  const mistyped = aSnapshot({
+    cluster,
+    live: liveOf({}),
+    pods: [0, 1, 2].map((one) => made(aPod(one))),
+  });
+  t.equal(
+    planCluster(mistyped, OPTIONS).effective?.waitingVersion,
+    undefined,
+    "it has no data yet",
+  );
+});
+
+t.test("the status names all that waits for the window", async (t) => {
+  const pending = ["back_log", "max_execution_time"];
+  const { status } = reconcile({
+    pods: group({ pending, liveSettings: "impossible", needRestart: ["back_log"] }),
+  });
+  t.match(explainCondition(status, "Applied"), "with it the change of max_execution_time.");
+  t.match(explainCondition(status, "Reconciling"), "MaintenancePending");
+
+  const ignoring = reconcile({ spec: { ...RESTART, mysqld: { port: "3306" } } }).status;
+  t.equal(verdict(ignoring, "Applied"), "False MaintenancePending");
+  t.match(ignoring.warnings, [{ reason: "SettingIgnored", message: /port is ignored/ }]);
+
+  const archive = { storageProvider: { persistentVolumeClaim: { claimName: "logs" } } };
+  t.match(
+    explainCondition(reconcile({ spec: { archive } }).status, "Archiving"),
+    "maintenance window",
+  );
+});
+
+t.test("the preflight check tests a single member's new archive claim beside its data", async (t) => {
+  const archive = { storageProvider: { persistentVolumeClaim: { claimName: "logs" } } };
+  const claimsOf = (before: Spec): string[] => {
+    const pod = made(anOnlinePod(0, 1), { ...before, members: 1 });
+    const data = { name: "data", persistentVolumeClaim: { claimName: "data-main-0" } };
+    const pods = [{ ...pod, spec: { ...pod.spec, volumes: [...pod.spec.volumes ?? [], data] } }];
+    const { plan } = reconcile({
+      spec: { ...RESTART, archive, members: 1 },
+      pods,
+      isUntested: true,
+    });
+    return claimNamesOf(plan.actions.find(({ type }) => type === "create")?.object as Pod);
+  };
+  t.strictSame(claimsOf({}), ["logs", "data-main-0"]);
+  t.strictSame(claimsOf({ archive }), ["logs"]);
 });

@@ -1,6 +1,7 @@
 // Which volumes must move, and what the operator does with the claims meanwhile.
 
 import t from "tap";
+import { verdict } from "../status/builders.ts";
 import type { ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../../src/api/kinds.ts";
 import { SPEC_SIZE_ANNOTATION } from "../../../../../src/api/labels.ts";
@@ -21,13 +22,15 @@ type Stage = {
   readonly template?: string;
   readonly claims: readonly string[];
   readonly status?: ClusterStatus;
+  readonly mysqld?: Record<string, string>;
 };
 
-function reconcile({ claims, spec, status, template }: Stage) {
+function reconcile({ claims, mysqld = {}, spec, status, template }: Stage) {
   const clusterWith = (volume: string, status?: ClusterStatus) =>
     aCluster({
       volumeClaimTemplate: { spec: specOf(volume) },
       volumeAutoExpansion: { maxSize: "99Gi" },
+      mysqld,
     }, bootstrapped(status));
   const live = liveObjects(clusterWith(template ?? spec));
   const snapshot = aSnapshot({
@@ -52,6 +55,7 @@ function reconcile({ claims, spec, status, template }: Stage) {
     ?.spec;
   t.strictSame(plan.effective?.refusals, []);
   return {
+    applied: verdict(next, "Applied"),
     moves: message && (message.match(/(?<=data-main-)\d/g)?.join("") ?? "StatefulSet"),
     writes: plan.actions.map(({ object, reason }) => `${object.metadata.name}: ${reason}`).join(),
     job: `${job?.resources?.requests?.["storage"]} ${job?.storageClassName ?? "-"}`,
@@ -134,3 +138,8 @@ const rows: Record<string, [Stage, moves: string | undefined, job: string, write
 for (const [name, [stage, moves, job, writes = ""]] of Object.entries(rows)) {
   t.test(name, async (t) => t.strictSame(reconcile(stage), { moves, writes, job }));
 }
+
+t.test("an ignored setting does not hide the move, for which the plugin waits", async (t) => {
+  const stage = { spec: "1Gi new", template: "1Gi old", claims: ["1Gi old"] };
+  t.equal(reconcile({ ...stage, mysqld: { port: "3306" } }).applied, "False VolumeMovePending");
+});

@@ -1,6 +1,7 @@
 // A Cluster that a backup tool has created again, with its annotations but without its status.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { Cluster, ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import { GROUP_ANNOTATION } from "../../../../../src/api/labels.ts";
 import { planRecreationWrites } from "../../../../../src/controllers/cluster/operations/recreation.ts";
@@ -116,7 +117,7 @@ t.test("a member that refuses its volume stalls the Cluster", async (t) => {
     const pod = aPod(0, { agent: { name: "initialize", ...container } });
     const status = statusOf([pod], aCluster(DATA_VOLUME));
     t.equal(verdict(status, "Stalled"), expected);
-    const { message } = status.conditions.find(({ type }) => type === "Stalled") ?? {};
+    const message = explainCondition(status, "Stalled");
     if (expected.startsWith("True")) t.match(message, /see the runbook/);
   }
 });

@@ -2,6 +2,7 @@
 // not.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
@@ -89,6 +90,19 @@ type Row = {
 };
 
 const rows: Row[] = [
+  {
+    name: "not if its agent finds the settings unchanged, as after the operator's own write",
+    pods: [failing(2, { report: { ...down, pendingBy: "current" } })],
+    changes: [config(LATER, { name: "main-config" })],
+    ready: "PodPending",
+    message: /^(?!.*(was changed|delete pod)).*CrashLoopBackOff/,
+  },
+  ...[{ pendingBy: "current", pending: ["back_log"] }, { pendingBy: "earlier" }].map((report) => ({
+    name: `if its agent reports ${JSON.stringify(report)}`,
+    pods: [failing(2, { report: { ...neverUp, ...report } })],
+    evicts: "main-2",
+    ready: "PodOutdated",
+  })),
   {
     name: "after its ConfigMap was corrected",
     pods: [failing(2)],
@@ -234,7 +248,13 @@ for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows)
         ? { ...object, metadata: { ...object.metadata, generation: 2 }, status } as StatefulSet
         : object
     );
-    const snapshot = aSnapshot({ cluster, live, pods, configChanges: changes });
+    const snapshot = aSnapshot({
+      cluster,
+      live,
+      pods,
+      configChanges: changes,
+      configHash: "current",
+    });
     const plan = planCluster(snapshot, OPTIONS);
     const evictions = plan.actions.filter(({ type }) => type === "evict");
     t.strictSame(evictions.map(({ object }) => object.metadata.name), [row.evicts ?? []].flat());
@@ -242,7 +262,7 @@ for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows)
     const after = deriveClusterStatus({ snapshot, plan, now: NOW });
     const ready = after.conditions.find(({ type }) => type === "Ready");
     t.equal(ready?.reason, row.ready);
-    if (row.message) t.match(ready?.message, row.message);
+    if (row.message) t.match(explainCondition(after, "Ready"), row.message);
     const told = eventsForStatusChange({
       before: after,
       after,

@@ -208,7 +208,9 @@ for (const { name, spec, userText, reason, message, ...row } of rows) {
   t.test(`Applied: ${name}`, async (t) => {
     const pods = row.pods ?? [0, 1, 2].map((ordinal) => member(ordinal, "new"));
     const { applied, status } = derive(running(aCluster(spec, bootstrapped()), pods, { userText }));
-    t.match(applied, { status: reason === "AsExpected" ? "True" : "False", reason, message });
+    t.match(applied, { status: reason === "AsExpected" ? "True" : "False", reason });
+    const ignored = status.warnings?.find((one) => one.reason === "SettingIgnored");
+    if (message) t.match((ignored ?? applied)?.message, message);
     t.equal(findCondition(status.conditions, "Ready")?.status, spec.stopped ? "False" : "True");
   });
 }

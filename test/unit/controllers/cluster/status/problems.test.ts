@@ -1,6 +1,8 @@
 // Findings, warnings and progress in the status of a Cluster, and their Events.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
+import { formatTime } from "../../../../../src/base/clock.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../../../../src/api/labels.ts";
 import { findCondition } from "../../../../../src/api/conditions.ts";
 import { CONDITION_IMPACT_BY_REASON } from "../../../../../src/api/agent/findings.ts";
@@ -46,7 +48,12 @@ t.test("every finding shows in its condition, in status.warnings and in one Even
     t.equal(verdict(status, "Available"), "True PrimaryOnline");
     const named = ["ErrantTransactions", "MemberLagging"].includes(reason) &&
       { members: ["main-1"] };
-    t.strictSame(status.warnings, [{ reason, message: `main-1: of ${reason}`, ...named }]);
+    t.strictSame(status.warnings, [{
+      reason,
+      message: `main-1: of ${reason}`,
+      ...named,
+      since: formatTime(NOW),
+    }]);
     const events = eventsBetween(statusOf(online), status);
     t.strictSame(events, [`Warning ${reason}: main-1: of ${reason}`]);
     t.strictSame(eventsBetween(status, status), [], "not repeated");
@@ -73,6 +80,10 @@ t.test("no warning hides another", async (t) => {
   t.equal(verdict(status, "Degraded"), "True ActionFailing");
   t.match(
     findCondition(status.conditions, "Degraded")?.message,
+    "ActionFailing, RestartObstacle, BinaryLogsRetained, EvenMembers",
+  );
+  t.match(
+    status.warnings?.map(({ message }) => message).join(". "),
     /^main-0: set-primary fails\. .*without a key\. main-0, main-1: logs are kept\. 2 members/,
   );
 });
@@ -82,8 +93,13 @@ t.test("a lost member outranks a finding, a new member is not lost, and a dead a
   const known = aCluster(DATA_VOLUME, bootstrapped(failing));
   const lost = statusOf(reporting("ActionFailing").slice(0, 2), known);
   t.equal(verdict(lost, "Degraded"), "True MemberDown");
-  t.match(findCondition(lost.conditions, "Degraded")?.message, /main-2 is Down.*of ActionFailing/);
-  t.match(eventsBetween(failing, lost), [/^Warning Degraded: main-2 is Down/]);
+  t.match(
+    findCondition(lost.conditions, "Degraded")?.message,
+    /^main-2 is Down; see status.instances. See status.warnings for ActionFailing$/,
+  );
+  t.match(eventsBetween(failing, lost), [
+    /^Warning Degraded: main-2 is Down.*its Pod does not exist/,
+  ]);
   const larger = aCluster({ ...DATA_VOLUME, members: 5 }, bootstrapped(failing));
   const growing = statusOf(reporting("ActionFailing"), larger);
   t.equal(verdict(growing, "Progressing"), "True Joining", "a new member is not a lost one");
@@ -129,7 +145,7 @@ t.test("damaged metadata keeps its reason and remedy while a member is down", as
   const findings = [{ reason: "MetadataDamaged", message: "rebuild it" }];
   const status = statusOf([0, 1].map((ordinal) => anOnlinePod(ordinal, 2, { waiting, findings })));
   t.equal(verdict(status, "Stalled"), "True MetadataDamaged");
-  t.match(findCondition(status.conditions, "Ready")?.message, /main-2 is Down.*: rebuild it$/);
+  t.match(explainCondition(status, "Ready"), /main-2 is Down.*: rebuild it$/);
 });
 
 t.test("a container that ran out of memory is named for an hour", async (t) => {

@@ -164,7 +164,7 @@ t.test("a replication failure degrades the Cluster with one Event, and does not 
     t.equal(verdict(status, "Degraded"), `True ${state}`);
     t.equal(verdict(status, "Ready"), `True ${state}`);
     const warnings = status.warnings?.filter(({ reason }) => reason !== "ReclonePending");
-    t.strictSame(warnings, [{ reason: state, message: "m" }]);
+    t.strictSame(warnings, [{ reason: state, message: "m", since: "2026-01-02T03:04:05Z" }]);
     const events = eventsBetween(derive(FOLLOW, reporting()), status);
     t.strictSame(events.filter((one) => !one.includes("ReclonePending")), [`Warning ${state}: m`]);
     const scaled = derive({ ...FOLLOW, members: 5 }, reporting({ state }), status);

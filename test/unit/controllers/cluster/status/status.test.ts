@@ -1,6 +1,7 @@
 // The status of a Cluster in each situation: instances from reports and Pods, conditions, columns.
 
 import t from "tap";
+import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
 import {
   CLUSTER_CONDITION_REASONS,
@@ -96,7 +97,7 @@ const rows: Row[] = [
       Degraded: "False AsExpected",
     },
     status: { membersSummary: "0/3", primary: undefined },
-    message: /^0 of 3 members are ONLINE\. main-0 is Down \(its Pod does not exist\)/,
+    message: /^0 of 3 members are ONLINE\. main-0 is Down,.*main-0: its Pod does not exist/,
   },
   {
     name: "an unschedulable Pod is reported with the scheduler's message",
@@ -133,7 +134,7 @@ const rows: Row[] = [
       Progressing: "True Joining",
       Degraded: "False AsExpected",
     },
-    message: /main-2 is Offline \(WaitingForLease: text\)/,
+    message: /main-2 is Offline \(WaitingForLease\).*main-2: WaitingForLease: text/,
   },
   {
     name: "new members that have data but are not ONLINE yet are not counted as lost",
@@ -165,7 +166,7 @@ const rows: Row[] = [
     cluster: aCluster({}, established),
     pods: [...online.slice(0, 2), aPod(2)],
     conditions: { Ready: "False MembersNotOnline", Degraded: "True MemberDown" },
-    message: /main-2 is Starting \(its agent has not reported yet\)/,
+    message: /main-2 is Starting;.*main-2: its agent has not reported yet/,
   },
   {
     name: "the reboot after a stop is progress",
@@ -203,7 +204,7 @@ const rows: Row[] = [
     pods: online.map((_, ordinal) => anOnlinePod(ordinal, 3, { quorum: false })),
     conditions: { Ready: "False MembersNotOnline", Available: "False NoPrimary" },
     status: { onlineMembers: 0, primary: undefined },
-    message: /main-0 is Unreachable \(the member is cut off from the majority of the group\)/,
+    message: /main-0 is Unreachable,.*main-0: the member is cut off from the majority of the group/,
   },
   {
     name: "a primary with a full disk is ONLINE but unavailable",
@@ -216,7 +217,7 @@ const rows: Row[] = [
       Degraded: "True DiskFull",
     },
     status: { onlineMembers: 3, primary: "main-0" },
-    message: /main-0 is Online \(DiskFull: text\)/,
+    message: /main-0 is Online \(DiskFull\).*main-0: DiskFull: text/,
   },
   {
     name: "the primary was made read-only",
@@ -224,7 +225,8 @@ const rows: Row[] = [
     pods: [anOnlinePod(0, 3, { readOnly: true }), ...online.slice(1)],
     conditions: { Ready: "False NoPrimary", Available: "False NoPrimary" },
     status: { onlineMembers: 3, primary: "main-0" },
-    message: /main-0 is Online \(the primary rejects writes .* backlog.* Only if you .* = OFF\)/,
+    message:
+      /main-0 is Online \(read-only\).*the primary rejects writes .* backlog.* Only if you .* = OFF/,
   },
   {
     name: "all members are ONLINE, and none of them is a primary",
@@ -240,7 +242,7 @@ const rows: Row[] = [
       anOnlinePod(ordinal, 3, { role: "primary", readOnly: ordinal === 1 })
     ),
     conditions: { Ready: "True AllMembersOnline", Available: "True PrimaryOnline" },
-    message: /main-1 is Online \(the primary rejects writes/,
+    message: /main-1 is Online \(read-only\).*main-1: the primary rejects writes/,
   },
   {
     name: "a table without a primary key is reported while the group is healthy",
@@ -310,7 +312,7 @@ for (const { name, cluster = aCluster({}, bootstrapped()), pods, ...row } of row
     for (const [field, expected] of Object.entries(row.status ?? {})) {
       t.equal(status[field as keyof typeof status], expected, field);
     }
-    if (row.message) t.match(status.conditions[0]?.message, row.message);
+    if (row.message) t.match(explainCondition(status, "Ready"), row.message);
     const types = Object.keys(CLUSTER_CONDITION_TYPES).filter((type) =>
       type !== "Replicating" && type !== "Warning"
     );
