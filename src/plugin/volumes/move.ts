@@ -117,7 +117,7 @@ export async function moveVolumes(
   io.print(renderPlan(subject, step, planned, compares));
   const objection = await findLackOfConsent(yes, io.confirm, "Continue?");
   if (objection !== undefined) return { text: `${objection}\n`, code: 1 };
-  const endAnnouncement = announceMove(io, name);
+  const endAnnouncement = announceMove(io, name, systemClock);
   try {
     const comparison = compares ? await io.compare() : undefined;
     if (comparison?.code) {

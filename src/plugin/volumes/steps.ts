@@ -75,17 +75,24 @@ export function observeMove({ checks, clock, kubectl }: StepIo, name: string): M
 }
 
 /** Tells `status` that the move is running. Returns the function that ends that. */
-export function announceMove({ clock, kubectl }: StepIo, name: string): () => void {
+export function announceMove(
+  { clock, kubectl }: StepIo,
+  name: string,
+  timer: Pick<Clock, "sleep">,
+): () => void {
   const write = (suffix: string): void =>
     createOptionalReader().optional(
       "Annotation",
       () => annotate(kubectl, name, MOVING_VOLUMES_ANNOTATION + suffix),
     );
-  const renew = (): void => write(`=${formatTime(clock.now())}`);
+  const end = new AbortController();
+  const renew = (): void => {
+    write(`=${formatTime(clock.now())}`);
+    timer.sleep(60_000, end.signal).then(renew, () => {});
+  };
   renew();
-  const timer = setInterval(renew, 60_000);
   return () => {
-    clearInterval(timer);
+    end.abort();
     write("-");
   };
 }

@@ -3,7 +3,6 @@
 
 import t, { type Test } from "tap";
 import type { ClusterStatus } from "../../../src/api/cluster/cluster.ts";
-import type { ClusterStatus } from "../../../src/api/cluster/cluster.ts";
 import { SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
 import {
   condition,

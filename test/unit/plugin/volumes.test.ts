@@ -88,7 +88,10 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
     leases: () => ({ items: [] }),
     secret: () => ({ data: { password: btoa("secret") } }),
     pods: () => ({
-      items: [{ status: { containerStatuses: [{ name: "mysql", state: { terminated } }] } }],
+      items: [{
+        spec: {},
+        status: { containerStatuses: [{ name: "mysql", state: { terminated } }] },
+      }],
     }),
   };
   const run = (args: string[], input = ""): string => {

@@ -5,7 +5,7 @@ import t from "tap";
 import { explainCondition } from "../../../../../src/api/cluster/explain.ts";
 import type { InstanceReport } from "../../../../../src/api/agent/instance-report.ts";
 import type { Cluster } from "../../../../../src/api/cluster/cluster.ts";
-import { findCondition, type WaitReason } from "../../../../../src/api/conditions.ts";
+import type { WaitReason } from "../../../../../src/api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
   AGENT_IMAGE_ANNOTATION,

@@ -242,7 +242,8 @@ t.test("a change of root's Secret never waits", async (t) => {
   const { status, writes } = reconcile({ spec });
   t.match(writes, /main-2 is restarted/);
   t.equal(status.maintenance, undefined);
-  t.match(explainCondition(status, "Applied"), "new password takes effect when");
+  const pending = reconcile({ spec, pods: group({ pending: ["back_log"] }) }).status;
+  t.match(explainCondition(pending, "Applied"), "new password takes effect when");
   const pods = group().map((pod, at) => at === 0 ? pod : made(anOnlinePod(at), spec));
   t.match(reconcile({ spec, pods }).writes, /main-0 is restarted/, "nor for the last member");
   const withUpgrade = reconcile({ spec: { ...spec, ...UPGRADE }, applied: spec });
@@ -281,9 +282,13 @@ t.test("the status names all that waits for the window", async (t) => {
   t.match(explainCondition(status, "Applied"), "with it the change of max_execution_time.");
   t.match(explainCondition(status, "Reconciling"), "MaintenancePending");
 
-  const ignoring = reconcile({ spec: { ...RESTART, mysqld: { port: "3306" } } }).status;
+  const ignoring =
+    reconcile({ spec: { ...RESTART, mysqld: { slave_skip_errors: "1062" } } }).status;
   t.equal(verdict(ignoring, "Applied"), "False MaintenancePending");
-  t.match(ignoring.warnings, [{ reason: "SettingIgnored", message: /port is ignored/ }]);
+  t.match(ignoring.warnings, [{
+    reason: "SettingIgnored",
+    message: /slave_skip_errors is ignored/,
+  }]);
 
   const archive = { storageProvider: { persistentVolumeClaim: { claimName: "logs" } } };
   t.match(

@@ -136,10 +136,16 @@ const rows: Record<string, [Stage, moves: string | undefined, job: string, write
 };
 
 for (const [name, [stage, moves, job, writes = ""]] of Object.entries(rows)) {
-  t.test(name, async (t) => t.strictSame(reconcile(stage), { moves, writes, job }));
+  t.test(name, async (t) => {
+    const { applied: _applied, ...result } = reconcile(stage);
+    t.strictSame(result, { moves, writes, job });
+  });
 }
 
 t.test("an ignored setting does not hide the move, for which the plugin waits", async (t) => {
   const stage = { spec: "1Gi new", template: "1Gi old", claims: ["1Gi old"] };
-  t.equal(reconcile({ ...stage, mysqld: { port: "3306" } }).applied, "False VolumeMovePending");
+  t.equal(
+    reconcile({ ...stage, mysqld: { slave_skip_errors: "1062" } }).applied,
+    "False VolumeMovePending",
+  );
 });
