@@ -78,21 +78,21 @@ export function observeMove({ checks, clock, kubectl }: StepIo, name: string): M
 export function announceMove(
   { clock, kubectl }: StepIo,
   name: string,
-  timer: Pick<Clock, "sleep">,
+  timer: Pick<Clock, "setTimer">,
 ): () => void {
   const write = (suffix: string): void =>
     createOptionalReader().optional(
       "Annotation",
       () => annotate(kubectl, name, MOVING_VOLUMES_ANNOTATION + suffix),
     );
-  const end = new AbortController();
+  let cancel: () => void;
   const renew = (): void => {
     write(`=${formatTime(clock.now())}`);
-    timer.sleep(60_000, end.signal).then(renew, () => {});
+    cancel = timer.setTimer(60_000, renew);
   };
   renew();
   return () => {
-    end.abort();
+    cancel();
     write("-");
   };
 }
