@@ -21,7 +21,7 @@ export const CLUSTER_CONDITION_TYPES = {
     "clients and commits their writes in good time",
   Progressing: "the Cluster is being created, updated or recovered, or a member is joining",
   Degraded:
-    "a member is missing or impaired, or spec.replica has a failure; the message also lists all warnings",
+    "a member is missing or impaired, or spec.replica has a failure; the message also names the warnings' reasons",
   Upgradeable: "spec.version can be changed now",
   Applied: "the entire spec is in effect on the members",
   Archiving: "the binary log archive is current, and has a backup to start from",
@@ -153,7 +153,7 @@ const OPERATOR_REASONS = {
   Paused: information("spec.paused is set: the operator only updates the status"),
   Stopped: information("spec.stopped is set: the members are stopping or stopped"),
   Deleting: waitUpTo(15, "the Cluster is being deleted"),
-  Restoring: waitUpTo(60, "members are stopped while a backup or copy fills the first volume"),
+  Restoring: waitUpTo(60, "a backup or copy fills the first volume, or the members start on it"),
   RestoreDoubtful: act(
     "the restored data may be wrong or incomplete; see status.restoredTo.warning",
   ),

@@ -2,6 +2,7 @@
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import { hasPrimary } from "../api/agent/writes.ts";
+import { explainCondition } from "../api/cluster/explain.ts";
 import { CLUSTER_LABEL, ROLE_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { FlagValues, PluginCommandResult } from "./cli/command.ts";
@@ -62,7 +63,7 @@ export function deriveSwitchover(cluster: Cluster, pod: KubeObject): Progress {
   if (blocked) cause = `SwitchoverBlocked: ${blocked.message}`;
   else if (state !== "Online") cause = `Waiting until ${name} is ONLINE; it is ${state}`;
   else if (available && !hasPrimary(conditions)) {
-    cause = `${available.reason}: ${available.message}`;
+    cause = `${available.reason}: ${explainCondition(cluster.status, "Available")}`;
   } // The operator may remove the request before it updates the status, so this is no failure.
   else if (requested === undefined) {
     cause = `The request is gone, but ${name} is not the primary yet`;
