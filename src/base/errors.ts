@@ -94,3 +94,9 @@ export function ignoreNotFound(error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   throw error;
 }
+
+/** True if a file system is full or read-only, or denies the access. */
+export function isUnwritable(error: unknown): boolean {
+  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  return ["ENOSPC", "EDQUOT", "EROFS", "EACCES"].includes(code);
+}

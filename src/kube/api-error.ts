@@ -65,6 +65,9 @@ const is = (error: unknown, reason: string): error is ApiError =>
 export const isConflict = (error: unknown): boolean => is(error, "Conflict");
 export const isAlreadyExists = (error: unknown): boolean => is(error, "AlreadyExists");
 export const isForbidden = (error: unknown): boolean => is(error, "Forbidden");
+/** True if a permission is missing, or an admission policy or webhook has denied the request. */
+export const isRefused = (error: unknown): boolean =>
+  error instanceof ApiError && [400, 403, 422].includes(error.httpStatus);
 /** True if the server is overloaded, or a PodDisruptionBudget currently forbids an eviction. */
 export const isTooManyRequests = (error: unknown): boolean => is(error, "TooManyRequests");
 /**

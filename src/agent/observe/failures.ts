@@ -7,29 +7,38 @@ import { describeError } from "../../base/errors.ts";
 /** Consecutive failures before a warning. One or two are normal during a restart or an election. */
 const FAILURE_THRESHOLD = 3;
 
+/** `when` is true for the errors that show the cause which `text` removes. */
+export type Remedy = { readonly when: (error: unknown) => boolean; readonly text: string };
+
 export class ConsecutiveFailureCounter {
   readonly #activity: string;
-  readonly #remedy: string;
+  readonly #effect: string | undefined;
+  readonly #remedy: Remedy | undefined;
+  #advice = "";
   #count = 0;
   #cause = "";
 
   /**
-   * The warning reads "<activity> keeps failing: <cause>. <remedy>". An example of `activity` is
-   * "reloading the TLS certificates".
+   * The warning reads "<activity> keeps failing: <cause>. <effect>. <remedy>". An example of
+   * `activity` is "reloading the TLS certificates".
    */
-  constructor(activity: string, remedy: string) {
+  constructor(activity: string, effect?: string, remedy?: Remedy) {
     this.#activity = activity;
+    this.#effect = effect;
     this.#remedy = remedy;
   }
 
   get findings(): readonly Finding[] {
     if (this.#count < FAILURE_THRESHOLD) return [];
-    const message = `${this.#activity} keeps failing: ${this.#cause}. ${this.#remedy}`;
+    const message = `${this.#activity} keeps failing: ${this.#cause}. ${this.#advice}`;
     return [{ reason: "ActionFailing", message }];
   }
 
   failed(error: unknown): void {
     const cause = describeError(error);
+    const remedy = this.#remedy?.when(error) ? this.#remedy.text : undefined;
+    this.#advice = [this.#effect, remedy].filter(Boolean).join(". ") ||
+      "See the agent's log on this member";
     this.#count++;
     // Errors that differ only in a port, duration or connection ID count as the same cause.
     // Otherwise each one would cause an update of the instance report on the Pod.

@@ -10,7 +10,7 @@ import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { closeClients } from "../../mysql/clients/connections.ts";
 import { readClusterTag, writeClusterTag } from "../../mysql/replication/cluster-tags.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
-import type { Session } from "../../mysql/session.ts";
+import { isMysqlAccessError, type Session } from "../../mysql/session.ts";
 import { type InventoryAccount, readInventoryAccounts } from "../../mysql/standby/inventory.ts";
 import type { ContextFields } from "../context.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
@@ -48,7 +48,8 @@ export class CopiedAccountLocker implements Task {
     writes: ["the locks and connections of a standby's copied accounts"],
     intervalMs: 5_000,
     activity: "locking the accounts that the source has locked or dropped",
-    remedy: "Run ALTER USER ... ACCOUNT LOCK for them here",
+    effect: "Those accounts can still log in here",
+    remedy: { when: isMysqlAccessError, text: "Run ALTER USER ... ACCOUNT LOCK for them here" },
     testedBy: "integration/agent-replica-accounts.test.ts",
   };
   readonly #options: Options;

@@ -3,6 +3,7 @@
 
 import { PEER_USER } from "../../api/cluster/replica-fields.ts";
 import type { AccountDefinition } from "../../mysql/accounts/accounts.ts";
+import { isMysqlAccessError } from "../../mysql/session.ts";
 import {
   type FeatureAccountOptions,
   reconcileFeatureAccount,
@@ -36,7 +37,7 @@ export class PeerAccountSync implements Task {
     intervalMs: 10_000,
     retryMs: 2_000,
     activity: "updating the peer site's account",
-    remedy: "Check spec.replica.source.credentialsSecret, and that root can log in",
+    remedy: { when: isMysqlAccessError, text: "Check that root can log in" },
     testedBy: "integration/long/sites.test.ts",
   };
   readonly #options: PeerAccountOptions;

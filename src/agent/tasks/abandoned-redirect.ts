@@ -3,6 +3,7 @@
 // act/switchover/redirect.ts.
 
 import { startDeadline } from "../../base/clock.ts";
+import { isRefused } from "../../kube/api-error.ts";
 import { type ClientRedirectOptions, endRedirect } from "../act/switchover/redirect.ts";
 import { primariesOf } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
@@ -23,7 +24,7 @@ export class AbandonedRedirectCleaner implements Task {
     intervalMs: 500,
     retryMs: 1_000,
     activity: "pointing the primary Service to the primary after an interrupted switchover",
-    remedy: "Check the admission webhooks for Services, and that the agents reach the API server",
+    remedy: { when: isRefused, text: "Check the admission webhooks for Services" },
     testedBy: "simulation",
   };
   readonly #options: AbandonedRedirectCleanerOptions;

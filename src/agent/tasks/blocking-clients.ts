@@ -14,7 +14,12 @@ import {
 import { killConnection } from "../../mysql/clients/connections.ts";
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import { KeptSession } from "../../mysql/kept-session.ts";
-import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "../../mysql/session.ts";
+import {
+  ER_SWITCHOVER_IN_PROGRESS,
+  isMysqlAccessError,
+  type Session,
+  sqlErrno,
+} from "../../mysql/session.ts";
 import type { ActionRunner } from "../act/actor.ts";
 import { ClosedClients } from "../act/closed-clients.ts";
 import type { ContextFields } from "../context.ts";
@@ -69,7 +74,10 @@ export class BlockingClientCloser implements Task {
     intervalMs: 250,
     isEarly: true,
     activity: "closing the clients that block this member",
-    remedy: "Find them with SHOW PROCESSLIST, and close them with KILL",
+    remedy: {
+      when: isMysqlAccessError,
+      text: "Find them with SHOW PROCESSLIST, and close them with KILL",
+    },
     testedBy: "integration/agent-blocking-clients.test.ts",
   };
 

@@ -10,6 +10,7 @@ import { readFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { shortHash } from "../../base/hash.ts";
 import type { Logger } from "../../base/log.ts";
+import { hasErrno } from "../../mysql/session.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { splitCertificates } from "../../pki/certificates.ts";
 import { replaceFile } from "../init/files.ts";
@@ -36,6 +37,7 @@ export type CertificateReloaderOptions = {
  * Secret takes to reach every Pod.
  */
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
+const ER_DA_SSL_LIBRARY_ERROR = 3888;
 
 export class CertificateReloader implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -46,8 +48,12 @@ export class CertificateReloader implements Task {
     intervalMs: 5_000,
     isEarly: true,
     activity: "reloading the TLS certificates",
-    remedy:
-      "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
+    effect: "The server still uses the previous certificates",
+    remedy: {
+      when: hasErrno([ER_DA_SSL_LIBRARY_ERROR]),
+      text:
+        "Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret, or the Secret named by status.caSecret",
+    },
     testedBy: "contract/mysql-certificates.test.ts",
   };
   report: InstanceReportTaskFields = {};

@@ -32,8 +32,8 @@ export class ElectionWeightAdjuster implements Task {
     intervalMs: 5_000,
     isEarly: true,
     activity: "setting the member's election weight",
-    remedy:
-      "This member lags, or has a disk problem or unreliable data, but can still be elected primary until its weight is lowered. See the agent's log on this member",
+    effect:
+      "This member lags, or has a disk problem or unreliable data, but can still be elected primary until its weight is lowered",
     testedBy: "simulation",
   };
   readonly #options: ElectionWeightAdjusterOptions;

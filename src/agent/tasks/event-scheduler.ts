@@ -5,6 +5,7 @@
 // after its own restart, because MySQL records which account last set event_scheduler.
 
 import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-scheduler.ts";
+import { isMysqlAccessError } from "../../mysql/session.ts";
 import { stateOf } from "../decide/facts.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import {
@@ -34,7 +35,10 @@ export class EventSchedulerSuspender implements Task {
     intervalMs: RECHECK_INTERVAL_MS,
     retryMs: 2_000,
     activity: "resuming the event scheduler",
-    remedy: "Run SET GLOBAL event_scheduler = ON on this member",
+    remedy: {
+      when: isMysqlAccessError,
+      text: "Run SET GLOBAL event_scheduler = ON on this member",
+    },
     testedBy: "simulation",
   };
   readonly #options: SchedulerOptions;

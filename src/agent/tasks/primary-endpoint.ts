@@ -18,6 +18,7 @@ import {
   whyToExcludeUnreadyPods,
 } from "../../api/cluster/sidecars.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
+import { isRefused } from "../../kube/api-error.ts";
 import type { ContextFields } from "../context.ts";
 import { isPrimary, MAX_OBSERVATION_AGE_MS, rejectsClients } from "../decide/facts.ts";
 import { isApiRefusal, isOwnPod, readMemberPod } from "../observe/pods.ts";
@@ -48,8 +49,11 @@ export class PrimaryServiceReadinessTask implements Task {
     intervalMs: POLL_INTERVAL_WITHOUT_SIDECARS_MS,
     retryMs: FAST_POLL_INTERVAL_MS,
     activity: "keeping the primary reachable through its Service while a sidecar is unready",
-    remedy:
-      "Apply the manifests of this operator version, which include the agents' admission policies",
+    remedy: {
+      when: isRefused,
+      text:
+        "Apply the manifests of this operator version, which include the agents' admission policies",
+    },
     testedBy: "simulation",
   };
   readonly #options: PrimaryServiceReadinessTaskOptions;

@@ -15,6 +15,7 @@ import { isServingPod } from "../../api/cluster/sidecars.ts";
 import { AGENT_REPORT_ANNOTATION, READABLE_LABEL, REPLICA_READS_LABEL } from "../../api/labels.ts";
 import { AGENT_USER, podName } from "../../api/names.ts";
 import { pollUntil, startDeadline } from "../../base/clock.ts";
+import { isRefused } from "../../kube/api-error.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
 import { SqlError } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
@@ -68,8 +69,11 @@ export class ReadEndpointTask implements Task {
     retryMs: FAST_INTERVAL_MS,
     isEarly: true,
     activity: "updating the members of the read Services",
-    remedy:
-      "Apply the manifests of this operator version, which include the agents' admission policies",
+    remedy: {
+      when: isRefused,
+      text:
+        "Apply the manifests of this operator version, which include the agents' admission policies",
+    },
     testedBy: "integration/agent-reads.test.ts",
   };
   readonly report: InstanceReportTaskFields = { setsReadable: true };

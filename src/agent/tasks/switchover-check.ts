@@ -6,6 +6,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
+import { isMysqlAccessError } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import {
   addressOf,
@@ -57,7 +58,7 @@ export class SwitchoverBlockerCheck implements Task {
     intervalMs: CHECK_INTERVAL_MS,
     retryMs: BLOCKED_CHECK_INTERVAL_MS,
     activity: "checking what would block the switchover",
-    remedy: "Check that the agents can log in to every member",
+    remedy: { when: isMysqlAccessError, text: "Check that the agents can log in to every member" },
     testedBy: "simulation",
   };
   readonly #options: SwitchoverBlockerCheckOptions;

@@ -5,7 +5,7 @@
 // This task also publishes the warnings about the agent's own switchovers.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import { ER_SWITCHOVER_IN_PROGRESS } from "../../mysql/session.ts";
+import { ER_SWITCHOVER_IN_PROGRESS, isMysqlAccessError } from "../../mysql/session.ts";
 import type { SwitchoverAndShutdownHandler } from "../act/drain.ts";
 import {
   SwitchoverBlockerKiller,
@@ -27,7 +27,10 @@ export class SwitchoverDeadlineEnforcer implements Task {
     intervalMs: 100,
     isEarly: true,
     activity: "closing the clients that hold up a switchover",
-    remedy: "Find them with SHOW PROCESSLIST, and close them with KILL",
+    remedy: {
+      when: isMysqlAccessError,
+      text: "Find them with SHOW PROCESSLIST, and close them with KILL",
+    },
     testedBy: "integration/agent-switchover-deadline.test.ts",
   };
   readonly #options: Options;

@@ -122,8 +122,8 @@ class ScheduledTask {
     this.task = task;
     this.declaration = (task.constructor as TaskClass).declaration;
     this.#options = options;
-    const { activity, remedy = "See the agent's log on this member" } = this.declaration;
-    this.#failures = new ConsecutiveFailureCounter(activity, remedy);
+    const { activity, effect, remedy } = this.declaration;
+    this.#failures = new ConsecutiveFailureCounter(activity, effect, remedy);
   }
 
   get findings(): readonly Finding[] {

@@ -8,6 +8,7 @@ import type { ApplierError } from "../../mysql/replication/applier.ts";
 import { SqlError } from "../../mysql/session.ts";
 import type { ClusterFacts } from "../decide/cluster-facts.ts";
 import type { DiskProblem, LocalServerState, RunningServer } from "../decide/facts.ts";
+import type { Remedy } from "../observe/failures.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
 
 export type TaskDeclaration = {
@@ -28,9 +29,12 @@ export type TaskDeclaration = {
   readonly retryMs?: number;
   /** Starts before the main loop contacts the peers. Its view never has `isSteady`. */
   readonly isEarly?: boolean;
-  /** After three errors in a row, users read "ACTIVITY keeps failing: ERROR. REMEDY". */
+  /** After three errors in a row, users read "ACTIVITY keeps failing: ERROR. EFFECT. REMEDY". */
   readonly activity: string;
-  readonly remedy?: string;
+  /** What follows from the failure, whatever its cause. */
+  readonly effect?: string;
+  /** Printed only for the errors that show its cause. */
+  readonly remedy?: Remedy;
   /** "simulation" runs the task there. Any other task that writes names a file under test/. */
   readonly testedBy?: string;
 };

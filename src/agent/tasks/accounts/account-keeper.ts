@@ -14,6 +14,7 @@ import { readAccounts } from "../../../mysql/accounts/read-accounts.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   ACCESS_ERRORS,
+  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Login,
@@ -51,6 +52,8 @@ export type AccountRepairTaskOptions =
 
 const CHECK_INTERVAL_MS = 20_000;
 const RECHECK_DELAY_MS = 5_000;
+/** A table or column is missing, or a table of the schema `mysql` has another definition. */
+const SYSTEM_TABLE_ERRORS = [1054, 1146, 1726, 1728, 1805];
 /** The delay before an account repair is repeated. It lets the first repair replicate. */
 const REPAIR_RETRY_DELAY_MS = 60_000;
 /** The delay before a refused root password is retried. Failed logins can lock the account. */
@@ -77,9 +80,12 @@ export class AccountRepairTask implements Task {
     intervalMs: CHECK_INTERVAL_MS,
     retryMs: RECHECK_DELAY_MS,
     activity: "checking or repairing the Cluster's accounts",
-    remedy:
-      "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
-      "dump from another MySQL version, restore a backup",
+    remedy: {
+      when: hasErrno([...ACCESS_ERRORS, ...SYSTEM_TABLE_ERRORS]),
+      text:
+        "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
+        "dump from another MySQL version, restore a backup",
+    },
     testedBy: "contract/mysql-accounts.test.ts",
   };
   readonly #options: AccountRepairTaskOptions;

@@ -7,7 +7,13 @@
 // the group, because that member's server knows only the previous password.
 
 import type { Secret } from "../../../base/secret.ts";
-import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+import {
+  ACCESS_DENIED,
+  isPasswordRejection,
+  type Login,
+  type Session,
+  sqlErrno,
+} from "../../../mysql/session.ts";
 import { allMembersOnline } from "../../decide/facts.ts";
 import type { PasswordRotatingConnector } from "./secret-login.ts";
 import type { ServerView, Task, TaskDeclaration, TaskView } from "../task.ts";
@@ -28,8 +34,10 @@ export class AgentPasswordRotation implements Task {
     writes: ["the rotation of the agents' password"],
     intervalMs: 10_000,
     activity: "rotating the password of the agents' account",
-    remedy:
-      "If the password policy rejects the new password, put a compliant password or the previous password into the Secret",
+    remedy: {
+      when: isPasswordRejection,
+      text: "Put a password that the policy accepts, or the previous one, into the Secret",
+    },
     testedBy: "contract/mysql-agent-password.test.ts",
   };
   readonly #options: RotationOptions;

@@ -5,6 +5,7 @@
 import { EXPORTER_USER } from "../../../api/names.ts";
 import type { Secret } from "../../../base/secret.ts";
 import type { AccountDefinition } from "../../../mysql/accounts/accounts.ts";
+import { isPasswordRejection } from "../../../mysql/session.ts";
 import type { RunResult, Task, TaskDeclaration } from "../task.ts";
 import { type FeatureAccountOptions, reconcileFeatureAccount } from "./feature-account.ts";
 
@@ -33,7 +34,7 @@ export class ExporterAccountSync implements Task {
     writes: ["the exporter's account"],
     intervalMs: 10_000,
     activity: "setting up the metrics exporter's account",
-    remedy: "Check the password in the exporter's Secret",
+    remedy: { when: isPasswordRejection, text: "Check the password in the exporter's Secret" },
     testedBy: "contract/mysql-exporter.test.ts",
   };
   readonly #options: ExporterAccountSyncOptions;

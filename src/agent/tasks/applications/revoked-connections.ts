@@ -7,7 +7,7 @@ import {
   readApplicationAccounts,
 } from "../../../mysql/accounts/read-accounts.ts";
 import { closeClients, type ListedClient } from "../../../mysql/clients/connections.ts";
-import type { Session } from "../../../mysql/session.ts";
+import { isMysqlAccessError, type Session } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
@@ -43,7 +43,7 @@ export class RevokedConnectionCloser implements Task {
     writes: ["the connections of locked or restricted accounts"],
     intervalMs: 5_000,
     activity: "closing the connections of accounts that lost privileges",
-    remedy: "Close them with KILL CONNECTION",
+    remedy: { when: isMysqlAccessError, text: "Close them with KILL CONNECTION" },
     testedBy: "contract/applications.test.ts",
   };
   readonly #options: Options;

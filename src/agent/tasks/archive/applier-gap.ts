@@ -23,7 +23,7 @@ export class ApplierGapRecorder implements Task {
     intervalMs: 30_000,
     retryMs: 5_000,
     activity: "recording an applier error in the archive",
-    remedy: "Take a Backup, because earlier ones may not be restorable past that error",
+    effect: "Take a Backup, because earlier ones may not be restorable past that error",
     testedBy: "contract/replay-applier-errors.test.ts",
   };
 

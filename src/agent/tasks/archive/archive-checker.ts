@@ -58,7 +58,7 @@ export class ArchiveChecker implements Task {
     ],
     intervalMs: MAX_POLL_MS,
     activity: "checking the archive",
-    remedy: "Until this succeeds, the recovery window may be too long",
+    effect: "Until this succeeds, the recovery window may be too long",
     testedBy: "contract/archive-repair.test.ts",
   };
 

@@ -18,7 +18,7 @@ export class ChoiceRecorder implements Task {
     writes: ["the archive's record of the members whose data was kept"],
     intervalMs: 5_000,
     activity: "recording the choice of this member's data in the archive",
-    remedy: "Take a Backup, because earlier ones may lack this member's rows",
+    effect: "Take a Backup, because earlier ones may lack this member's rows",
     testedBy: "contract/replay-applier-errors.test.ts",
   };
 

@@ -7,6 +7,7 @@ import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { sameJson } from "../../../base/json.ts";
+import { isUnreadable } from "../../../objectstore/object-store.ts";
 import type { ContextFields } from "../../context.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import { deriveWindow, type RecoveryWindowStart } from "./archive-window.ts";
@@ -31,8 +32,12 @@ export class RecoveryWindowTracker {
   readonly #options: WindowTrackerOptions;
   readonly #failures = new ConsecutiveFailureCounter(
     "reading the recovery window",
-    "Binary logs are still uploaded, but status.recoveryWindow does not advance. Make the object " +
-      'readable. An object named "check" may be deleted instead, because it is written again',
+    "Binary logs are still uploaded, but status.recoveryWindow does not advance",
+    {
+      when: isUnreadable,
+      text:
+        'Make the object readable. An object named "check" may be deleted instead, because it is written again',
+    },
   );
   #start: RecoveryWindowStart | undefined;
   #end: WindowEnd | undefined;

@@ -50,7 +50,7 @@ export class ErrantTransactionObserver implements Task {
     writes: [],
     intervalMs: CHECK_INTERVAL_MS,
     activity: "comparing the GTID set with the primary's",
-    remedy: "Errant transactions are not detected until the comparison succeeds",
+    effect: "Errant transactions are not detected until the comparison succeeds",
     testedBy: "simulation",
   };
   readonly #options: ErrantTransactionObserverOptions;

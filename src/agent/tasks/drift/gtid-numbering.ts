@@ -79,7 +79,7 @@ export class GtidMismatchDetector implements Task {
     intervalMs: CHECK_INTERVAL_MS,
     retryMs: FIRST_CHECK_INTERVAL_MS,
     activity: "checking that this member and its peers assign the same GTIDs",
-    remedy:
+    effect:
       "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
     testedBy: "contract/mysql-joins.test.ts",
   };

@@ -76,7 +76,7 @@ export class SchemaDriftDetector implements Task {
     writes: ["innodb_ft_aux_table on every member, for the length of one read"],
     intervalMs: DDL_POLL_INTERVAL_MS,
     activity: "comparing the members' schemas",
-    remedy: "Schema differences between members are not detected until the comparison succeeds",
+    effect: "Schema differences between members are not detected until the comparison succeeds",
     testedBy: "simulation",
   };
   readonly #options: SchemaDriftDetectorOptions;

@@ -1,6 +1,7 @@
 // Saves the user's mysqld settings on the data volume once the member is ONLINE with them (see
 // init/previous-settings.ts).
 
+import { isUnwritable } from "../../../base/errors.ts";
 import { sameJson } from "../../../base/json.ts";
 import { readPreviousSettings, writePreviousSettings } from "../../init/previous-settings.ts";
 import type { PendingRestartChecker } from "./pending.ts";
@@ -20,7 +21,10 @@ export class SettingsSaver implements Task {
     intervalMs: Infinity,
     retryMs: 5_000,
     activity: "saving the server settings",
-    remedy: "Check that this member's volume is writable and has free space",
+    remedy: {
+      when: isUnwritable,
+      text: "Check that this member's volume is writable and has free space",
+    },
     testedBy: "contract/previous-settings.test.ts",
   };
   readonly #options: SettingsSaverOptions;

@@ -32,7 +32,6 @@ export class SlowQueryLogger implements Task {
     writes: ["the slow query log's file"],
     intervalMs: 2_000,
     activity: "logging slow queries",
-    remedy: "See the agent's log on this member, or remove spec.logs.slowQueries",
     testedBy: "contract/tuning.test.ts",
   };
   readonly #options: SlowQueryLoggerOptions;

@@ -19,6 +19,7 @@ import {
   type VariableWithOrigin,
 } from "../../../mysql/config/variable-origins.ts";
 import {
+  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Session,
@@ -73,6 +74,8 @@ type Variables = readonly VariableWithOrigin[];
 /** While no input changes, the runs in between only check the connections. */
 const READ_INTERVAL_MS = 15_000;
 const MAX_REPORTED_OVERRIDES = 10;
+/** The variable is unknown or read-only, or the value or its type is wrong. */
+const INVALID_SETTING_ERRORS = [1193, 1231, 1232, 1238];
 
 export class VariableReconciler implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -85,7 +88,10 @@ export class VariableReconciler implements Task {
     ],
     intervalMs: 2_000,
     activity: "setting server variables",
-    remedy: "Correct the value in the spec, or request a rolling restart",
+    remedy: {
+      when: hasErrno(INVALID_SETTING_ERRORS),
+      text: "Correct the value in the spec, or request a rolling restart",
+    },
     testedBy: "contract/tuning.test.ts",
   };
 

@@ -1,9 +1,12 @@
 // The schedule and the error log that the runner gives to every background task.
 
 import t from "tap";
+import * as TASKS from "../../../../src/agent/task-list.ts";
 import { TaskRunner } from "../../../../src/agent/tasks/task-runner.ts";
-import type { Task, TaskInput } from "../../../../src/agent/tasks/task.ts";
+import type { Task, TaskDeclaration, TaskInput } from "../../../../src/agent/tasks/task.ts";
 import { type Logger, silentLogger } from "../../../../src/base/log.ts";
+import { ApiError } from "../../../../src/kube/api-error.ts";
+import { SqlError } from "../../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import { declareTask } from "../poll-task.ts";
 
@@ -77,7 +80,7 @@ t.test("the third failure in a row is reported, until the task succeeds or is no
       run: () => error ? Promise.reject(new Error(error)) : Promise.resolve(),
       isExpected: () => error === "normal",
       isNeeded: () => isNeeded,
-    }, { remedy: "Mend it" }),
+    }, { remedy: { when: () => true, text: "Mend it" } }),
   );
   const after = (seconds: number) =>
     tick(seconds).then(() => runner.findings.map(({ message }) => message));
@@ -88,6 +91,48 @@ t.test("the third failure in a row is reported, until the task succeeds or is no
     t.strictSame(await after(1), ["testing keeps failing: broken. Mend it"]);
     end();
     t.strictSame(await after(1), []);
+  }
+});
+
+t.test("a task's remedy is printed only for an error that shows its cause", async (t) => {
+  const sql = (errno: number) => new SqlError("failed", { errno });
+  const system = (code: string) => Object.assign(new Error("failed"), { code });
+  const api = (status: number) => new ApiError("failed", status, { status: {} } as never);
+  const unrelated = [
+    new SqlError("connect ETIMEDOUT", {}),
+    sql(1053),
+    sql(1040),
+    system("EIO"),
+    api(503),
+  ];
+  const causes: Record<string, Error> = {
+    "variables": sql(1231),
+    "certificates": sql(3888),
+    "event-scheduler": sql(1227),
+    "exporter-account": sql(1819),
+    "save-settings": system("ENOSPC"),
+    "read-endpoints": api(403),
+  };
+  const adviceFor = async (error: Error, { effect, remedy }: TaskDeclaration) => {
+    const task = declareTask({ run: () => Promise.reject(error) }, {
+      ...effect && { effect },
+      ...remedy && { remedy },
+    });
+    const { runner, tick } = start(task);
+    await tick(3);
+    return runner.findings[0]?.message ?? "";
+  };
+  const declarations = Object.values(TASKS).map(({ declaration }) => declaration);
+  for (const declaration of declarations) {
+    const { effect = "See the agent's log on this member", name } = declaration;
+    for (const error of unrelated) {
+      const expected = `testing keeps failing: ${error.message}. ${effect}`;
+      t.equal(await adviceFor(error, declaration), expected, name);
+    }
+  }
+  for (const [name, error] of Object.entries(causes)) {
+    const declaration = declarations.find((one) => one.name === name)!;
+    t.match(await adviceFor(error, declaration), `. ${declaration.remedy!.text}`, name);
   }
 });
 
