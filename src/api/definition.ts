@@ -122,6 +122,8 @@ const backupColumns: readonly PrinterColumn[] = [
     ...column("Distrust", ".status.distrust.level", "Set if it is rejected or doubtful."),
     priority: 1,
   },
+  { ...column("Stored", ".status.storedSize", "Size in the storage."), priority: 1 },
+  { ...column("Base", ".status.base", "Location of a differential's base."), priority: 1 },
 ];
 
 const backupDefinition: CrdDefinition = {

@@ -65,3 +65,11 @@ export function isCredentialFieldName(name: string): boolean {
 export function passwordFromSecret(text: string): string {
   return text.replace(/\r?\n$/, "");
 }
+
+/**
+ * The user name or password for another server. A byte order mark is dropped, because the editor
+ * has added it. The Cluster's own accounts keep one, because MySQL was given their bytes.
+ */
+export function sourceCredentialFromSecret(bytes: Uint8Array): string {
+  return passwordFromSecret(new TextDecoder().decode(bytes));
+}

@@ -1,20 +1,11 @@
 // Pure: times as people type them on a command line. It refuses whatever has two readings.
 
 import { formatExactTime, parseTime } from "./clock.ts";
+import { parseDurationMs } from "./duration.ts";
 
 /** `at` is in milliseconds since 1970. `problem` quotes the text and gives the remedy. */
 export type TypedTime = { readonly at: number } | { readonly problem: string };
 
-const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^(s|secs?|seconds?)$/i, 1_000],
-  // A capital M could mean months.
-  [/^m$/, 60_000],
-  [/^(mins?|minutes?)$/i, 60_000],
-  [/^(h|hrs?|hours?)$/i, 3_600_000],
-  [/^(d|days?)$/i, 86_400_000],
-  [/^(w|weeks?)$/i, 604_800_000],
-];
-const AGE_PART = /(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?/giy;
 const DATE = /^(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[T ]|(?=Z?$))/i;
 const TIME_OF_DAY = /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap])m)? ?/i;
 /** Go's programs print the zone's name after its offset. */
@@ -51,14 +42,7 @@ export function parseTypedPeriod(
 }
 
 function parseAge(text: string): number | undefined {
-  if (/^now$/i.test(text)) return 0;
-  let ms = 0;
-  const parts = text.replace(/^-| ago$/i, "");
-  const rest = parts.replace(AGE_PART, (_, count: string, unit: string) => {
-    ms += Number(count) * (UNITS.find(([names]) => names.test(unit))?.[1] ?? NaN);
-    return "";
-  });
-  return parts === "" || rest !== "" || Number.isNaN(ms) ? undefined : Math.round(ms);
+  return /^now$/i.test(text) ? 0 : parseDurationMs(text.replace(/^-| ago$/i, ""));
 }
 
 const pad = (digits: string | number = 0): string => String(digits).padStart(2, "0");

@@ -82,8 +82,11 @@ export class FolderStore implements ObjectStore {
   async delete(key: string): Promise<void> {
     const path = this.#pathOf(key);
     await this.#try("delete", key, () => rm(path, { force: true }));
-    // Without this, each pruned log would leave its folder behind. It fails unless that is empty.
-    if (key.includes("/")) await rmdir(dirname(path)).catch(() => {});
+    // Without this, each removed log or backup would leave folders behind. rmdir fails unless the
+    // folder is empty.
+    for (let folder = dirname(key); folder !== "."; folder = dirname(folder)) {
+      if (!await rmdir(join(this.#root, folder)).then(() => true, () => false)) return;
+    }
   }
 
   /** Reads only the folders that can hold such keys, and a few entries at a time. */

@@ -12,8 +12,7 @@ import {
 } from "../../api/cluster/replica-fields.ts";
 import { secrets } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
-import { passwordFromSecret, Secret } from "../../base/secret.ts";
-import { decodeText } from "../../base/text.ts";
+import { Secret, sourceCredentialFromSecret } from "../../base/secret.ts";
 import { describeUntrustedSource, readPresentedCa } from "../../mysql/presented-ca.ts";
 import type { Login } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
@@ -70,7 +69,7 @@ export class SourceCredentials implements Task {
     const data = this.#known?.data;
     if (data === undefined) throw new Error(`the Secret ${name} does not exist`);
     const entry = (key: string): string => {
-      const text = passwordFromSecret(decodeText(Buffer.from(data[key] ?? "", "base64")));
+      const text = sourceCredentialFromSecret(Buffer.from(data[key] ?? "", "base64"));
       if (text === "") throw new Error(`the Secret ${name} has no entry "${key}"`);
       return text;
     };

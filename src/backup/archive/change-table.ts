@@ -9,7 +9,7 @@ import type { ArchivedChange } from "./change-runs.ts";
 import type { ChangeSearch } from "./changes.ts";
 
 const MAX_STATEMENT_LENGTH = 120;
-/** A longer cell shifts only its own line. */
+/** A longer cell gets a line of its own. */
 const MAX_COLUMN_WIDTH = 60;
 const MAX_OMITTED_TABLES = 5;
 /** By default, the kubelet rotates a log at 10 MiB, including a prefix for each line. */
@@ -100,26 +100,25 @@ function listNotes(search: ChangeSearch): string[] {
 }
 
 export function formatChanges(search: ChangeSearch): string {
+  const head = ["TIME", "GTIDS", "TABLES"];
   const rows = [
-    ["TIME", "GTIDS", "TABLES", "CHANGE"],
-    ...search.changes.map((change) => [
-      change.time,
-      change.gtids ?? NO_SET,
-      printable(change.tables.join()),
-      describeChange(change) + markOf(change),
-    ]),
+    { cells: head, text: "CHANGE" },
+    ...search.changes.map((change) => ({
+      cells: [change.time, change.gtids ?? NO_SET, printable(change.tables.join())],
+      text: describeChange(change) + markOf(change),
+    })),
   ];
-  const widths = [0, 1, 2].map((column) =>
-    rows.map((row) => row[column]?.length ?? 0)
-      .reduce((widest, width) => width > MAX_COLUMN_WIDTH ? widest : Math.max(widest, width))
+  const isLong = (cell: string): boolean => cell.length > MAX_COLUMN_WIDTH;
+  const shorten = (cell = ""): string => isLong(cell) ? "(below)" : cell;
+  const widths = head.map((_, at) =>
+    rows.reduce((widest, { cells }) => Math.max(widest, shorten(cells[at]).length), 0)
   );
-  return [
-    ...search.changes.length === 0
-      ? ["No change was found."]
-      : rows.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")),
-    "",
-    ...listNotes(search),
-  ].join("\n");
+  const lines = rows.flatMap(({ cells, text }) => [
+    [...cells.map((cell, at) => shorten(cell).padEnd(widths[at] ?? 0)), text].join("  "),
+    ...cells.flatMap((cell, at) => isLong(cell) ? `  ${head[at]}: ${cell}` : []),
+  ]);
+  const list = search.changes.length === 0 ? ["No change was found."] : lines;
+  return [...list, "", ...listNotes(search)].join("\n");
 }
 
 export function summarizeSearch(search: ChangeSearch): SearchSummary {

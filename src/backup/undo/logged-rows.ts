@@ -8,6 +8,7 @@ import {
   type RowChange,
   rowChangeOf,
   type TableMap,
+  toPlainUpdate,
   walkRows,
 } from "../../mysql/archive/rows.ts";
 import { loggedName, type TrackedTable } from "./tables.ts";
@@ -37,7 +38,7 @@ export async function forEachRowEvent(
     if (change === undefined) return;
     const table = maps.get(readTableId(event));
     if (table === undefined) throw new Error("the archive has a row event without a table");
-    return visit({ ...table, change, event });
+    return visit({ ...table, change, event: toPlainUpdate(event, table.map) });
   });
 }
 

@@ -1,6 +1,7 @@
 // Wires up `backup copy`. Unlike the other Jobs, this one uses the Kubernetes API: it writes its
 // progress to the Cluster's status, with the permission that the Cluster's agents already have.
 
+import { readFile } from "node:fs/promises";
 import { loadConnection } from "../../access/connection.ts";
 import { readOptionalFile } from "../../agent/init/files.ts";
 import { readPasswordFile } from "../../agent/init/init.ts";
@@ -10,7 +11,7 @@ import { clusters } from "../../api/group.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { copyServer } from "../../migration/copy.ts";
 import { type CopyReport, withCopyReport } from "../../migration/report.ts";
-import { Secret } from "../../base/secret.ts";
+import { Secret, sourceCredentialFromSecret } from "../../base/secret.ts";
 import { type CopyCommandConfig, OPERATOR_VERSION } from "../config.ts";
 import { connect } from "../../kube/client.ts";
 import { createExec } from "../../mysql/exec.ts";
@@ -59,7 +60,8 @@ export async function runCopy(options: Options, signal: AbortSignal): Promise<vo
 async function readSourceLogin({ request, sourceDirectory }: Options): Promise<Login> {
   if (!("cluster" in request)) return await readReplicaLogin(request.replica, sourceDirectory);
   const ca = await readOptionalFile(`${sourceDirectory}/ca.crt`) || undefined;
-  return { user: "root", password: await readPassword(sourceDirectory), ca };
+  const password = new Secret(await readPasswordFile(`${sourceDirectory}/${PASSWORD_KEY}`));
+  return { user: "root", password, ca };
 }
 
 /** The login at `spec.replica.source`, whose Secret is mounted in `directory`. */
@@ -67,10 +69,11 @@ export async function readReplicaLogin(
   { peer, source: { caBundle: ca, verifyIdentity } }: Omit<ReplicaSpec, "enabled">,
   directory: string,
 ): Promise<Login> {
-  const user = peer ? PEER_USER : await readPasswordFile(`${directory}/${USERNAME_KEY}`);
-  return { user, password: await readPassword(directory), ca, verifyIdentity };
-}
-
-async function readPassword(directory: string): Promise<Secret> {
-  return new Secret(await readPasswordFile(`${directory}/${PASSWORD_KEY}`));
+  const read = async (key: string): Promise<string> => {
+    const text = sourceCredentialFromSecret(await readFile(`${directory}/${key}`));
+    if (text === "") throw new Error(`the source's Secret has no entry "${key}"`);
+    return text;
+  };
+  const user = peer ? PEER_USER : await read(USERNAME_KEY);
+  return { user, password: new Secret(await read(PASSWORD_KEY)), ca, verifyIdentity };
 }

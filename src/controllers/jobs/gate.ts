@@ -53,8 +53,14 @@ export function planRelease(job: Job, pods: readonly Pod[]): KubeWrite[] {
 
 /** True for a Job of the operator or the plugin that has no owner. */
 export function isOrphan({ metadata, spec: { template: { spec } } }: Job): boolean {
-  const runsOurProgram = isGated(spec) || spec?.containers[0]?.args?.[0] === "backup";
+  const runsOurProgram = isGated(spec) || isOurCommand(spec?.containers[0]?.args ?? []);
   return runsOurProgram && (metadata.ownerReferences ?? []).length === 0;
+}
+
+/** Other programs have a command "backup" too, but not one of these flags with a JSON object. */
+function isOurCommand(args: readonly string[]): boolean {
+  return args[0] === "backup" &&
+    args.some((flag, at) => ["--storage", "--request"].includes(flag) && args[at + 1]?.[0] === "{");
 }
 
 /** The operator may not delete a Job, so it lets the Job fail and expire. That frees the name. */

@@ -31,7 +31,7 @@ export function planBase(
   // A Backup starts a little after its due time. Rounding to the nearest due time keeps weekly full
   // backups on their weekday, also across a change of daylight saving time.
   const ageMs = (now + (nextBackup ?? now)) / 2 - backupStartTime(base);
-  if (ageMs >= parseInterval(fullEvery)) return full(`${subject} is ${fullEvery} old`);
+  if (ageMs >= (parseDurationMs(fullEvery) ?? 0)) return full(`${subject} is ${fullEvery} old`);
   if (!isSameStorage(base.spec.storageProvider, backupTemplate.storageProvider)) {
     return full(`${subject} is in another storage`);
   }
@@ -45,8 +45,4 @@ function findLastFullBackup(backups: readonly Backup[]): Backup | undefined {
   return backups
     .filter((one) => isConditionTrue(one.status?.conditions, "Complete") && !baseOf(one))
     .toSorted((a, b) => backupCompletionTime(a) - backupCompletionTime(b)).at(-1);
-}
-
-function parseInterval(text: string): number {
-  return parseDurationMs(text.replace(/(\d+)d/, (_, days) => `${24 * days}h`)) ?? 0;
 }

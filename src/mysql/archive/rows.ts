@@ -142,8 +142,17 @@ export function decodeTableMap(event: Buffer): TableMap {
 const hasBit = (event: Buffer, at: number, bit: number): boolean =>
   (event.readUInt8(at + (bit >> 3)) >> (bit & 7) & 1) === 1;
 
-/** Visits the logged values, and returns the number of rows. @throws RangeError if it is invalid */
-export function walkRows(event: Buffer, { columns }: TableMap, visit?: ValueVisitor): number {
+/**
+ * Visits the logged values, and returns the number of rows. `visitOptions` gets the bounds of the
+ * field that binlog_row_value_options adds to each row.
+ * @throws RangeError if the event is invalid
+ */
+export function walkRows(
+  event: Buffer,
+  { columns }: TableMap,
+  visit?: ValueVisitor,
+  visitOptions?: (from: number, to: number) => void,
+): number {
   const type = event.readUInt8(4);
   const change = rowChangeOf(type);
   const width = readPackedInteger(event, BODY_AT + event.readUInt16LE(BODY_AT));
@@ -163,7 +172,9 @@ export function walkRows(event: Buffer, { columns }: TableMap, visit?: ValueVisi
   for (; at < event.length; row++) {
     for (const { image, present } of layouts) {
       if (image === "after" && type === BINLOG_EVENT_TYPES.partialUpdateRows) {
+        const from = at;
         at = skipPartialJsonBits(event, at, columns);
+        visitOptions?.(from, at);
       }
       const nullsAt = at;
       at += bytesOfBits(present.length);
@@ -182,6 +193,27 @@ function skipPartialJsonBits(event: Buffer, at: number, columns: readonly Mapped
   const { end, value: options } = readPackedInteger(event, at);
   return end +
     (options & 1) * bytesOfBits(columns.filter(({ type }) => type === TYPES.json).length);
+}
+
+/**
+ * With PARTIAL_JSON, every UPDATE has an event type of its own. Returns such an event as a plain
+ * one, unless a value in it is partial. Returns any other event unchanged.
+ */
+export function toPlainUpdate(event: Buffer, map: TableMap): Buffer {
+  if (event.readUInt8(4) !== BINLOG_EVENT_TYPES.partialUpdateRows) return event;
+  const parts: Buffer[] = [];
+  let [at, isPartial] = [0, false];
+  walkRows(event, map, undefined, (from, to) => {
+    // One byte of options is followed by a bit for each JSON column.
+    isPartial ||= event.subarray(from + 1, to).some((bits) => bits !== 0);
+    parts.push(event.subarray(at, from));
+    at = to;
+  });
+  if (isPartial) return event;
+  const plain = Buffer.concat([...parts, event.subarray(at)]);
+  plain.writeUInt8(BINLOG_EVENT_TYPES.updateRows, 4);
+  plain.writeUInt32LE(plain.length, 9);
+  return plain;
 }
 
 /** @throws RangeError if the event is invalid */

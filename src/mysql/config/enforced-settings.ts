@@ -175,6 +175,8 @@ const UNSAFE_VARIABLES = new Set([
   "replica_type_conversions",
 ]);
 const MIN_PACKET_BYTES = 2 * 1024 * 1024;
+/** MySQL Shell lets the server generate the recovery passwords, and replication accepts no longer one. */
+export const PASSWORD_LENGTH_LIMIT = { name: "generated_random_password_length", max: 32 } as const;
 
 /**
  * Returns why a user's setting is ignored, or undefined if it is allowed. Accepts any spelling of
@@ -199,7 +201,11 @@ export function whySettingIsForbidden(name: string, value = ""): string | undefi
   if (variable === "caching_sha2_password_enforce_storage_format") {
     return "it would expire the passwords of the agents, root and all Users";
   }
-  if (variable === "max_allowed_packet" && parseByteSize(value) < MIN_PACKET_BYTES) {
+  const size = parseByteSize(value);
+  if (variable === PASSWORD_LENGTH_LIMIT.name && size > PASSWORD_LENGTH_LIMIT.max) {
+    return `the value must be at most ${PASSWORD_LENGTH_LIMIT.max}, or no member could join or reboot the group`;
+  }
+  if (variable === "max_allowed_packet" && size < MIN_PACKET_BYTES) {
     return "the value must be at least 2M, because cloning a member needs packets of that size";
   }
   return undefined;
@@ -225,10 +231,10 @@ export function canonicalVariableName(name: string): string {
 
 const SIZE_SUFFIXES = ["", "K", "M", "G", "T", "P", "E"];
 
-/** Parses a size such as 2M into bytes. Returns Infinity if the value is not a size. */
+/** Parses a size such as 2M into bytes. Returns NaN if the value is not a size. */
 function parseByteSize(value: string): number {
   const [, digits, unit = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value) ?? [];
   return digits === undefined
-    ? Infinity
+    ? NaN
     : Number(digits) * 1024 ** SIZE_SUFFIXES.indexOf(unit.toUpperCase());
 }

@@ -113,6 +113,7 @@ const FAILURE_CAUSE_PATTERNS = [
   ENGINE_HEADING,
   KEY_HEADING,
   /^Found unexpected replication channel/,
+  /^Failed to set '.+' as primary instance: /,
 ];
 /** MySQL Shell has found that the binary logs cannot bring the server up to date. */
 const PROVISIONING_ERROR_CODES = [51153, 51166];

@@ -24,15 +24,19 @@ export function listBackups(kubectl: Kubectl, [given]: readonly string[]): Plugi
     throw new KubectlError([`No Backup names Cluster ${name}.`, ...notShown].join("\n"));
   }
   const recoveryWindow = cluster?.status?.recoveryWindow;
+  const nameAt = (location: string): string =>
+    items.find(({ status }) => status?.outcome?.location === location)?.metadata.name ?? location;
   const rows = items.map(({ metadata, spec, state, status }) => [
     metadata.name,
     state,
     isLogicalDump(spec ?? {}) ? "dump" : status?.base ? "differential" : "physical",
     status?.timeCompleted ?? "",
     status?.size ?? "",
+    status?.storedSize ?? "",
     status?.outcome?.location ?? "",
+    status?.base ? nameAt(status.base) : "",
   ]);
-  const head = ["NAME", "STATE", "METHOD", "COMPLETED", "SIZE", "LOCATION"];
+  const head = ["NAME", "STATE", "METHOD", "COMPLETED", "SIZE", "STORED", "LOCATION", "BASE"];
   const notes = items.flatMap(({ metadata, note }) =>
     note ? wrap(`${metadata.name}: ${note}`) : []
   );

@@ -65,7 +65,8 @@ export function findLackOfRoom(
   return `the data takes ${
     describeDataSize(contents)
   }, and must leave a third of a new volume free, and 512Mi. ` +
-    `Set the storage in spec.volumeClaimTemplate to at least ${Math.ceil(needed / GIB)}Gi`;
+    `Set the storage in spec.volumeClaimTemplate to at least ${Math.ceil(needed / GIB)}Gi. ` +
+    "If many rows were deleted, OPTIMIZE TABLE frees their space";
 }
 
 /**

@@ -52,6 +52,8 @@ export type MoveStep = {
   readonly hasSeveralPrimaries: boolean;
   /** The number of members before and after the move, if the move needs more. */
   readonly scalesFrom: number | undefined;
+  /** What the step still waits for. Such a step may only be shown. */
+  readonly delay?: string;
 };
 
 /** With these warnings, a clone or the join after it could fail or never end. */
@@ -68,7 +70,10 @@ const BLOCKING_WARNINGS: readonly string[] = [
 const refuse = (message: string): Progress => ({ state: "failed", message });
 const wait = (message: string): Progress => ({ state: "waiting", message });
 
-export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
+/** `blocked` is the step that follows the wait, if it is known. */
+export function decideMoveStep(
+  facts: MoveFacts,
+): MoveStep | Progress & { readonly blocked?: MoveStep } {
   const { cluster, isOperatorDown, members, statefulSet } = facts;
   const { metadata, status } = cluster;
   const parsed = parseClusterSpec(cluster.spec);
@@ -126,14 +131,14 @@ export function decideMoveStep(facts: MoveFacts): MoveStep | Progress {
   }
   const obstacle = findSpecObstacle(facts) ??
     (isUnbound ? undefined : findHealthObstacle(facts) ?? findCloneObstacle(facts));
-  if (obstacle !== undefined) return wait(obstacle);
   const isPrimary = !isUnbound && !hasSeveralPrimaries && next?.report?.role === "primary";
   let action: MoveStep["action"] = isPrimary ? "switchOver" : "replace";
   if (isTooSmall && !isUnbound) action = "scaleUp";
   if (move.isTemplateOutdated) action = "recreateStatefulSet";
   const archiveDelay = action === "replace" && !isUnbound ? findArchiveDelay(facts) : undefined;
-  if (archiveDelay !== undefined) return wait(archiveDelay);
-  return { ...step, action, remaining, isUnbound };
+  const chosen = { ...step, action, remaining, isUnbound };
+  const delay = obstacle ?? archiveDelay;
+  return delay === undefined ? chosen : { ...wait(delay), blocked: { ...chosen, delay } };
 }
 
 const hasNoVolume = ({ claim }: Member): boolean =>
@@ -168,8 +173,9 @@ function findSpecObstacle({ cluster }: MoveFacts): string | undefined {
   if (reason === "AsExpected") {
     return "Waiting for the operator to report the move";
   }
-  if (reason !== "VolumeMovePending") return `Waiting for the end of ${reason}: ${message}`;
-  return findScaling(cluster);
+  if (reason === "VolumeMovePending") return findScaling(cluster);
+  const warning = cluster.status?.warnings?.find((one) => one.reason === reason);
+  return `Waiting for the end of ${reason}: ${warning?.message ?? message}`;
 }
 
 function findScaling({ spec, status }: Cluster): string | undefined {

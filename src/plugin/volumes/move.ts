@@ -52,6 +52,7 @@ const FLAGS = {
   },
   ...YES_FLAG,
 } as const;
+const PLAN_TIMEOUT = "30s";
 const KUBECTL_TIMEOUT_MS = 120_000;
 /** The scheduler often reports a new claim as missing for a moment. */
 const QUIET_MS = 15_000;
@@ -101,7 +102,7 @@ export async function moveVolumes(
   const end = { text: `${subject}: all volumes match the spec, and all members are ONLINE\n` };
   let planned = NO_CONTENTS;
   let compares = false;
-  let step = await takeStep(run, (step, facts) => {
+  const check = (step: MoveStep, facts: MoveFacts): Progress | undefined => {
     compares = !step.isUnbound && needsComparison(facts);
     if (lacksStorageClass(io, step.wanted)) {
       const message =
@@ -111,7 +112,12 @@ export async function moveVolumes(
     planned = inspect(io, step, facts);
     const refusal = findLackOfRoom(planned, step.wanted);
     return refusal === undefined ? undefined : { state: "failed", message: refusal };
-  });
+  };
+  // A refusal, or a plan that nobody can approve, does not wait for a healthy Cluster.
+  const canConsent = yes || io.confirm !== undefined;
+  const preview = canConsent ? run : { ...run, timeout: timeout ?? PLAN_TIMEOUT };
+  let step = await takeStep(preview, check, { acceptsBlocked: true });
+  if (canConsent && step?.delay !== undefined) step = await takeStep(run, check);
   if (step === undefined) return end;
   io.print(renderPlan(subject, step, planned, compares));
   const objection = await findLackOfConsent(yes, io.confirm, "Continue?");
@@ -148,20 +154,22 @@ export async function moveVolumes(
 async function takeStep(
   { approved, io, timeout }: Run,
   perform: (step: MoveStep, facts: MoveFacts) => Progress | undefined,
+  { acceptsBlocked = false } = {},
 ): Promise<MoveStep | undefined> {
   const { name, namespace } = approved.metadata;
   let taken: MoveStep | undefined;
   await prepareWait(io, timeout)({
     subject: `the move of the volumes of ${namespace}/${name}`,
-    remedy: "No further volume is deleted. To continue, repeat the command",
+    remedy: "No volume is deleted until you repeat the command",
     read() {
       const facts = observeMove(io, name);
       if (!hasSameVolumes(facts.cluster, approved)) {
         return { state: "failed", message: "spec.volumeClaimTemplate has changed" };
       }
-      const step = decideMoveStep(facts);
+      const decided = decideMoveStep(facts);
+      const step = acceptsBlocked && "blocked" in decided && decided.blocked || decided;
       if (step.state !== "ready") return step;
-      const obstacle = orWaitingForPod(() => perform(step, facts));
+      const obstacle = orWaitingForPod(step, () => perform(step, facts));
       if (obstacle === undefined) taken = step;
       return obstacle ?? { state: "done", message: "" };
     },
@@ -187,13 +195,17 @@ const hasSameVolumes = (a: Cluster, b: Cluster): boolean =>
   a.metadata.uid === b.metadata.uid &&
   sameJson(a.spec?.volumeClaimTemplate, b.spec?.volumeClaimTemplate);
 
-/** A Pod or claim can disappear between two requests. */
-function orWaitingForPod(perform: () => Progress | undefined): Progress | undefined {
+/** A Pod or claim can disappear between two requests. While a step is blocked, a member may be down. */
+function orWaitingForPod(
+  { delay }: MoveStep,
+  perform: () => Progress | undefined,
+): Progress | undefined {
   try {
     return perform();
   } catch (error) {
-    if (!(error instanceof KubectlError) || !error.message.includes("(NotFound)")) throw error;
-    return { state: "waiting", message: error.message };
+    if (!(error instanceof KubectlError)) throw error;
+    if (delay === undefined && !error.message.includes("(NotFound)")) throw error;
+    return { state: "waiting", message: delay ?? error.message };
   }
 }
 
@@ -269,8 +281,7 @@ async function testVolume({ io, timeout = "5m" }: Run, step: MoveStep): Promise<
   try {
     await prepareWait(io, timeout)({
       subject: `the test of a volume of ${describeVolume(step.wanted)}`,
-      remedy: "No further volume is deleted. Correct the cause and repeat the command, or revert " +
-        "spec.volumeClaimTemplate",
+      remedy: "Correct the cause and repeat the command, or revert spec.volumeClaimTemplate",
       read: () => observeVolumeTest(io, job, io.clock.monotonic() > quietUntil),
     });
   } finally {

@@ -45,5 +45,6 @@ export function renderPlan(
       ...contents.keptFolders.map((folder) => `  ${folder}`),
     );
   }
+  if (step.delay !== undefined) lines.push(`The move cannot start yet. ${step.delay}`);
   return `${wrap(lines.join("\n"), LINE_WIDTH, 5)}\n`;
 }

@@ -329,7 +329,7 @@ t.test("durations have their unit in the field's name", async (t) => {
   }
 });
 
-t.test("parseDurationMs() reads Go's duration format", async (t) => {
+t.test("parseDurationMs() reads Go's duration format, and days", async (t) => {
   const rows: [string, number | undefined][] = [
     ["0", 0],
     ["250ms", 250],
@@ -337,7 +337,10 @@ t.test("parseDurationMs() reads Go's duration format", async (t) => {
     ["12h", 43_200_000],
     ["1h30m", 5_400_000],
     ["10", undefined],
-    ["1d", undefined],
+    ["1d", 86_400_000],
+    ["1d12h", 129_600_000],
+    ["2 weeks", 1_209_600_000],
+    ["1M", undefined],
     ["-1s", undefined],
     ["", undefined],
   ];

@@ -70,6 +70,8 @@ function aWorld() {
     comparison: { text: "Equal\n", code: 0 },
     dryRunError: "Error from server (AlreadyExists): exists",
     hasTerminal: true,
+    printed: [] as string[],
+    isExecRefused: false,
     afterQuestion: (): unknown => undefined,
     afterQuery: (): unknown => undefined,
   };
@@ -95,6 +97,7 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
     if (args[0] === "get") {
       return JSON.stringify({ items: [world.statefulSet, ...world.pods, ...world.claims] });
     }
+    if (args[0] === "exec" && world.isExecRefused) throw new KubectlError("container not found");
     if (line.includes("du -sk")) return world.contents;
     if (input.includes("WAIT_FOR")) {
       world.afterQuery();
@@ -114,7 +117,7 @@ async function firstWrite(change: (world: World) => unknown): Promise<string> {
     } as unknown as Kubectl,
     clock: { now: () => NOW, monotonic: () => now, sleep: async (ms: number) => void (now += ms) },
     progress: () => {},
-    print: () => {},
+    print: (text: string) => world.printed.push(text),
     compare: async () => world.comparison,
     confirm: world.hasTerminal ? async () => world.afterQuestion() !== "no" : undefined,
   };
@@ -238,7 +241,19 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
       pods[1] = anOnlinePod(1, 3, { findings: [{ reason: "VolumeSpaceLow", message: "" }] }),
     DELETES_LAST,
   ],
-  "too much data": [(world) => world.contents = "700000\tdata\n", /at least 2Gi/],
+  "too much data": [(world) => world.contents = "700000\tdata\n", /at least 2Gi.*OPTIMIZE TABLE/],
+  "too much data is refused without a wait for Ready": [(world) => {
+    world.contents = "700000\tdata\n";
+    withCondition("Ready", "False", "MemberDown")(world);
+  }, /has not finished: the data takes .* No volume is deleted until/],
+  "a member that cannot be measured is waited for": [(world) => {
+    world.isExecRefused = true;
+    withCondition("Ready", "False", "MemberDown")(world);
+  }, /within 5s: Waiting until the Cluster is Ready/],
+  "a wait quotes only the warning that causes it": [(world) => {
+    withCondition("Applied", "False", "SettingOverridden")(world);
+    withStatus({ warnings: [{ reason: "SettingOverridden", message: "reset it" }] })(world);
+  }, /SettingOverridden: reset it No volume/],
   "data that grows after the question": [
     (world) => world.afterQuestion = () => world.contents = "700000\tdata\n",
     /at least 2Gi/,
@@ -274,3 +289,13 @@ const rows: Record<string, [(world: World) => unknown, RegExp]> = {
 for (const [name, [change, expected]] of Object.entries(rows)) {
   t.test(name, async (t) => t.match(await firstWrite(change), expected));
 }
+
+t.test("without a terminal, the plan is shown at once, with what the move would wait for", async (t) => {
+  const printed: string[] = [];
+  const result = await firstWrite((world) => {
+    Object.assign(world, { hasTerminal: false, printed });
+    withCondition("Ready", "False", "MemberDown")(world);
+  });
+  t.match(result, /^Nothing was changed.*add --yes/);
+  t.match(printed.join(), /^Plan for .*cannot start yet. Waiting until the Cluster is Ready/s);
+});

@@ -11,6 +11,7 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
+import { PASSWORD_LENGTH_LIMIT } from "../../../mysql/config/enforced-settings.ts";
 import {
   COLLECTION_VARIABLE,
   type CollectionSpec,
@@ -86,6 +87,7 @@ export function planVariables(facts: VariableFacts): VariablePlan {
     ...slowLog.changes,
     ...targetsOf("sizing", [...facts.sizes]),
     ...planRowMetadata(facts),
+    ...planPasswordLength(facts),
   ];
   const findings = [limit, group, slowLog].flatMap((plan) => plan.findings);
   return { changes: targets.filter(differs), findings };
@@ -116,6 +118,12 @@ function planRowMetadata({ options, variables }: VariableFacts): VariableTarget[
   const { persisted, setBy, value } = variables.get(name) ?? {};
   const isUnset = value === "MINIMAL" && !options.has(name) && !setBy && persisted === undefined;
   return targetsOf("default", isUnset ? [[name, "FULL"]] : []);
+}
+
+/** Overrules every source, including SET PERSIST, because MySQL Shell fails with a higher value. */
+function planPasswordLength({ variables }: VariableFacts): VariableTarget[] {
+  const { max, name } = PASSWORD_LENGTH_LIMIT;
+  return targetsOf("default", Number(variables.get(name)?.value) > max ? [[name, max]] : []);
 }
 
 function targetsOf(
