@@ -54,6 +54,16 @@ spec:
           jsonPath: .status.distrust.level
           description: Set if it is rejected or doubtful.
           priority: 1
+        - name: Stored
+          type: string
+          jsonPath: .status.storedSize
+          description: Size in the storage.
+          priority: 1
+        - name: Base
+          type: string
+          jsonPath: .status.base
+          description: Location of a differential's base.
+          priority: 1
       schema:
         openAPIV3Schema:
           type: object

@@ -42,7 +42,10 @@ export function parseTypedPeriod(
 }
 
 function parseAge(text: string): number | undefined {
-  return /^now$/i.test(text) ? 0 : parseDurationMs(text.replace(/^-| ago$/i, ""));
+  if (/^now$/i.test(text)) return 0;
+  const duration = text.replace(/^-| ago$/i, "");
+  // A bare 0 could also mean "no limit".
+  return duration === "0" ? undefined : parseDurationMs(duration);
 }
 
 const pad = (digits: string | number = 0): string => String(digits).padStart(2, "0");

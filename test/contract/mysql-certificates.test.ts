@@ -91,4 +91,10 @@ t.test("a renewed certificate is served without a restart, and both CAs are trus
     const trusted = readFileSync(authorities, "utf8").match(/BEGIN/g)?.length;
     return trusted === 2 || `${trusted}`;
   });
+  const { remedy } = CertificateReloader.declaration;
+  for (const key of [readFileSync(at("first", "tls.key")), "no key"]) {
+    writeFileSync(at("tls", "tls.key"), key);
+    const refusal = await certificates.run({ local: { server: "up" } } as never).catch((e) => e);
+    t.ok(remedy?.when(refusal), `the remedy is printed for: ${refusal}`);
+  }
 });

@@ -1,7 +1,7 @@
 // On a real server: variables change without a restart, the buffer pool follows the memory, and the
 // slow query log reaches the agent's log.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
@@ -182,6 +182,18 @@ await t.test("removing a line restores a value that was set with SET PERSIST", a
     await server.query(`RESET PERSIST ${name}`);
     await server.query(`SET GLOBAL ${name} = DEFAULT`);
   }
+});
+
+await t.test("generated passwords stay short enough for replication", async (t) => {
+  const name = "generated_random_password_length";
+  await server.query(`SET PERSIST ${name} = 40`);
+  await until("the lowered length", async () => await valueOf(name) === "32");
+  await server.query(`RESET PERSIST ${name}`);
+  // An existing Pod has the line in its my.cnf, and the operator now leaves it out.
+  writeFileSync(`${runDirectory}/my.cnf`, `[mysqld]\n${name} = 40\n`);
+  t.equal(await offer("# ignored"), "possible", "no restart is needed");
+  t.ok(await approve());
+  t.equal(await valueOf(name), "20");
 });
 
 await t.test("a flag that is removed from optimizer_switch gets its default", async (t) => {

@@ -64,6 +64,31 @@ await test("a payment after the mistake stays, wherever the log has it", async (
   t.equal(await read(), right, "during the question");
 });
 
+await test("with PARTIAL_JSON, only a write of a partial value is a conflict", async (t) => {
+  const gtids = await setUp(
+    [
+      ...WALLETS,
+      "CREATE TABLE u (id INT PRIMARY KEY, a INT, j JSON, other JSON, b INT)",
+      `INSERT INTO u SELECT id, id, JSON_OBJECT('k', 1, 'text', REPEAT('x', 99)), '[1]', 0 FROM t`,
+      "INSERT INTO u VALUES (4, 4, NULL, '[2]', 0)",
+    ],
+    ERASE,
+    "UPDATE u SET a = 0",
+  );
+  await write(
+    "SET binlog_row_value_options = PARTIAL_JSON",
+    "UPDATE t SET cents = cents + 50",
+    "UPDATE u SET b = 7 WHERE id IN (1, 4)",
+    `UPDATE u SET j = '{"k": 2}' WHERE id = 2`,
+    "UPDATE u SET j = JSON_SET(j, '$.k', 3) WHERE id = 3",
+  );
+  const { skipped, warnings } = await stage.undo(gtids, { skipConflicts: true });
+  t.strictSame(list(skipped), ["u id = 3: RowChanged"]);
+  t.match(warnings, { length: 1, 0: /^later writes to app.u were logged without whole rows/ });
+  t.equal(await read(), "1,111,150 2,222,250 3,333,350");
+  t.equal(await read("u", "id, a, b, j->'$.k'"), "1,1,7,1 2,2,0,2 3,0,0,3 4,4,7,");
+});
+
 await test("a payment that commits while the undo waits for the row's lock stays", async (t) => {
   const gtids = await setUp(WALLETS, ERASE);
   await asRoot(stage.primary, async (payer) => {

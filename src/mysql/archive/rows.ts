@@ -201,13 +201,27 @@ function skipPartialJsonBits(event: Buffer, at: number, columns: readonly Mapped
  */
 export function toPlainUpdate(event: Buffer, map: TableMap): Buffer {
   if (event.readUInt8(4) !== BINLOG_EVENT_TYPES.partialUpdateRows) return event;
+  const jsonColumns = map.columns.flatMap(({ type }, column) => type === TYPES.json ? column : []);
   const parts: Buffer[] = [];
+  const before: (Buffer | null)[] = [];
   let [at, isPartial] = [0, false];
-  walkRows(event, map, undefined, (from, to) => {
-    // One byte of options is followed by a bit for each JSON column.
-    isPartial ||= event.subarray(from + 1, to).some((bits) => bits !== 0);
-    parts.push(event.subarray(at, from));
+  let partialColumns: readonly number[] = [];
+  const replace = (from: number, to: number, ...bytes: Buffer[]): void => {
+    parts.push(event.subarray(at, from), ...bytes);
     at = to;
+  };
+  const visitValue: ValueVisitor = (_row, image, column, bytes) => {
+    if (image === "before") before[column] = bytes;
+    if (image === "before" || bytes === null || !partialColumns.includes(column)) return;
+    // A JSON value that the statement has not set is logged as an empty list of changes.
+    const [old, from] = [before[column], bytes.byteOffset - event.byteOffset];
+    if (old && bytes.every((byte) => byte === 0)) replace(from, from + bytes.length, old);
+    else isPartial = true;
+  };
+  walkRows(event, map, visitValue, (from, to) => {
+    // One byte of options is followed by a bit for each JSON column, or by nothing.
+    partialColumns = jsonColumns.filter((_, bit) => to > from + 1 && hasBit(event, from + 1, bit));
+    replace(from, to);
   });
   if (isPartial) return event;
   const plain = Buffer.concat([...parts, event.subarray(at)]);

@@ -42,6 +42,7 @@ const REFUSED: Record<string, RegExp> = {
   "01/02/2027": /is not a time/,
   "1M": /is not a time/,
   "1h30": /is not a time/,
+  "0": /is not a time/,
   "10": /is not a time/,
   "": /is not a time/,
 };

@@ -41,6 +41,11 @@ t.test("a listing skips keys up to a bound, and a deletion leaves no empty folde
   t.strictSame((await store.folders("a/")).sort(), ["a/log", "a/other"]);
   await store.delete("a/log/2");
   t.strictSame(await store.folders("a/"), ["a/other"]);
+  await store.put("a/backup/data/1", toUploadBody(Buffer.from("")), signal);
+  await store.delete("a/backup/data/1");
+  t.strictSame(await store.folders("a/"), ["a/other"], "nor an empty parent");
+  await store.delete("a/other/1");
+  t.strictSame(readdirSync(root), [], "but the volume's own folder stays");
 });
 
 t.test("a file system error names the remedy", async (t) => {

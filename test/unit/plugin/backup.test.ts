@@ -13,6 +13,7 @@ const COMPLETE = {
   outcome: { location: "db/main/1" },
   timeCompleted: "2026-01-02T00:00:00Z",
   size: "1 GiB",
+  storedSize: "0.5 GiB",
 };
 const REJECTED = { ...COMPLETE, distrust: { level: "rejected", cause: "main-1 differs" } };
 const DOUBTFUL = { ...COMPLETE, distrust: { level: "doubtful", cause: "the data differs" } };
@@ -62,9 +63,9 @@ t.test("the list has the Cluster's Backups by time, their problems and the windo
   const { data, text } = list([aBackup(COMPLETE), older, aBackup({}, "x", "other")], CLUSTER, []);
   t.equal(
     text,
-    `NAME  STATE     METHOD    COMPLETED             SIZE   LOCATION
-z     Rejected  physical  2026-01-01T00:00:00Z  1 GiB  db/main/1
-b     Complete  physical  2026-01-02T00:00:00Z  1 GiB  db/main/1
+    `NAME  STATE     METHOD    COMPLETED             SIZE   STORED   LOCATION   BASE
+z     Rejected  physical  2026-01-01T00:00:00Z  1 GiB  0.5 GiB  db/main/1
+b     Complete  physical  2026-01-02T00:00:00Z  1 GiB  0.5 GiB  db/main/1
 
 z: the backup is rejected, because main-1 differs
 
@@ -72,6 +73,13 @@ Recovery window: 2026-01-02T00:00:00Z to 2026-01-03T00:00:00Z
 `,
   );
   t.match(data, { items: [{ state: "Rejected" }, { state: "Complete" }], ...CLUSTER.status });
+});
+
+t.test("a differential shows what it stores, and its base", async (t) => {
+  const status = { storedSize: "0.9 MiB", outcome: { location: "db/main/2" }, base: "db/main/1" };
+  const differential = aBackup({ ...COMPLETE, ...status }, "d");
+  t.match(list([aBackup(COMPLETE), differential]).text, /differential .* 0.9 MiB +db.main.2 +b\n/);
+  t.match(list([differential]).text, /db.main.2 +db.main.1\n/, "a base without a Backup object");
 });
 
 t.test("the list says what is missing, and outlives the Cluster", async (t) => {

@@ -112,7 +112,13 @@ t.test("a set is printed whole, or the line says why not", async (t) => {
   const writes = [BURST, repeat(200, 4, { at: 1_000_001, session: "app" })];
   t.match(
     formatChanges(search(writes)),
-    `${UUID}:${BURST.map((_, n) => 2 * n + 1).join(":")}  db.t`,
+    "(below)  db.t    DELETE, 200 rows in 200 transactions over 1s\n" +
+      `  GTIDS: ${UUID}:${BURST.map((_, n) => 2 * n + 1).join(":")}\n`,
+  );
+  const table = `db.${"t".repeat(60)}`;
+  t.match(
+    formatChanges(search([[{ at: 0, table }]])),
+    RegExp(`:1 +\\(below\\) +DELETE.*\n  TABLES: ${table}\n`),
   );
   const scattered = formatChanges(search(writes, { maxRanges: 199 }));
   t.match(scattered, /\(too scattered\) +db.t +DELETE, 200 rows[^]*Add --all/);

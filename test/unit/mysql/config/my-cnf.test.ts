@@ -92,6 +92,8 @@ t.test("old variable names and option prefixes do not bypass enforced settings",
     "slave_skip_errors=1062,1032",
     "replica-exec-mode = IDEMPOTENT",
     "loose_slave_type_conversions=ALL_LOSSY",
+    "generated_random_password_length=33",
+    "loose-generated-random-password-length = '255'",
     "max_allowed_packet=1M",
     "max-allowed-packet = '1024'",
   ];
@@ -100,7 +102,12 @@ t.test("old variable names and option prefixes do not bypass enforced settings",
     t.equal(ignored.length, 1, line);
     t.notMatch(text, line.split(/ ?=/)[0]!.replaceAll("-", "_"), line);
   }
-  const fine = ["max_allowed_packet=64M", "slave_net_timeout=4", "skip_show_database"];
+  const fine = [
+    "generated_random_password_length=32",
+    "max_allowed_packet=64M",
+    "slave_net_timeout=4",
+    "skip_show_database",
+  ];
   for (const line of fine) {
     const { ignored, text } = renderMyCnf({ place: PLACE, userText: `[mysqld]\n${line}` });
     t.strictSame(ignored, [], line);

@@ -114,6 +114,13 @@ t.test("parseShellFailure() classifies every recorded call of the agent", (t) =>
   t.end();
 });
 
+t.test("a failed switchover keeps its cause", async (t) => {
+  t.match(
+    parseShellFailure(transcript("X06"))?.message,
+    /^Instance cannot be set as primary \(Failed to set .* There is a replica channel running /,
+  );
+});
+
 for (const [name, kind, code] of TABLE) {
   t.test(`parseShellFailure() classifies transcript ${name} as ${kind}`, (t) => {
     const failure = parseShellFailure(transcript(name));
