@@ -227,7 +227,12 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     ...context,
     local,
     exec: io.exec,
-    places: { ...programs, file: config.shellFile, workDirectory: `${agentDirectory}/shell` },
+    places: {
+      ...programs,
+      file: config.shellFile,
+      workDirectory: `${agentDirectory}/shell`,
+      hostsAddress: io.hosts?.lookUp(identity.endpointOf(identity.ordinal).host),
+    },
     seconds: metrics.shellSeconds,
   });
   const lease = new LeaseLock({

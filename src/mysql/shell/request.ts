@@ -79,6 +79,8 @@ export type ShellPaths = {
   readonly workDirectory: string;
   /** The PATH variable for MySQL Shell, taken from the agent's environment. */
   readonly path: string;
+  /** This member's address in /etc/hosts, if the agent maintains that file. */
+  readonly hostsAddress?: string | undefined;
 };
 
 const MINUTE_MS = 60_000;
@@ -234,6 +236,9 @@ function shellEnvironment(paths: ShellPaths): Record<string, string> {
     MYSQLSH_TERM_COLOR_MODE: "nocolor",
     MYSQLSH_CREDENTIAL_STORE_SAVE_PASSWORDS: "never",
     MYSQLSH_CREDENTIAL_STORE_HELPER: "<disabled>",
+    // The Shell also asks DNS for each member's IPv4 address, and ignores a failure. With a silent
+    // server, each such lookup would take 20 s.
+    ...paths.hostsAddress?.includes(":") && { RES_OPTIONS: "timeout:1 attempts:1" },
   };
 }
 

@@ -119,6 +119,16 @@ for (const [call, expected] of TABLE) {
   });
 }
 
+t.test("the Shell hardly waits for DNS if the hosts file has IPv6 addresses", async (t) => {
+  const optionsFor = (hostsAddress?: string) =>
+    buildShellCommand(TABLE[0]![0], SESSION, { ...PLACES, hostsAddress }).env["RES_OPTIONS"];
+  t.strictSame(["fd00::5", "10.0.0.5", undefined].map(optionsFor), [
+    "timeout:1 attempts:1",
+    undefined,
+    undefined,
+  ]);
+});
+
 /**
  * The options that MySQL Shell 9.6 would reject as unknown, or for a missing or unexpected value.
  */
