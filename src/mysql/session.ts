@@ -111,12 +111,8 @@ export function isConnectionLimitError(errno: number | undefined): boolean {
 /** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 export const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
 
-export const hasErrno = (errnos: readonly number[]) => (error: unknown): boolean =>
-  errnos.includes(sqlErrno(error) ?? 0);
-
-export const isMysqlAccessError = hasErrno(ACCESS_ERRORS);
-/** The password violates the policy (1819), or was used before (3638). */
-export const isPasswordRejection = hasErrno([1819, 3638]);
+export const isMysqlAccessError = (error: unknown): boolean =>
+  ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
 /**
  * MySQL errors after which a retry can succeed: server shutdown (1053), lock wait timeout (1205),

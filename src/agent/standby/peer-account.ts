@@ -3,7 +3,6 @@
 
 import { PEER_USER } from "../../api/cluster/replica-fields.ts";
 import type { AccountDefinition } from "../../mysql/accounts/accounts.ts";
-import { isMysqlAccessError } from "../../mysql/session.ts";
 import {
   type FeatureAccountOptions,
   reconcileFeatureAccount,
@@ -37,7 +36,6 @@ export class PeerAccountSync implements Task {
     intervalMs: 10_000,
     retryMs: 2_000,
     activity: "updating the peer site's account",
-    remedy: { when: isMysqlAccessError, text: "Check that root can log in" },
     testedBy: "integration/long/sites.test.ts",
   };
   readonly #options: PeerAccountOptions;

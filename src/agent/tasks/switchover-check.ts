@@ -6,7 +6,6 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
-import { isMysqlAccessError } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
 import {
   addressOf,
@@ -58,7 +57,6 @@ export class SwitchoverBlockerCheck implements Task {
     intervalMs: CHECK_INTERVAL_MS,
     retryMs: BLOCKED_CHECK_INTERVAL_MS,
     activity: "checking what would block the switchover",
-    remedy: { when: isMysqlAccessError, text: "Check that the agents can log in to every member" },
     testedBy: "simulation",
   };
   readonly #options: SwitchoverBlockerCheckOptions;

@@ -14,7 +14,6 @@ import { readAccounts } from "../../../mysql/accounts/read-accounts.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   ACCESS_ERRORS,
-  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Login,
@@ -25,6 +24,7 @@ import type { Endpoint } from "../../../mysql/shell/request.ts";
 import { isLoggedInAs, repairRootAccount, runSteps } from "../../../mysql/accounts/repair.ts";
 import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
+import { hasErrno } from "../../observe/failures.ts";
 import {
   type DamagedAccount,
   damagedAccountsWarning,

@@ -7,14 +7,9 @@
 // the group, because that member's server knows only the previous password.
 
 import type { Secret } from "../../../base/secret.ts";
-import {
-  ACCESS_DENIED,
-  isPasswordRejection,
-  type Login,
-  type Session,
-  sqlErrno,
-} from "../../../mysql/session.ts";
+import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { allMembersOnline } from "../../decide/facts.ts";
+import { isPasswordRejection } from "../../observe/failures.ts";
 import type { PasswordRotatingConnector } from "./secret-login.ts";
 import type { ServerView, Task, TaskDeclaration, TaskView } from "../task.ts";
 

@@ -5,7 +5,7 @@
 import { EXPORTER_USER } from "../../../api/names.ts";
 import type { Secret } from "../../../base/secret.ts";
 import type { AccountDefinition } from "../../../mysql/accounts/accounts.ts";
-import { isPasswordRejection } from "../../../mysql/session.ts";
+import { isPasswordRejection } from "../../observe/failures.ts";
 import type { RunResult, Task, TaskDeclaration } from "../task.ts";
 import { type FeatureAccountOptions, reconcileFeatureAccount } from "./feature-account.ts";
 

@@ -7,7 +7,6 @@ import type {
   WantedApplications,
 } from "../../../api/agent/applications.ts";
 import { formatTime } from "../../../base/clock.ts";
-import { isMysqlAccessError } from "../../../mysql/session.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { PendingRestartChecker } from "../settings/pending.ts";
 import {
@@ -52,7 +51,6 @@ export class ApplicationSync implements Task {
     intervalMs: SYNC_INTERVAL_MS,
     retryMs: 2_000,
     activity: "applying Databases and Users",
-    remedy: { when: isMysqlAccessError, text: "Check that root can log in" },
     testedBy: "contract/applications.test.ts",
   };
   readonly #options: ApplicationSyncOptions;

@@ -19,7 +19,6 @@ import {
   type VariableWithOrigin,
 } from "../../../mysql/config/variable-origins.ts";
 import {
-  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Session,
@@ -27,6 +26,7 @@ import {
   TOO_MANY_USER_CONNECTIONS,
 } from "../../../mysql/session.ts";
 import { isOnline, isPrimary } from "../../decide/facts.ts";
+import { hasErrno } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type {
@@ -74,8 +74,8 @@ type Variables = readonly VariableWithOrigin[];
 /** While no input changes, the runs in between only check the connections. */
 const READ_INTERVAL_MS = 15_000;
 const MAX_REPORTED_OVERRIDES = 10;
-/** The variable is unknown or read-only, or the value or its type is wrong. */
-const INVALID_SETTING_ERRORS = [1193, 1231, 1232, 1238];
+/** An unknown or read-only variable, or a wrong value or type. */
+const REJECTED_VALUE_ERRNOS = [1193, 1210, 1229, 1231, 1232, 1238, 1292];
 
 export class VariableReconciler implements Task {
   static readonly declaration: TaskDeclaration = {
@@ -89,7 +89,7 @@ export class VariableReconciler implements Task {
     intervalMs: 2_000,
     activity: "setting server variables",
     remedy: {
-      when: hasErrno(INVALID_SETTING_ERRORS),
+      when: hasErrno(REJECTED_VALUE_ERRNOS),
       text: "Correct the value in the spec, or request a rolling restart",
     },
     testedBy: "contract/tuning.test.ts",
