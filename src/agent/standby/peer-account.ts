@@ -36,7 +36,6 @@ export class PeerAccountSync implements Task {
     intervalMs: 10_000,
     retryMs: 2_000,
     activity: "updating the peer site's account",
-    remedy: "Check spec.replica.source.credentialsSecret, and that root can log in",
     testedBy: "integration/long/sites.test.ts",
   };
   readonly #options: PeerAccountOptions;

@@ -57,7 +57,6 @@ export class SwitchoverBlockerCheck implements Task {
     intervalMs: CHECK_INTERVAL_MS,
     retryMs: BLOCKED_CHECK_INTERVAL_MS,
     activity: "checking what would block the switchover",
-    remedy: "Check that the agents can log in to every member",
     testedBy: "simulation",
   };
   readonly #options: SwitchoverBlockerCheckOptions;

@@ -13,8 +13,6 @@ import type { Task, TaskClass, TaskDeclaration, TaskInput, TaskView } from "./ta
 type RunnerOptions = ContextFields<"clock" | "log">;
 
 const NO_FINDINGS: readonly Finding[] = [];
-/** A failed volume breaks many tasks, whose own remedies would mislead. */
-const DISK_REMEDY = "This member's data volume does not accept writes, so repair that first";
 
 /** Pure: whether a task may run now. */
 export function decideEligibility(
@@ -124,8 +122,8 @@ class ScheduledTask {
     this.task = task;
     this.declaration = (task.constructor as TaskClass).declaration;
     this.#options = options;
-    const { activity, remedy = "See the agent's log on this member" } = this.declaration;
-    this.#failures = new ConsecutiveFailureCounter(activity, remedy);
+    const { activity, effect, remedy } = this.declaration;
+    this.#failures = new ConsecutiveFailureCounter(activity, effect, remedy);
   }
 
   get findings(): readonly Finding[] {
@@ -168,8 +166,7 @@ class ScheduledTask {
     } catch (error) {
       const err = describeError(error);
       const isExpected = this.task.isExpected?.(error, view) === true;
-      const remedy = view.disk === undefined ? this.task.remedyFor?.(error) : DISK_REMEDY;
-      if (!isExpected) this.#failures.failed(error, remedy);
+      if (!isExpected) this.#failures.failed(error);
       this.#isFailing ||= !isExpected;
       if (err !== this.#lastError) {
         this.#options.log[isExpected ? "debug" : "warn"]("background task failed", {

@@ -51,7 +51,6 @@ export class ApplicationSync implements Task {
     intervalMs: SYNC_INTERVAL_MS,
     retryMs: 2_000,
     activity: "applying Databases and Users",
-    remedy: "Check that the operator is running and that root can log in",
     testedBy: "contract/applications.test.ts",
   };
   readonly #options: ApplicationSyncOptions;

@@ -26,6 +26,7 @@ import {
   TOO_MANY_USER_CONNECTIONS,
 } from "../../../mysql/session.ts";
 import { isOnline, isPrimary } from "../../decide/facts.ts";
+import { hasErrno } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type {
@@ -87,6 +88,10 @@ export class VariableReconciler implements Task {
     ],
     intervalMs: 2_000,
     activity: "setting server variables",
+    remedy: {
+      when: hasErrno(REJECTED_VALUE_ERRNOS),
+      text: "Correct the value in the spec, or request a rolling restart",
+    },
     testedBy: "contract/tuning.test.ts",
   };
 
@@ -173,11 +178,6 @@ export class VariableReconciler implements Task {
     }
     if (session === undefined) return this.#reserve.original ? { skippedForMs: 0 } : "skipped";
     return this.#reserve.original ? 0 : undefined;
-  }
-
-  remedyFor(error: unknown): string | undefined {
-    if (!REJECTED_VALUE_ERRNOS.includes(sqlErrno(error) ?? 0)) return undefined;
-    return "Correct the value in the spec, or request a rolling restart";
   }
 
   /** MySQL rejects changes of its group_replication variables while the member joins or leaves. */
