@@ -153,6 +153,11 @@ export class Session {
     return this.#broken;
   }
 
+  /** True if a statement would start at once. */
+  get isIdle(): boolean {
+    return !this.#broken && this.#abandon.size === 0;
+  }
+
   /** Runs one statement; `values` replace its question marks. @throws SqlError */
   query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
     const encode = <T>(one: T): T | string =>

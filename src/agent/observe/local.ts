@@ -86,9 +86,10 @@ export class LocalServerObserver {
   /**
    * Returns any session that is already open, for callers that cannot open a new one. That happens
    * at max_connections, for example, where MySQL has only one spare connection for administrators.
+   * A session in a long statement is not lent, because the borrower's timeout would close it.
    */
   get anySession(): Session | undefined {
-    return this.session ?? this.#opened.find(({ broken }) => !broken);
+    return this.session ?? this.#opened.find(({ isIdle }) => isIdle);
   }
 
   /** Drops the cached GTID sets and metadata, so that the next observation reads them again. */

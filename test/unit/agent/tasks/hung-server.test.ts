@@ -13,7 +13,9 @@ const REFUSING = { local: { server: "unusable", errno: 1040 } };
 const STALLED = { ...SILENT, disk: { type: "stalled" } };
 
 /** Each observation is a state and its time in seconds. */
-const ROWS = [
+type Observations = [{ local: object }, number][];
+
+const ROWS: [string, boolean, Observations][] = [
   ["silent for five minutes", true, [[UP, 0], [SILENT, 1], [SILENT, 300]]],
   ["silent for less", false, [[UP, 0], [SILENT, 1], [SILENT, 299]]],
   ["it answered in between", false, [[UP, 0], [SILENT, 100], [UP, 200], [SILENT, 400]]],
@@ -24,14 +26,14 @@ const ROWS = [
   ["silent for long after that", true, [[UP, 0], [STALLED, 900], [SILENT, 1200]]],
 ];
 
-function afterSeeing(observations, runDirectory = "") {
+function afterSeeing(observations: Observations, runDirectory = "") {
   const task = new HungServerKiller({ clock, log, runDirectory });
   const views = observations.map(([view, at]) => ({
     ...view,
     local: { ...view.local, at: at * 1000 },
-  }));
+  } as never));
   for (const view of views) task.observe(view);
-  return { task, view: views.at(-1) };
+  return { task, view: views.at(-1) as never };
 }
 
 for (const [name, isKilled, observations] of ROWS) {
