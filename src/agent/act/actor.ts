@@ -14,12 +14,11 @@
 // Two ways to leave need no Lease. The failover from a failed disk runs beside any other action
 // (disk-failover.ts). Members that have lost their quorum finish leaving side by side.
 //
-// This file also tracks failures and their backoff. The actions themselves are in perform.ts.
+// The actions themselves are in perform.ts.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import { backoffDelay } from "../../base/backoff.ts";
 import { formatTime } from "../../base/clock.ts";
-import { describeError, isAbortError } from "../../base/errors.ts";
+import { isAbortError } from "../../base/errors.ts";
 import type { HeldLease } from "../../runtime/lease.ts";
 import {
   type ActionType,
@@ -30,9 +29,7 @@ import {
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction, deriveCloneRetryFindings } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import { ApplyCrash } from "./apply-received.ts";
 import {
-  ActionError,
   type ActionPermit,
   type ActionProgress,
   type ActionRunnerOptions,
@@ -40,27 +37,14 @@ import {
   SwitchoverPostponed,
 } from "./call.ts";
 import { DiskFailover, isDiskFailover } from "./disk-failover.ts";
+import { classifyActionFailure, deriveFailureHistory } from "./failure-history.ts";
 
 const LEASE_RETRY_DELAY_MS = 700;
-const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
-/** Initial backoff for failures that a retry is unlikely to fix. */
-const PERSISTENT_BACKOFF_MS = 30_000;
-/**
- * Backoff after an action could not reach a server. Repeated failures of this kind do not lengthen
- * the backoff.
- */
-const UNREACHABLE_BACKOFF_MS = 2_000;
 /**
  * Delay before a switchover is retried after it was found to be blocked. Meanwhile, the periodic
  * check in tasks/switchover-check.ts has time to find the client connection that blocks it.
  */
 const SWITCHOVER_RETRY_DELAY_MS = 3_000;
-const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
-  "incompatible",
-  "denied",
-  "usage",
-  "diverged",
-]);
 
 /** The actions with which a member rejoins by itself. They never turn super_read_only off. */
 const SELF_REJOIN_ACTIONS: ReadonlySet<ActionType> = new Set([
@@ -309,39 +293,21 @@ export class ActionRunner {
 
   #recordFailure(action: AgentAction, error: unknown, durationMs: number): void {
     const { clock, log, metrics } = this.#options;
-    const kind = error instanceof ActionError ? error.kind : "other";
-    const { needsClone, unsupportedTables } = error instanceof ActionError ? error.diagnosis : {};
-    // Counted failures lengthen the backoff and change the way to join. Neither helps against an
-    // unreachable API server, or a primary without free connections.
-    const isCounted = this.#hasStarted && kind !== "unreachable";
-    const failures = (this.#history.failures[action.type] ?? 0) + (isCounted ? 1 : 0);
-    const retry = PERSISTENT_FAILURE_KINDS.has(kind)
-      ? { ...RETRY_BACKOFF, baseMs: PERSISTENT_BACKOFF_MS }
-      : {
-        ...RETRY_BACKOFF,
-        baseMs: kind === "unreachable" ? UNREACHABLE_BACKOFF_MS : RETRY_BACKOFF.baseMs,
-      };
-    const delayMs = backoffDelay(failures - 1, retry, () => clock.random());
-    const lastFailure = describeError(error);
-    this.#history = {
-      ...this.#history,
-      failures: { ...this.#history.failures, [action.type]: failures },
-      retryAt: clock.monotonic() + delayMs,
-      lastFailure,
-      unsupportedTables,
-      ...needsClone && action.type === "rejoin-instance" &&
-        { rejoinsNeedingClone: (this.#history.rejoinsNeedingClone ?? 0) + 1 },
-      ...error instanceof ApplyCrash && { applyCrashes: (this.#history.applyCrashes ?? 0) + 1 },
-      streak: (this.#history.streak ?? 0) + 1,
-    };
+    const kind = classifyActionFailure(error);
+    const now = clock.monotonic();
+    const failure = { type: action.type, error, hasStarted: this.#hasStarted, now };
+    this.#history = deriveFailureHistory(this.#history, {
+      ...failure,
+      random: () => clock.random(),
+    });
     if (isMaintenanceAction(action)) this.#noteFailedMaintenance(action, error);
     log.warn("instance action failed", {
       action: action.type,
       kind,
-      attempt: failures,
+      attempt: this.#history.failures[action.type],
       durationMs,
-      retryInMs: delayMs,
-      err: lastFailure,
+      retryInMs: Math.round(this.#history.retryAt - now),
+      err: this.#history.lastFailure,
     });
     metrics.actionEnded(action.type, kind, durationMs);
   }
