@@ -1,5 +1,6 @@
-// Gives each node of the local cluster its own wall clock, as far as mysqld, the agents, the Jobs and
-// the operator can tell. The kubelets and the control plane keep the real time.
+// Gives each node of the local cluster its own wall clock, as far as mysqld and the operator can
+// tell. The kubelets' clocks cannot be shifted. An agent relies on sharing its kubelet's clock, so
+// only the simulation gives the agents different times.
 
 import { execFile } from "node:child_process";
 import { existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -9,16 +10,18 @@ import { ROOT } from "./kubectl.ts";
 import { currentPaths, currentPlan } from "./local-cluster.ts";
 
 const FILES = ["etc/ld.so.preload", "shift.so", "clock-offset"];
-/** Each image has one of these in exactly one layer. */
-const PROGRAMS = ["usr/sbin/mysqld", "app/src/main.ts"];
+/** The files that identify one layer of the server's image, and one of the operator's. */
+const LAYERS = [["usr/sbin/mysqld"], ["app/LICENSE", "app/src/main.ts"]];
 const COMPILE = "-std=c23 -O2 -Wall -Wextra -Werror -fanalyzer -shared -fPIC".split(" ");
 
 function layersOf(node: string): string[] {
   return globSync(join(currentPaths().run, node, "containerd/*.overlayfs/snapshots/*/fs"))
-    .filter((layer) => PROGRAMS.some((program) => existsSync(join(layer, program))));
+    .filter((layer) =>
+      LAYERS.some((files) => files.every((file) => existsSync(join(layer, file))))
+    );
 }
 
-export async function compileClockShift(target: string): Promise<void> {
+async function compileClockShift(target: string): Promise<void> {
   await promisify(execFile)("gcc", [
     ...COMPILE,
     "-o",
