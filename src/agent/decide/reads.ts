@@ -38,7 +38,7 @@ export function findLocalRefusal(
 ): Distrust | undefined {
   const { data, drift } = local;
   const checked = drift?.isNumberingUnchecked ? "unchecked" : "passed";
-  return findRefusal(use, input.identity.podName, withCurrentPrimary(local, input), {
+  return findRefusal(use, input.identity.podName, withCurrentView(local, input), {
     findings: drift?.errant ? [{ reason: "ErrantTransactions" }] : [],
     isDamaged: data?.damage !== undefined,
     gtidNumbering: data?.isMisnumbered ? "failed" : checked,
@@ -52,7 +52,7 @@ export function decideReads(
   if (local.server !== "up" || !isOnline(local.member)) return { value: null, relief: [] };
   if (findLocalRefusal("read", local, input)) return { value: "false", relief: [] };
   if (input.multiPrimary) return { value: "true", relief: [] };
-  const evidence = withCurrentPrimary(local, input);
+  const evidence = withCurrentView(local, input);
   // Only the primary is known to have the right values in unsafe generated columns.
   if (evidence.hasUnsafeColumns && !isPrimary(local.member)) {
     return { value: "spare", relief: evidence.primary ? [evidence.primary] : [] };
@@ -107,11 +107,17 @@ export function listOnlinePods({ member }: RunningServer, identity: Identity): s
     .flatMap((row) => podNameOfMember(identity, row) ?? []);
 }
 
-// status.primary is out of date after a failover, for as long as the operator is down.
-function withCurrentPrimary(
-  { member }: RunningServer,
+/** The status is out of date after a failover, for as long as the operator is down. */
+export function withCurrentView(
+  local: RunningServer,
   { evidence, identity }: TrustInput,
 ): TrustEvidence {
-  const [first] = primariesOf(member);
-  return { ...evidence, ...(first && { primary: podNameOfMember(identity, first) }) };
+  const [first] = primariesOf(local.member);
+  const intactMembers = listOnlinePods(local, identity)
+    .filter((pod) => !evidence?.damagedMembers?.includes(pod));
+  return {
+    ...evidence,
+    ...(first && { primary: podNameOfMember(identity, first) }),
+    ...(isOnline(local.member) && { intactMembers }),
+  };
 }

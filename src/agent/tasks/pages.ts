@@ -12,6 +12,7 @@ import { type PageState, requestPageCheck, setPageState } from "../../mysql/page
 import { readLastCloneDonor } from "../../mysql/replication/last-clone.ts";
 import type { ContextFields } from "../context.ts";
 import { isOnline } from "../decide/facts.ts";
+import { withCurrentView } from "../decide/reads.ts";
 import type { DamageMark, PageRecords } from "../observe/damage.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
@@ -79,7 +80,10 @@ export class PageCheckTask implements Task {
     const { identity, pages } = this.#options;
     const clonedAt = local.server === "up" ? local.clonedAt ?? 0 : 0;
     const mark = await pages.readMark(clonedAt);
-    const distrust = listDistrust(identity.podName, cluster, { isDamaged: true })
+    const evidence = local.server === "up"
+      ? withCurrentView(local, { evidence: cluster, identity })
+      : cluster;
+    const distrust = listDistrust(identity.podName, evidence, { isDamaged: true })
       .find(({ cause }) => cause === "damaged" || cause === "damagedAlone");
     this.findings = mark
       ? [{ reason: "PagesDamaged", message: `${mark.damage}, so ${distrust?.message}` }]

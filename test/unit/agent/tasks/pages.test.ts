@@ -7,7 +7,10 @@ import { crc32c } from "../../../../src/mysql/pages/checksums.ts";
 
 const PAGE_BYTES = 16_384;
 const CLONED_AT = 1_000_000;
-const ONLINE = { uuid: "a", members: [{ uuid: "a", state: "ONLINE" }] };
+const ONLINE = {
+  uuid: "a",
+  members: ["a", "b"].map((uuid, n) => ({ uuid, host: `main-${n}`, port: 3306, state: "ONLINE" })),
+};
 
 /** A tablespace of two pages. `change` edits the second one after its checksum is written. */
 function buildFile(change: (page: Buffer) => void = () => {}): Buffer {
@@ -37,6 +40,7 @@ function createMember(t: Test, donor = "main-1:3306") {
       clock: { monotonic: () => state.now },
       identity: {
         podName: "main-0",
+        clusterName: "main",
         endpointOf: (n: number) => ({ host: `main-${n}`, port: 3306 }),
       },
       local: {
@@ -53,7 +57,12 @@ function createMember(t: Test, donor = "main-1:3306") {
     } as never);
   const run = (task: PageCheckTask, clonedAt = CLONED_AT) => {
     state.now += 5_000;
-    return task.run({ local: { server: "up", member: ONLINE, clonedAt } } as never);
+    return task.run(
+      {
+        local: { server: "up", member: ONLINE, clonedAt },
+        cluster: { intactMembers: [] },
+      } as never,
+    );
   };
   const write = (content: Buffer, name = "t.ibd") => writeFileSync(`${data}/${name}`, content);
   return { data, mark: `${data}/pages-damaged`, run, start, state, write };
@@ -80,7 +89,10 @@ t.test("a page is damaged only if it is bad in the same way twice", async (t) =>
   t.equal(readFileSync(mark, "utf8"), "page 1 of t.ibd has a wrong checksum");
   await run(task);
   await run(task);
-  t.match(task.findings, [{ reason: "PagesDamaged", message: /^page 1 of t\.ibd/ }]);
+  t.match(task.findings, [{
+    reason: "PagesDamaged",
+    message: /^page 1 of t\.ibd .* will be cloned/,
+  }]);
   t.equal(state.shown.at(-1), "pages:damaged");
   t.strictSame(state.asked, ["main-1"], "the donor is asked once");
 });

@@ -68,7 +68,9 @@ const KINDS: Record<DistrustCause | "misnumbered" | "none", Kind> = {
   },
   damaged: { ...warned("PagesDamaged", POD), local: { data: a.data({ damage: "a page" }) } },
   damagedAlone: {
-    status: { warnings: [{ reason: "PagesDamaged", message: "", members: ["main-0", POD] }] },
+    status: {
+      warnings: [{ reason: "PagesDamaged", message: "", members: ["main-0", POD, "main-2"] }],
+    },
     local: { data: a.data({ damage: "a page" }) },
   },
   tieOtherSide: verified({ tie: { sides: [["main-0", "main-2"], [POD, "main-3"]], since } }),
