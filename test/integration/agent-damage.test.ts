@@ -3,7 +3,9 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import t, { type Test } from "tap";
-import { clusters } from "../../src/api/group.ts";
+import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
+import { pods } from "../../src/api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { PAGE_STATE_SQL, parsePageState } from "../../src/mysql/pages/state.ts";
 import { damageLeafPage } from "../damage-page.ts";
@@ -182,16 +184,17 @@ t.test("a Cluster of one stays in service, and passes once the table is gone", a
   const member = instances[0]!;
   const untilWarning = (pattern: RegExp) =>
     waitFor(`the warning matches ${pattern}`, HEAL_MS, async () => {
-      const cluster = await world.client.of(clusters).get({ namespace, name: "main" }, LIMIT);
-      const found = cluster?.status?.warnings?.find(({ reason }) => reason === "PagesDamaged");
-      const text = found ? `${found.members} ${found.message}` : "none";
+      const pod = await world.client.of(pods).get({ namespace, name: member.pod }, LIMIT);
+      const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
+      const found = report?.findings?.find(({ reason }) => reason === "PagesDamaged");
+      const text = found?.message ?? "none";
       return pattern.test(text) || text;
     });
   await untilHealthy(world, namespace, FORM_MS);
   await member.session(TABLES);
   const page = await damage(member);
   await member.killServer();
-  await untilWarning(new RegExp(`^main-0 .*page ${page} of app/cold.ibd .* restore a backup`));
+  await untilWarning(new RegExp(`^page ${page} of app/cold.ibd .* restore a backup`));
   await untilHealthy(world, namespace, HEAL_MS);
   await member.session(["INSERT INTO app.t VALUES (1)", "DROP TABLE app.cold"]);
   await untilWarning(/^none$/);
