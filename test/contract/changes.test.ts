@@ -104,11 +104,12 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
         AbortSignal.timeout(LIMIT.timeout),
       );
     const gtids = unionGtidSets(...mistake);
+    const change = "shop.addresses +DELETE, 200 rows in 200 transactions over \\w+\n";
+    const lines = String(gtids).length > 60
+      ? `\\(below\\) +${change}  GTIDS: ${gtids}\n`
+      : ` ${gtids} +${change}`;
     for (const match of ["", "addresses"]) {
-      t.match(
-        formatChanges(await search({ match })),
-        RegExp(` ${gtids} +shop.addresses +DELETE, 200 rows in 200 transactions over \\w+\n`),
-      );
+      t.match(formatChanges(await search({ match })), RegExp(lines));
     }
     for (const match of ["orders", "payments"]) {
       t.match(
