@@ -10,7 +10,7 @@ import { clusters } from "../../src/api/group.ts";
 import { assessCluster } from "../../src/plugin/status-verdict.ts";
 import { cgroupFolder, limitDisks } from "../e2e/processes.ts";
 import { safety } from "../safety.ts";
-import { HEAL_MS } from "./agent-cluster.ts";
+import { HEAL_MS, untilApplied } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
 import { NAMESPACE, SwitchoverStage } from "./agent-switchover.ts";
 import { LIMIT, waitFor } from "./operator-world.ts";
@@ -108,6 +108,7 @@ t.test("slow writes", { skip }, async (t) => {
       }
     });
     t.equal(switchovers(), 0);
+    await untilApplied(primary, instances);
     t.strictSame(await stage.lostRows(), [], safety("no acknowledged row is missing"));
     await stage.settle();
   });
