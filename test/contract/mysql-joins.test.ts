@@ -182,9 +182,5 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
     }, 20);
     const [theirs, own] = (await record.read(session)).match(/(?<=:)\d+/g) ?? [];
     t.equal(Number(own) - Number(theirs), 1, "the first update was applied twice");
-    const clonedAt = (seconds: number) => ({ query: () => Promise.resolve([{ seconds }]) });
-    t.not(await record.read(clonedAt(Date.now() / 1000 - 60) as never), "", "an earlier clone");
-    t.equal(await record.read(clonedAt(Date.now() / 1000 + 1) as never), "", "a later clone");
-    t.equal(await record.read(session), "", "the record is deleted");
   });
 });

@@ -2,14 +2,13 @@
 // check writes, and the clone that has passed a check. Both are in the data directory, so a Restore
 // removes them. CLONE does not copy them, so no backup has them.
 
-import { existsSync } from "node:fs";
-import { readFile, rm, stat } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { z } from "zod";
-import { ignoreNotFound } from "../../base/errors.ts";
 import { UNLOCATED_DAMAGE } from "../../mysql/pages/state.ts";
 import { replaceFile } from "../init/files.ts";
 import { StateFile } from "../init/state-file.ts";
 import { DAMAGE_MARK_FILE } from "../init/wrapper-script.ts";
+import { readDataMark } from "./data-mark.ts";
 
 export type DamageMark = { readonly damage: string; readonly at: number };
 
@@ -23,17 +22,9 @@ export class PageRecords {
     this.checkedClone = new StateFile(`${dataDirectory}/pages-checked`, z.number());
   }
 
-  /** A mark from before the last clone is void, whether or not it has been removed yet. */
   async readMark(clonedAt: number): Promise<DamageMark | undefined> {
-    if (!existsSync(this.#mark)) return undefined;
-    const at = (await stat(this.#mark).catch(ignoreNotFound))?.mtimeMs ?? -1;
-    if (at < clonedAt) {
-      // A read-only volume must not stop the observation.
-      if (at >= 0) await this.removeMark().catch(() => {});
-      return undefined;
-    }
-    const text = await readFile(this.#mark, "utf8").catch(ignoreNotFound);
-    return { damage: text || UNLOCATED_DAMAGE, at };
+    const mark = await readDataMark(this.#mark, clonedAt > 0);
+    return mark && { damage: mark.text || UNLOCATED_DAMAGE, at: mark.at };
   }
 
   writeMark(damage: string): Promise<void> {

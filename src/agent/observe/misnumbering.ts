@@ -5,9 +5,10 @@
 // until a clone or a restore replaces the data.
 
 import { existsSync } from "node:fs";
-import { readFile, rm, stat, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import type { Session } from "../../mysql/session.ts";
+import { readDataMark } from "./data-mark.ts";
 
 export class GtidMisnumberingMarkerFile {
   readonly #file: string;
@@ -27,10 +28,6 @@ export class GtidMisnumberingMarkerFile {
    */
   async read(session: Session): Promise<string> {
     if (!existsSync(this.#file)) return "";
-    const clonedAt = await readLastCloneTime(session);
-    const { mtimeMs } = await stat(this.#file);
-    if (clonedAt <= mtimeMs) return await readFile(this.#file, "utf8");
-    await rm(this.#file);
-    return "";
+    return (await readDataMark(this.#file, await readLastCloneTime(session) > 0))?.text ?? "";
   }
 }

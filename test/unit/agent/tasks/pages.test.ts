@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import t, { type Test } from "tap";
 import { PageRecords } from "../../../../src/agent/observe/damage.ts";
 import { PageCheckTask } from "../../../../src/agent/tasks/pages.ts";
@@ -135,12 +135,20 @@ t.test("encrypted pages raise no alarm, and clear no mark", async (t) => {
 t.test("the mark is reported while mysqld is down, and only a later clone clears it", async (t) => {
   const { data, mark, start } = createMember(t);
   writeFileSync(mark, "");
-  utimesSync(mark, new Date(CLONED_AT), new Date(CLONED_AT));
   const task = start();
   await task.run({ local: { server: "down" }, cluster: { intactMembers: [] } } as never);
   t.match(task.findings, [{ message: /^a page is corrupt, .* restore a backup/ }]);
   const records = new PageRecords(data);
-  t.ok(await records.readMark(CLONED_AT - 1));
-  t.equal(await records.readMark(CLONED_AT + 1), undefined);
+  const cloneEnded = (secondsFromNow: number) => {
+    const at = Date.now() / 1000 + secondsFromNow;
+    mkdirSync(`${data}/#clone`, { recursive: true });
+    writeFileSync(`${data}/#clone/#view_status`, "");
+    utimesSync(`${data}/#clone/#view_status`, at, at);
+  };
+  cloneEnded(-60);
+  t.ok(await records.readMark(Date.now() + 300_000), "an earlier clone, with mysqld's clock ahead");
+  cloneEnded(60);
+  t.ok(await records.readMark(0), "a later clone that failed");
+  t.equal(await records.readMark(CLONED_AT), undefined, "a later one, with mysqld's clock behind");
   t.notOk(existsSync(mark));
 });
