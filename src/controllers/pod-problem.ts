@@ -31,7 +31,7 @@ export function describePodProblem(pod: Pod): string | undefined {
     return remedies.length === 0 ? problem : `${problem} (${remedies.join(". ")})`;
   }
   for (const status of containersOf(pod)) {
-    const mustExit = pod.spec.initContainers?.some(({ name, restartPolicy }) =>
+    const mustExit = pod.spec?.initContainers?.some(({ name, restartPolicy }) =>
       name === status.name && restartPolicy !== "Always"
     );
     const ended = describeExit(status, mustExit);

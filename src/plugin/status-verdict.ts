@@ -3,14 +3,12 @@
 
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
-import type { Cluster, ClusterStatus } from "../api/cluster/cluster.ts";
+import type { Cluster } from "../api/cluster/cluster.ts";
 import {
   CLUSTER_CONDITION_REASONS,
   type Condition,
-  type ConditionReason,
   findCondition,
   isConditionTrue,
-  isDiskReason,
   SCHEDULE_CONDITION_REASONS,
 } from "../api/conditions.ts";
 import type { Event, Pod } from "../api/kinds.ts";
@@ -27,6 +25,7 @@ import type { KubeObject, Lease } from "../kube/object.ts";
 import { withBackups } from "./status-backups.ts";
 import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
 import { awaitsApproval, withRunningRepairs } from "./status-repairs.ts";
+import { classifyWrites, UNKNOWN_REASON, WRITES } from "./status-writes.ts";
 
 /** The lists may cover other Clusters too. A list that could not be read is undefined. */
 export type Evidence = {
@@ -62,28 +61,6 @@ export type Assessment = {
   readonly problems: readonly Problem[];
 };
 
-const WRITES = {
-  Working: "Writes work",
-  Doubtful: "Writes may fail",
-  Failing: "Writes fail",
-  Standby: "No writes, because it is a standby",
-  Stopped: "No writes, because it is stopped",
-  NotYet: "No writes yet",
-  Unknown: "It is unknown whether writes work",
-} as const;
-
-/** With these, clients may be unable to write although the condition Available is True. */
-const WRITE_RISKS: readonly string[] = [
-  "ConnectionsExhausted",
-  "TooManyConnections",
-  "DnsUnavailable",
-  "MemberUnreachable",
-  "NoReport",
-  "SplitBrain",
-  "WritesSlow",
-  "ResourceExists",
-] satisfies ConditionReason[];
-
 /** The conditions that can show a problem, with their status in a healthy Cluster. */
 const HEALTHY_STATUS: Readonly<Record<string, Condition["status"]>> = {
   Ready: "True",
@@ -105,7 +82,6 @@ const MISSING_MEMBER_REASONS: readonly string[] = [
   "MemberDown",
 ];
 
-const UNKNOWN_REASON = act("this plugin does not know the reason; upgrade the plugin");
 const MAX_OUTAGE_MINUTES = 5;
 const MAX_REASONS_IN_SUMMARY = 3;
 
@@ -154,29 +130,6 @@ export function listEventsOf(cluster: Cluster, { events = [] }: Evidence): Event
     reason,
     message,
   })).toSorted((a, b) => a.at < b.at ? -1 : 1);
-}
-
-function classifyWrites(
-  status: ClusterStatus | undefined,
-  problems: readonly Problem[],
-): Assessment["writes"] {
-  const available = findCondition(status?.conditions, "Available");
-  if (available === undefined || available.reason === "NoReport") return "Unknown";
-  if (available.reason === "Stopped") return "Stopped";
-  if (available.reason === "NoGroup") return "NotYet";
-  if (available.reason === "StandbyOnline") return "Standby";
-  if (["WritesSlow", "ConnectionsExhausted"].includes(available.reason)) return "Doubtful";
-  if (available.status === "False") return "Failing";
-  if (available.reason !== "PrimaryOnline") return "Unknown";
-  if (problems.some(({ reason }) => reason === "WritesBlocked")) return "Failing";
-  const isAtRisk = problems.some(({ meaning, reason }) =>
-    WRITE_RISKS.includes(reason) || meaning === UNKNOWN_REASON.meaning
-  );
-  // In multi-primary mode, the other primaries keep the Cluster available.
-  const lacksDisk = status?.instances?.some(({ role, waiting }) =>
-    role === "primary" && isDiskReason(waiting)
-  );
-  return isAtRisk || lacksDisk ? "Doubtful" : "Working";
 }
 
 const OPERATOR_DOWN: Problem = {

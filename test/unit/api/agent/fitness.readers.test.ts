@@ -128,7 +128,7 @@ async function askAgents(kind: Kind): Promise<Record<string, string>> {
 
   const get = async ({ name }: { name: string }) =>
     name === "main" ? object : anOnlinePod(1, 3, kind.report);
-  const reader = { ...primary, client: { of: () => ({ get }) } } as never;
+  const reader = { ...primary, clock, client: { of: () => ({ get }) } } as never;
   const { target } = await chooseSwitchoverTarget(reader, [a.row(1)], new AbortController().signal);
 
   const purged = `${a.GROUP}:1-400`;

@@ -46,7 +46,7 @@ t.test("every finding shows in its condition, in status.warnings and in one Even
     }[effect];
     t.strictSame(["Ready", "Degraded", "Applied"].map((type) => verdict(status, type)), expected);
     t.equal(verdict(status, "Available"), "True PrimaryOnline");
-    const named = ["ErrantTransactions", "MemberLagging"].includes(reason) &&
+    const named = ["ErrantTransactions", "MemberLagging", "PagesDamaged"].includes(reason) &&
       { members: ["main-1"] };
     t.strictSame(status.warnings, [{
       reason,
