@@ -27,7 +27,7 @@ spec:
           # The excluded reasons are the user's choice, harmless, or have an alert of their own.
           expr: >-
             max by (namespace, cluster, reason) (mysql_operator_cluster_warning{
-              reason!~"SingleMember|EvenMembers|MembersNotSpread|DurabilityRelaxed|DrainRefused|ArchiveLate|NoBackup|DataDiffers",
+              reason!~"SingleMember|EvenMembers|MembersNotSpread|DurabilityRelaxed|DrainRefused|SettingIgnored|ArchiveLate|NoBackup|DataDiffers",
               reason!~"SourceUnreachable|SourceLogsPurged|ReplicationStopped|ReplicaDiverged|ReplicaLagging|SourceStillWritten"
             }) == 1
           for: 15m

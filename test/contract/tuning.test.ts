@@ -332,6 +332,7 @@ await t.test("the status shows the buffer pool's size, not its target, during a 
 });
 
 await t.test("a setting that locks accounts out is ignored, or undone by a restart", async (t) => {
+  t.match(whySettingIsForbidden("innodb-redo-log-archive-dirs", "a:/b"), /page checks/);
   t.match(whySettingIsForbidden("caching_sha2_password_enforce_storage_format", "ON"), /expire/);
   await server.query(`ALTER USER ${AGENT_USER} PASSWORD EXPIRE`);
   t.equal(

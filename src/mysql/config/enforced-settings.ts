@@ -201,6 +201,9 @@ export function whySettingIsForbidden(name: string, value = ""): string | undefi
   if (variable === "caching_sha2_password_enforce_storage_format") {
     return "it would expire the passwords of the agents, root and all Users";
   }
+  if (variable === "innodb_redo_log_archive_dirs") {
+    return "the agents publish their page checks in it";
+  }
   const size = parseByteSize(value);
   if (variable === PASSWORD_LENGTH_LIMIT.name && size > PASSWORD_LENGTH_LIMIT.max) {
     return `the value must be at most ${PASSWORD_LENGTH_LIMIT.max}, or no member could join or reboot the group`;
