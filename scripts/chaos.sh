@@ -5,8 +5,8 @@
 # a row is lost or duplicated, if the Cluster does not become healthy after a fault and serve the
 # careless clients of test/e2e/careless again, if a read through a read Service is more than 15 s
 # older than the lag limit of 10 s, if the status says "Writes work" after 30 s in which no new client
-# could write, or if `kubectl mysql verify` does not end with Equal. The nodes' clocks are minutes
-# apart throughout, which needs GCC 14 or newer.
+# could write, or if `kubectl mysql verify` does not end with Equal. The clocks of the servers and the
+# operator are minutes apart throughout, which needs GCC 14 or newer.
 # By default every kind of fault is injected once. PATTERN selects kinds by name (chaos/schedule.ts).
 # The cluster is kept after a failure, or with KEEP_CLUSTER=1. PREFIX names it (default: chaos).
 set -euo pipefail

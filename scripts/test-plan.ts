@@ -40,6 +40,8 @@ const SHELL = "contract/mysqlsh-*";
 const UNDO = "contract/undo-*";
 const DJANGO = "integration/long/django-suite";
 const AGENTS = "integration/{agent,agent-*,cluster-script}";
+/** These assert time limits, or that no warning appears, which other files' load would break. */
+const TIMED_AGENTS = "integration/agent-{damage,slow-writes,take-over}";
 
 const DEFAULT_CONTRACTS =
   "contract/{replay,application-sql,recovery-damage,crd,kube-real,kube-watch-real}";
@@ -185,8 +187,15 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         "integration/{agent,agent-applier-error,agent-outage,agent-faults,cluster-script}",
         AGENTS,
       ],
-      except: [DEFAULT_AGENTS],
+      except: [DEFAULT_AGENTS, TIMED_AGENTS],
     }],
+  },
+  {
+    level: "integration",
+    part: "half-alive members",
+    needs: "servers",
+    minutes: 16,
+    steps: [{ ...SERVERS, jobs: 1, runtime: FAST_TLS, limitSeconds: 1500, files: [TIMED_AGENTS] }],
   },
   {
     level: "operator",
@@ -226,7 +235,7 @@ const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     level: "e2e",
     part: "faults",
     needs: "cluster",
-    minutes: 36,
+    minutes: 38,
     steps: [{
       ...SERIAL_E2E,
       files: e2e(

@@ -32,6 +32,7 @@ const MAX_RESTART_MS = 120_000;
 
 t.setTimeout(600_000 + ROUNDS * 300_000);
 
+// Guarantee: hung-agent
 t.test("writes resume within 30 s although the successor's agent is frozen", async (t) => {
   const database = await standingCluster(t);
   const writer = await startWriterOutside(t, database, { clients: 2, number: 1 });

@@ -60,6 +60,7 @@ async function damage(member: Instance): Promise<number> {
 const world = await World.start(t);
 world.operator(t);
 
+// Guarantee: damaged-members
 t.test("a Cluster of three", async (t) => {
   const namespace = "damage";
   const instances = await startInstances(t, world, { namespace, members: 3, port: 15_701, spec });
