@@ -67,6 +67,16 @@ t.test("a Cluster of three", async (t) => {
   const [first, second, third] = instances as [Instance, Instance, Instance];
   const restartAfterAborts = (one: Instance) => one.restartContainerAfterKills(ABORTED, ABORTED);
   instances.forEach(restartAfterAborts);
+  /** `restartAfterAborts` works only while the agent runs. */
+  const restartAfterAbort = async (member: Instance): Promise<void> => {
+    await waitFor("the container has ended", HEAL_MS, () => {
+      const log = member.serverLog;
+      return Promise.resolve(log.includes(`ended with exit code ${ABORTED}`) || log.slice(-500));
+    });
+    await member.stopServer();
+    member.startServer();
+    restartAfterAborts(member);
+  };
   const findPrimary = async (): Promise<Instance> => {
     const pod = await untilHealthy(world, namespace, REPAIR_MS);
     return instances.find((one) => one.pod === pod)!;
@@ -129,16 +139,9 @@ t.test("a Cluster of three", async (t) => {
   await t.test("a secondary whose agent is down", async (t) => {
     await expectRepair(t, [second], async () => {
       await damage(second);
-      // The container is restarted only while the agent runs.
       await second.stopAgent();
       await t.rejects(second.sql(READ_COLD), "mysqld aborts");
-      await waitFor("the container has ended", HEAL_MS, () => {
-        const log = second.serverLog;
-        return Promise.resolve(log.includes(`ended with exit code ${ABORTED}`) || log.slice(-500));
-      });
-      await second.stopServer();
-      second.startServer();
-      restartAfterAborts(second);
+      await restartAfterAbort(second);
       await waitFor("mysqld shows the damage by itself", HEAL_MS, async () => {
         return await stateOf(second) === "damaged" || "it looks intact";
       });
@@ -159,15 +162,21 @@ t.test("a Cluster of three", async (t) => {
     });
   });
 
-  await t.test("two of three", async (t) => {
+  await t.test("two of three abort at one UPDATE", async (t) => {
     const primary = await findPrimary();
     const others = instances.filter((one) => one !== primary);
     await expectRepair(t, others, async () => {
-      for (const member of others) await damage(member);
+      // Running agents would take their members out of the group before the aborts.
+      for (const member of others) {
+        await damage(member);
+        await member.stopAgent();
+      }
       const before = await groupStart(primary);
       await primary.sql("UPDATE app.cold SET n = 1");
+      await Promise.all(others.map(restartAfterAbort));
+      for (const member of others) await member.startAgent();
       const startedAt = Date.now();
-      await waitFor("both abort, and the group is rebooted", REPAIR_MS, async () => {
+      await waitFor("the group is rebooted", REPAIR_MS, async () => {
         return !["", before].includes(await groupStart(primary)) ||
           JSON.stringify(await membersOf(world, namespace));
       });
