@@ -9,7 +9,6 @@ import type { Pod } from "../../src/api/kinds.ts";
 import { containerStatusOf } from "../../src/controllers/pod-problem.ts";
 import { read } from "./api.ts";
 import {
-  condition,
   type Database,
   everyoneIsOnline,
   getCluster,
@@ -91,8 +90,8 @@ async function crash(
   if (round === 0) {
     const messages = new Set<string>();
     await expectWithin("the agent restarts", frozenAt + MAX_RESTART_MS - Date.now(), async () => {
-      const ready = condition(await getCluster(database), "Ready");
-      messages.add(`${ready?.reason}: ${ready?.message}`);
+      const { warnings = [] } = (await getCluster(database)).status ?? {};
+      for (const { message } of warnings) messages.add(message);
       const agent = await agentOf(database, frozen);
       return agent.restartCount > restartCount && agent.ready || JSON.stringify(agent);
     });

@@ -106,8 +106,8 @@ t.test("a frozen agent on the primary", async (t) => {
     const primary = await untilWritten(2);
     t.comment(`taken over after ${Date.now() - frozenAt} ms`);
     await waitFor("the status names the agent", HEAL_MS, async () => {
-      const { conditions = [] } = (await world.cluster(namespace)).status ?? {};
-      const { message = "" } = conditions.find(({ type }) => type === "Ready") ?? {};
+      const { warnings = [] } = (await world.cluster(namespace)).status ?? {};
+      const { message = "" } = warnings.find(({ reason }) => reason === "NoReport") ?? {};
       return message.includes(`The agent of ${hung.pod} hangs:`) || message;
     });
     t.notMatch(JSON.stringify((await world.cluster(namespace)).status), /API server/);
