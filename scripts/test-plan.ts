@@ -1,23 +1,9 @@
 // Pure: the table of everything that the test runner can run. Each batch belongs to one level (what
 // it tests) and one suite (when it runs).
 
-import type { Environment, Runtime } from "./test-files.ts";
+import type { Environment } from "./test-files.ts";
+import { DENO, FAST_TLS, OLDEST_NODE } from "./test-runtimes.ts";
 import type { Batch, FileStep, Suite } from "./test-steps.ts";
-
-/** For the tests that open thousands of connections to mysqld. */
-const FAST_TLS: Runtime = {
-  name: "node",
-  argv: ["node", "--import=./scripts/fast-tls-preload.ts"],
-};
-const DENO: Runtime = {
-  name: "deno",
-  argv: ["deno", "run", "-A", "--quiet", "--preload", "scripts/deno-tap-preload.ts"],
-};
-/** The oldest Node.js that `engines` in package.json accepts. */
-const OLDEST_NODE: Runtime = {
-  name: "oldest-node",
-  argv: ["node_modules/node-oldest-linux-x64/bin/node"],
-};
 
 const UNIT = { files: ["unit/**/*"], jobs: "one process" } as const;
 /** With few cores, Go programs waste CPU on waking their other threads. */

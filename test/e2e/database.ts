@@ -39,6 +39,7 @@ export type ClusterObject = {
     primary?: string;
     bootstrap?: { groupName?: string };
     instances?: { name: string; state: string; role?: string; message?: string }[];
+    warnings?: { reason: string; message: string }[];
     plans?: RecoveryPlan[];
     recovery?: unknown;
   };

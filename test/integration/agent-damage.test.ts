@@ -202,6 +202,13 @@ t.test("a Cluster of one stays in service, and passes once the table is gone", a
     });
   await untilHealthy(world, namespace, FORM_MS);
   await member.session(TABLES);
+  // The recovery from this crash is the last that could repair the page from the doublewrite files.
+  const firstGroup = await groupStart(member);
+  await member.killServer();
+  await waitFor("the group is rebooted", HEAL_MS, async () => {
+    return !["", firstGroup].includes(await groupStart(member)) || "it is not";
+  });
+  await untilHealthy(world, namespace, HEAL_MS);
   const page = await damage(member);
   await member.killServer();
   await untilWarning(new RegExp(`^page ${page} of app/cold.ibd .* restore a backup`));
