@@ -125,7 +125,7 @@ t.test("slow writes", { skip }, async (t) => {
       t.match(metrics, /^mysql_agent_commit_wait_seconds\{.*\} [1-9]/m);
       await stage.operator.stop();
       await waitFor(
-        "the handover",
+        "the switchover",
         HEAL_MS,
         async () =>
           (await stage.reportOf(await stage.primary()))?.role === "primary" &&

@@ -1,5 +1,5 @@
 // Checks what the agents do with damaged members. An agent can know only the marks, so a bad page
-// that nobody has read blames no agent.
+// that no client has read blames no agent.
 
 import type { AgentRun } from "./agent-run.ts";
 import type { Incarnation } from "./instance.ts";

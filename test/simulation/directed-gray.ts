@@ -38,7 +38,7 @@ export const GRAY_DAYS: readonly Day[] = [
       ["readPage", { at: 12_000 }],
     ],
   },
-  // The new member is cloned from a secondary whose bad page nobody has read.
+  // The new member is cloned from a secondary whose bad page is still unread.
   {
     guards: ["a bad page that a clone has copied is found and replaced"],
     faults: [

@@ -1,5 +1,5 @@
 // Reports a primary whose disk stays slow, and finds a fit secondary whose disk is far faster.
-// decide/steady.ts then hands over. The warning outlasts the handover by an hour, during which no
+// decide/steady.ts then hands over. The warning outlasts the switchover by an hour, during which no
 // primary hands over to this member, so the role cannot go back and forth.
 
 import type { Finding } from "../../api/agent/findings.ts";

@@ -114,7 +114,7 @@ export async function moveVolumes(
     const refusal = findLackOfRoom(planned, step.wanted);
     return refusal === undefined ? undefined : { state: "failed", message: refusal };
   };
-  // A refusal, or a plan that nobody can approve, does not wait for a healthy Cluster.
+  // A refusal, or a plan without a way to approve it, does not wait for a healthy Cluster.
   const canConsent = yes || io.confirm !== undefined;
   const preview = canConsent ? run : { ...run, timeout: timeout ?? PLAN_TIMEOUT };
   let step = await takeStep(preview, check, { acceptsBlocked: true });

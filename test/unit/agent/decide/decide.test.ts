@@ -42,7 +42,7 @@ for (const [name, facts] of Object.entries({ ...INTACT, ...STAYS })) {
   });
 }
 
-t.test("a seed applies again after one crash, and a damaged seed keeps nobody out", async (t) => {
+t.test("a seed applies again after one crash, and a damaged seed keeps no member out", async (t) => {
   t.strictSame(decide(CRASHED_ONCE), { type: "apply-received" });
   t.strictSame(decide(ALL_DAMAGED), { type: "reboot-cluster", force: false });
 });

@@ -40,7 +40,7 @@ const STEADY = { type: "steady" } as const;
 
 export const DISK: readonly Row[] = [
   {
-    name: "a secondary's disk is far faster: no client holds the handover",
+    name: "a secondary's disk is far faster: no client holds the switchover",
     facts: { ...slow(), history: { ...failed({}), isSwitchoverBlocked: true } },
     expect: { type: "set-primary", to: FASTER, force: true },
   },
