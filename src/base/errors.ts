@@ -39,9 +39,13 @@ export function describeError(error: unknown): string {
   return redact(parts.join(": ").replace(/\s*\n\s*/g, " "));
 }
 
+/** The error's code, such as "ENOENT", or "" if it has none. */
+export function codeOf(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}
+
 function messageOf(error: Error): string {
-  if (error.message !== "") return error.message;
-  return "code" in error ? String(error.code) : error.name;
+  return error.message || codeOf(error) || error.name;
 }
 
 function safeJson(value: object): string {
@@ -91,12 +95,11 @@ export function createAbortError(message: string): Error {
  * A catch() handler that returns undefined for a missing path (ENOENT) and rethrows other errors.
  */
 export function ignoreNotFound(error: unknown): undefined {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+  if (codeOf(error) === "ENOENT") return undefined;
   throw error;
 }
 
 /** True if a file system is full or read-only, or denies the access. */
 export function isUnwritable(error: unknown): boolean {
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  return ["ENOSPC", "EDQUOT", "EROFS", "EACCES"].includes(code);
+  return ["ENOSPC", "EDQUOT", "EROFS", "EACCES"].includes(codeOf(error));
 }

@@ -35,6 +35,10 @@ export function sqlErrno(error: unknown): number | undefined {
   return error instanceof SqlError ? error.errno : undefined;
 }
 
+export function hasErrno(errnos: readonly number[]): (error: unknown) => boolean {
+  return (error) => errnos.includes(sqlErrno(error) ?? 0);
+}
+
 export const ACCESS_DENIED = 1045;
 export const ACCOUNT_LOCKED = 3118;
 /** The MySQL error for a server that has reached max_connections. */
@@ -57,8 +61,7 @@ export function isConnectionLimitError(errno: number | undefined): boolean {
 /** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 export const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
 
-export const isMysqlAccessError = (error: unknown): boolean =>
-  ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
+export const isMysqlAccessError = hasErrno(ACCESS_ERRORS);
 
 /**
  * MySQL errors after which a retry can succeed: server shutdown (1053), lock wait timeout (1205),

@@ -2,7 +2,7 @@
 
 import { mkdir, open, opendir, readdir, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ignoreNotFound } from "../base/errors.ts";
+import { codeOf, ignoreNotFound } from "../base/errors.ts";
 import {
   assertValidObjectKey,
   MULTIPART_PART_BYTES,
@@ -132,9 +132,9 @@ export class FolderStore implements ObjectStore {
     try {
       return await work();
     } catch (cause) {
-      const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+      const code = codeOf(cause);
       // An error of the data's source is not a problem of the volume.
-      if (typeof code !== "string" || !code.startsWith("E")) throw cause;
+      if (!code.startsWith("E")) throw cause;
       const remedy = REMEDIES[code] ?? "check the volume";
       throw new StoreError(`cannot ${verb} ${key} on the backup volume: ${code}; ${remedy}`, {
         cause,

@@ -4,7 +4,7 @@
 
 import { open, statfs } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
+import { codeOf, describeError } from "../../base/errors.ts";
 import type { DiskProblem } from "../decide/facts.ts";
 import { DataVolumeFiles, describeVolumeUsage } from "./volume.ts";
 
@@ -93,12 +93,8 @@ export class DiskObserver {
       this.#failing = undefined;
     } catch (error) {
       const since = this.#failing?.since ?? now;
-      const isReadOnly = error instanceof Error && "code" in error && error.code === "EROFS";
-      this.#failing = {
-        type: isReadOnly ? "readOnly" : "stalled",
-        since,
-        detail: describeError(error),
-      };
+      const type = codeOf(error) === "EROFS" ? "readOnly" : "stalled";
+      this.#failing = { type, since, detail: describeError(error) };
     }
   }
 }

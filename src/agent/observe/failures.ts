@@ -3,16 +3,13 @@
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
-import { sqlErrno } from "../../mysql/session.ts";
+import { hasErrno } from "../../mysql/sql-error.ts";
 
 /** Consecutive failures before a warning. One or two are normal during a restart or an election. */
 const FAILURE_THRESHOLD = 3;
 
 /** `when` is true for the errors that show the cause which `text` removes. */
 export type Remedy = { readonly when: (error: unknown) => boolean; readonly text: string };
-
-export const hasErrno = (errnos: readonly number[]) => (error: unknown): boolean =>
-  errnos.includes(sqlErrno(error) ?? 0);
 
 /** The password violates the policy (1819), or was used before (3638). */
 export const isPasswordRejection = hasErrno([1819, 3638]);

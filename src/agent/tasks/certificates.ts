@@ -13,7 +13,7 @@ import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { splitCertificates } from "../../pki/certificates.ts";
 import { replaceFile } from "../init/files.ts";
-import { hasErrno } from "../observe/failures.ts";
+import { hasErrno } from "../../mysql/sql-error.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { RunResult, Task, TaskDeclaration, TaskView } from "./task.ts";

@@ -14,6 +14,7 @@ import { readAccounts } from "../../../mysql/accounts/read-accounts.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   ACCESS_ERRORS,
+  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Login,
@@ -24,7 +25,6 @@ import type { Endpoint } from "../../../mysql/shell/request.ts";
 import { isLoggedInAs, repairRootAccount, runSteps } from "../../../mysql/accounts/repair.ts";
 import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
-import { hasErrno } from "../../observe/failures.ts";
 import {
   type DamagedAccount,
   damagedAccountsWarning,

@@ -19,6 +19,7 @@ import {
   type VariableWithOrigin,
 } from "../../../mysql/config/variable-origins.ts";
 import {
+  hasErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Session,
@@ -26,7 +27,6 @@ import {
   TOO_MANY_USER_CONNECTIONS,
 } from "../../../mysql/session.ts";
 import { isOnline, isPrimary } from "../../decide/facts.ts";
-import { hasErrno } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type {
