@@ -2500,7 +2500,7 @@ spec:
                         description: The affected members, the cause and the remedy.
                       members:
                         type: array
-                        description: The Pods with lag, errant transactions, or other schemas than the primary.
+                        description: The Pods that lag, are damaged, have a hung agent, or differ from the primary.
                         items:
                           type: string
                       since:

@@ -2,10 +2,13 @@
 // Pure.
 
 import type { Container, ContainerStatus, Pod, PodSpec } from "../api/kinds.ts";
+import { parseTime } from "../base/clock.ts";
 import { withoutRelayedValues, withoutStoredValues } from "../mysql/error-text.ts";
 
 /** Waiting reasons of a normal container start. Any other reason is a problem. */
 const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"]);
+
+const IN_SERVICE_AFTER_MS = 30_000;
 
 /** The scheduler's message does not mention the usual cause. */
 const UNBOUND_CLAIM_REMEDY = "if the claim stays Pending, check that it names a StorageClass " +
@@ -53,6 +56,13 @@ export function claimNamesOf({ spec }: Pod): string[] {
 /** True once the mysql container has started, which implies that the init containers succeeded. */
 export function hasMysqlContainerStarted(pod: Pod): boolean {
   return containerStatusOf(pod, "mysql")?.started === true;
+}
+
+/** True if the mysql container last ran for a while, so that its end was no failure to start. */
+export function hasCrashedInService(pod: Pod): boolean {
+  const { lastState, state } = containerStatusOf(pod, "mysql") ?? {};
+  const { finishedAt, startedAt } = state?.terminated ?? lastState?.terminated ?? {};
+  return (parseTime(finishedAt) ?? 0) - (parseTime(startedAt) ?? Infinity) >= IN_SERVICE_AFTER_MS;
 }
 
 /** Describes a container's last failure, unless it has started since, or exited if it must. */

@@ -1,6 +1,7 @@
 // Pure: decides whether a Cluster takes writes, and whether a person must act. It starts from the
 // declared level of each reason (api/reason.ts). Whatever it cannot judge counts as "act".
 
+import { trustEvidenceOf } from "../api/agent/fitness.ts";
 import type { Backup } from "../api/backup/backup.ts";
 import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
 import type { Cluster } from "../api/cluster/cluster.ts";
@@ -25,7 +26,7 @@ import type { KubeObject, Lease } from "../kube/object.ts";
 import { withBackups } from "./status-backups.ts";
 import { isOperatorDown, listContradictedMembers } from "./status-freshness.ts";
 import { awaitsApproval, withRunningRepairs } from "./status-repairs.ts";
-import { classifyWrites, UNKNOWN_REASON, WRITES } from "./status-writes.ts";
+import { classifyWrites, listHungAgents, UNKNOWN_REASON, WRITES } from "./status-writes.ts";
 
 /** The lists may cover other Clusters too. A list that could not be read is undefined. */
 export type Evidence = {
@@ -243,7 +244,7 @@ function declarationOf(reason: string, reasons: Reasons = CLUSTER_CONDITION_REAS
 
 /** Adjusts the reasons whose level or time limit depends on the rest of the status. */
 function declarationInContext(reason: string, cluster: Cluster): Reason {
-  const { conditions, warnings } = cluster.status ?? {};
+  const { conditions, instances = [], warnings } = cluster.status ?? {};
   const declared = declarationOf(reason);
   const { meaning } = declared;
   const progressing = findCondition(conditions, "Progressing");
@@ -258,7 +259,14 @@ function declarationInContext(reason: string, cluster: Cluster): Reason {
     case "CompleteOutage":
       if (awaitsApproval(cluster)) return act(meaning);
       break;
+    case "PagesDamaged": {
+      const { damagedMembers = [] } = trustEvidenceOf(cluster.status);
+      if (instances.every(({ name }) => damagedMembers.includes(name))) return act(meaning);
+      break;
+    }
     case "NoReport":
+      // Kubernetes restarts a hung agent.
+      if (listHungAgents(cluster.status)) return waitUpTo(3, meaning);
       if (warnings?.some((one) => one.reason === reason)) return declared;
       // Without the warning, the agents are stopped, starting, or electing a primary.
       return hasNoGroupOnPurpose(cluster) ? information(meaning) : waitUpTo(5, meaning);
@@ -266,7 +274,8 @@ function declarationInContext(reason: string, cluster: Cluster): Reason {
   if (declared.level !== "wait") return declared;
   // Nothing repairs a paused Cluster.
   if (cluster.spec?.paused) return act(meaning);
-  const lastsAsLongAsCatchUp = /^(Member(Down|sNotOnline)|(Rej|J)oining|WritesLimited)$/;
+  const lastsAsLongAsCatchUp =
+    /^(Member(Down|sNotOnline)|(Rej|J)oining|WritesLimited|PagesDamaged)$/;
   if (lastsAsLongAsCatchUp.test(reason) && hasCatchUp(cluster)) {
     return { ...CLUSTER_CONDITION_REASONS.Recovering, meaning };
   }

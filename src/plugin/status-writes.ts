@@ -28,6 +28,13 @@ const WRITE_RISKS: readonly string[] = [
 
 export const UNKNOWN_REASON = act("this plugin does not know the reason; upgrade the plugin");
 
+/** The members whose agents hang, if they are the only cause of the warning NoReport. */
+export function listHungAgents(status: ClusterStatus | undefined): string[] | undefined {
+  const warnings = status?.warnings?.filter(({ reason }) => reason === "NoReport") ?? [];
+  if (warnings.length === 0 || warnings.some(({ members }) => !members)) return undefined;
+  return warnings.flatMap(({ members = [] }) => members);
+}
+
 export function classifyWrites(
   status: ClusterStatus | undefined,
   problems: readonly { readonly reason: string; readonly meaning: string }[],
@@ -41,8 +48,13 @@ export function classifyWrites(
   if (available.status === "False") return "Failing";
   if (available.reason !== "PrimaryOnline") return "Unknown";
   if (problems.some(({ reason }) => reason === "WritesBlocked")) return "Failing";
+  // Writes do not depend on a secondary's agent.
+  const isNoReportHarmless = listHungAgents(status)?.every((name) =>
+    !status?.primary?.split(",").includes(name)
+  );
+  const risks = WRITE_RISKS.filter((reason) => reason !== "NoReport" || !isNoReportHarmless);
   const isAtRisk = problems.some(({ meaning, reason }) =>
-    WRITE_RISKS.includes(reason) || meaning === UNKNOWN_REASON.meaning
+    risks.includes(reason) || meaning === UNKNOWN_REASON.meaning
   );
   // In multi-primary mode, the other primaries keep the Cluster available.
   const lacksDisk = status?.instances?.some(({ role, waiting }) =>

@@ -76,8 +76,8 @@ function serverDoesNotAnswer(local: Exclude<LocalServerState, RunningServer>): A
   if (isSlow) {
     return wait(
       "ServerSlow",
-      "mysqld runs but does not answer the agent in time. Check the load on its node, and the CPU " +
-        "and memory in spec.resources",
+      "mysqld runs but does not answer the agent in time. Check the load on its node and its " +
+        "volume, and the CPU and memory in spec.resources",
     );
   }
   if (CONNECTION_LIMIT_ERRNOS.includes(errno)) {

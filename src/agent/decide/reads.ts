@@ -108,7 +108,7 @@ export function listOnlinePods({ member }: RunningServer, identity: Identity): s
 }
 
 /** The status is out of date after a failover, for as long as the operator is down. */
-export function withCurrentView(
+function withCurrentView(
   local: RunningServer,
   { evidence, identity }: TrustInput,
 ): TrustEvidence {

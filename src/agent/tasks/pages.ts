@@ -4,7 +4,6 @@
 
 import { relative } from "node:path";
 import type { Finding } from "../../api/agent/findings.ts";
-import { listDistrust } from "../../api/agent/fitness.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { checkLiveFile, LIVE_STEP_BYTES, type LiveStep } from "../../mysql/pages/check.ts";
 import { listInnodbFiles } from "../../mysql/pages/files.ts";
@@ -12,7 +11,7 @@ import { type PageState, requestPageCheck, setPageState } from "../../mysql/page
 import { readLastCloneDonor } from "../../mysql/replication/last-clone.ts";
 import type { ContextFields } from "../context.ts";
 import { isOnline } from "../decide/facts.ts";
-import { withCurrentView } from "../decide/reads.ts";
+import { adviceForDamage } from "../decide/recovery/damage.ts";
 import type { DamageMark, PageRecords } from "../observe/damage.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
@@ -80,14 +79,8 @@ export class PageCheckTask implements Task {
     const { identity, pages } = this.#options;
     const clonedAt = local.server === "up" ? local.clonedAt ?? 0 : 0;
     const mark = await pages.readMark(clonedAt);
-    const evidence = local.server === "up"
-      ? withCurrentView(local, { evidence: cluster, identity })
-      : cluster;
-    const distrust = listDistrust(identity.podName, evidence, { isDamaged: true })
-      .find(({ cause }) => cause === "damaged" || cause === "damagedAlone");
-    this.findings = mark
-      ? [{ reason: "PagesDamaged", message: `${mark.damage}, so ${distrust?.message}` }]
-      : [];
+    const advice = adviceForDamage(identity, cluster);
+    this.findings = mark ? [{ reason: "PagesDamaged", message: `${mark.damage}. ${advice}` }] : [];
     if (local.server !== "up") return;
     this.#checkedClone ??= await pages.checkedClone.read() ?? 0;
     const isNewClone = clonedAt !== 0 && clonedAt !== this.#checkedClone;

@@ -13,7 +13,8 @@ export const FINDING_REASONS = {
     "members with the same transactions have different databases or tables, for example after writes with sql_log_bin off, or DDL that MySQL replicates inexactly",
   ),
   ErrantTransactions: act("an ONLINE member has transactions that other members lack"),
-  PagesDamaged: act(
+  PagesDamaged: waitUpTo(
+    15,
     "mysqld or a page check has found a bad page. An intact member replaces the data by a clone; without one, restore a backup",
   ),
   AccountsDamaged: act("a MySQL account that the Cluster needs was dropped, locked or overwritten"),
@@ -41,7 +42,7 @@ export const FINDING_REASONS = {
   PeerNotFollowing: act(
     "the standby site is broken or lags, so losing this site would lose writes",
   ),
-  ConnectionsExhausted: act("a member has reached max_connections and refuses new clients"),
+  ConnectionsExhausted: act("a member has reached max_connections, and may refuse new clients"),
   WritesBlocked: act(
     "a client has made the primary read-only or holds its global read lock, or logins to it fail",
   ),

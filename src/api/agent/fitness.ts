@@ -175,6 +175,7 @@ export function findUnfitness(
 
 const RECLONE_REMEDY = "Approve the plan in status.plans that clones it";
 const TIE_REMEDY = "Name the member to keep, with kubectl mysql verify CLUSTER --keep POD";
+const DAMAGE_REMEDY = "Follow the Cluster's warning PagesDamaged";
 const SCHEMAS_REMEDY = "Follow the Cluster's warning SchemasDiffer";
 
 const MESSAGES: Record<DistrustCause, (name: string) => string> = {
@@ -182,12 +183,8 @@ const MESSAGES: Record<DistrustCause, (name: string) => string> = {
     `the last comparison found that the data of ${name} differs. ${RECLONE_REMEDY}, ` +
     "or repair the data and run kubectl mysql verify again",
   errant: (name) => `${name} has errant transactions. ${RECLONE_REMEDY}`,
-  damaged: (name) =>
-    `${name} is damaged, and will be cloned from an intact member. If its mysqld does not start, ` +
-    "give it an empty volume: see deploy/docs/troubleshooting.md#pagesdamaged",
-  damagedAlone: (name) =>
-    `${name} is damaged, and no intact member is ONLINE. Unless one returns, restore a ` +
-    "backup: see deploy/docs/troubleshooting.md#pagesdamaged",
+  damaged: (name) => `${name} is damaged. ${DAMAGE_REMEDY}`,
+  damagedAlone: (name) => `${name} is damaged, and no intact member is ONLINE. ${DAMAGE_REMEDY}`,
   tieOtherSide: (name) =>
     `the last comparison ended in a tie, and ${name} is not on the primary's side. ${TIE_REMEDY}`,
   schemasOtherSide: (name) => `the schemas of ${name} differ from the primary's. ${SCHEMAS_REMEDY}`,

@@ -126,7 +126,7 @@ const warningSchema = z.object({
   reason: z.string().describe("Machine-readable cause; the conditions use the same reasons."),
   message: z.string().describe("The affected members, the cause and the remedy."),
   members: z.array(z.string()).meta({
-    description: "The Pods with lag, errant transactions, or other schemas than the primary.",
+    description: "The Pods that lag, are damaged, have a hung agent, or differ from the primary.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
   since: timestampSchema("When the problem began.").optional(),

@@ -65,8 +65,8 @@ export class DamagedCopyError extends Error {
 
   constructor(donor: string, damage: string) {
     super(
-      `the copy of ${donor} is damaged: ${damage}. The next attempt prefers another member: ` +
-        "see deploy/docs/backup-restore.md#damaged-pages",
+      `the copy of ${donor} is damaged: ${damage}. The next attempt prefers another member, ` +
+        "if there is one: see deploy/docs/backup-restore.md#damaged-pages",
     );
     this.donor = donor;
   }

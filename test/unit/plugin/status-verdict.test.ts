@@ -110,6 +110,28 @@ check("a reason that covers two cases follows the situation", {
   ],
 });
 
+const DAMAGE = { findings: [{ reason: "PagesDamaged", message: "a bad page" }] };
+const hungAgent = (name: string): Stage => ({
+  edit: ({ status }) =>
+    status!.warnings = [{
+      reason: "NoReport",
+      message: "it hangs",
+      members: [name],
+      since: ago(1),
+    }],
+});
+
+check("what repairs itself asks for no action", {
+  "a damaged member": [{ pods: group(DAMAGE, 1) }, /No action needed yet; wait: PagesDamaged/],
+  "one that stays damaged": [{ pods: group(DAMAGE, 1), minutes: 20 }, /Action needed: Pages/],
+  "three damaged members": [
+    { pods: [0, 1, 2].map((one) => anOnlinePod(one, 3, DAMAGE)) },
+    /Action needed: PagesDamaged/,
+  ],
+  "a secondary's hung agent": [hungAgent("main-1"), /^Writes work\. No action needed yet/],
+  "the primary's hung agent": [hungAgent("main-0"), /^Writes may fail\. No action needed yet/],
+});
+
 const rename = (type: string) => ({ status }: Cluster): void => {
   status!.conditions!.find((one) => one.type === type)!.reason = "Novel";
 };

@@ -3,6 +3,7 @@
 // the damaged one stays in service.
 
 import { findRefusal } from "../../../api/agent/fitness.ts";
+import { podName } from "../../../api/names.ts";
 import { subtractGtidSets } from "../../../mysql/replication/gtid.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import {
@@ -79,6 +80,21 @@ export function decideDamagedExit(
 /** Whether the local server's data may be wrong, or the only right one, apart from its damage. */
 export function isUnfitBeyondDamage({ cluster, self }: Facts): boolean {
   return findRefusal("clone", self.pod, cluster, { isDamaged: false }) !== undefined;
+}
+
+/** A restore loses writes, so it is advised only if no other member can be intact. */
+export function adviceForDamage(
+  self: { readonly clusterName: string; readonly podName: string },
+  cluster: Facts["cluster"],
+): string {
+  const isEveryMemberDamaged = cluster !== undefined &&
+    Array.from({ length: cluster.members }, (_, ordinal) => podName(self.clusterName, ordinal))
+      .every((pod) => pod === self.podName || cluster.damagedMembers?.includes(pod));
+  const advice = isEveryMemberDamaged
+    ? "No member is intact, so rebuild the table or restore a backup"
+    : "The agents repair this with a clone once an intact member is ONLINE. They need help only " +
+      "if this member's mysqld keeps failing to start";
+  return `${advice}; see deploy/docs/troubleshooting.md#pagesdamaged`;
 }
 
 function listDonorsInView(facts: Facts, local: RunningServer): string[] {

@@ -51,7 +51,8 @@ export class ConnectionReserve {
 
   get findings(): readonly Finding[] {
     if (this.#options.clock.monotonic() - this.#fullAt >= WARNING_DURATION_MS) return [];
-    const message = `all ${this.#limit} connections are in use, and new clients are refused. ` +
+    const message = `all ${this.#limit} connections are in use, so new clients are refused once ` +
+      "their account has used its share of a small reserve. " +
       "performance_schema.users shows the number of connections per account. Shrink the " +
       "applications' connection pools, or raise max_connections in spec.mysqld";
     return [{ reason: "ConnectionsExhausted", message }];

@@ -22,6 +22,7 @@ import {
   areAllContainersReady,
   containerStatusOf,
   describePodProblem,
+  hasCrashedInService,
   isNodeSilent,
   podReadyCondition,
 } from "../../pod-problem.ts";
@@ -47,7 +48,7 @@ export type Instance = {
   /** See `lastNodeOf`. */
   readonly node?: string | undefined;
   readonly report?: InstanceReport;
-  /** The reason that Kubernetes gives for the Pod not running. */
+  /** The reason that Kubernetes gives for the Pod not starting. */
   readonly problem?: string;
   /**
    * Evidence that this member's mysqld has exited, as a message for the user. It is set only after
@@ -198,7 +199,7 @@ function deriveFromPod(
     pod,
     ...(message !== undefined && { message }),
     ...(report !== undefined && { report }),
-    ...(problem !== undefined && { problem }),
+    ...(problem !== undefined && !hasCrashedInService(pod) && { problem }),
   };
 }
 

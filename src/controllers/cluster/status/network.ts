@@ -71,7 +71,7 @@ function describeHungAgent({ name, node, pod }: Instance): Problem {
     : "Kubernetes restarts it within two minutes";
   const message = `The agent of ${name} hangs: it neither reports nor passes its probe, although ` +
     `its mysqld answers the other members. ${remedy}; ${RUNBOOK}`;
-  return { reason: "NoReport", message, effect: "unready" };
+  return { reason: "NoReport", message, members: [name], effect: "unready" };
 }
 
 function describeSilentAgents(

@@ -60,7 +60,7 @@ function createMember(t: Test, donor = "main-1:3306") {
     return task.run(
       {
         local: { server: "up", member: ONLINE, clonedAt },
-        cluster: { intactMembers: [] },
+        cluster: { members: 2 },
       } as never,
     );
   };
@@ -91,7 +91,7 @@ t.test("a page is damaged only if it is bad in the same way twice", async (t) =>
   await run(task);
   t.match(task.findings, [{
     reason: "PagesDamaged",
-    message: /^page 1 of t\.ibd .* will be cloned/,
+    message: /^page 1 of t\.ibd .* repair this with a clone/,
   }]);
   t.equal(state.shown.at(-1), "pages:damaged");
   t.strictSame(state.asked, ["main-1"], "the donor is asked once");
@@ -136,8 +136,8 @@ t.test("the mark is reported while mysqld is down, and only a later clone clears
   const { data, mark, start } = createMember(t);
   writeFileSync(mark, "");
   const task = start();
-  await task.run({ local: { server: "down" }, cluster: { intactMembers: [] } } as never);
-  t.match(task.findings, [{ message: /^a page is corrupt, .* restore a backup/ }]);
+  await task.run({ local: { server: "down" }, cluster: { members: 2 } } as never);
+  t.match(task.findings, [{ message: /^a page is corrupt\. .* keeps failing to start/ }]);
   const records = new PageRecords(data);
   const cloneEnded = (secondsFromNow: number) => {
     const at = Date.now() / 1000 + secondsFromNow;

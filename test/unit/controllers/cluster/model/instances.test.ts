@@ -164,3 +164,19 @@ t.test("a damaged member that is down shows the damage instead of the crash", as
   t.match(messageWith([]), /Assertion failure/);
   t.equal(messageWith([{ reason: "PagesDamaged", message: "a bad page" }]), "a bad page");
 });
+
+t.test("a crash after a time in service is not a failure to start", async (t) => {
+  const problemAfter = (finishedAt: string) => {
+    const terminated = { exitCode: 2, startedAt: "2027-01-01T00:00:00Z", finishedAt };
+    const pod = aPod(0, {
+      report: { state: "Down" },
+      containers: { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated } },
+      agent: { state: { running: {} }, lastState: {} },
+    });
+    return deriveInstances("main", 1, aSnapshot({ pods: [pod] }))[0];
+  };
+  t.match(problemAfter("2027-01-01T00:00:05Z"), { problem: /exited with code 2/ });
+  const crashed = problemAfter("2027-01-01T00:05:00Z");
+  t.equal(crashed?.problem, undefined);
+  t.match(crashed?.message, /exited with code 2/);
+});
