@@ -18,6 +18,14 @@ export function findLeafPage(content: Buffer): { page: number; position: number 
   throw new Error("the file has no leaf page: flush the table first");
 }
 
+/** Overwrites a leaf page with zeros, which mysqld takes for an unused page with a valid checksum. */
+export async function zeroLeafPage(path: string): Promise<void> {
+  const { page } = findLeafPage(await readFile(path));
+  const file = await open(path, "r+");
+  await file.write(Buffer.alloc(PAGE_BYTES), 0, PAGE_BYTES, page * PAGE_BYTES)
+    .then(() => file.sync()).finally(() => file.close());
+}
+
 /**
  * Overwrites eight bytes of a leaf page, and returns its number. mysqld notices that only when it
  * reads the page from the disk, and repairs it if it writes the page from its buffer pool.

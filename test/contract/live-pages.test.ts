@@ -1,17 +1,17 @@
 // The page check under a server that writes, truncates, rebuilds and drops its tablespaces.
 
-import { relative } from "node:path";
+import { open } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { checkLiveFile, LIVE_STEP_BYTES } from "../../src/mysql/pages/check.ts";
-import { listInnodbFiles } from "../../src/mysql/pages/files.ts";
+import { checkLiveServer } from "../../src/mysql/pages/live.ts";
 import { readPageState, requestPageCheck, setPageState } from "../../src/mysql/pages/state.ts";
 import { damageLeafPage } from "../damage-page.ts";
 import { withSession } from "./mysql-session.ts";
 
 t.setTimeout(600_000);
 const ROUNDS = 4;
+const PAUSE_MS = 3_000;
 const FORMATS = {
   plain: "",
   packed: "KEY_BLOCK_SIZE = 4",
@@ -34,23 +34,12 @@ const fill = (name: string): string =>
     SELECT i, REPEAT(RANDOM_BYTES(100), 10) FROM n`;
 
 async function checkAll(): Promise<{ damage: string[]; rereads: number; steps: number }> {
-  const { dataDirectory, files, innodbPageSize } = await withSession(server, listInnodbFiles);
-  const layout = {
-    buffer: Buffer.alloc(LIVE_STEP_BYTES),
-    innodbPageSize,
-    systemFiles: ["ibdata1"],
-  };
   const result = { damage: [] as string[], rereads: 0, steps: 0 };
-  for (const { path } of files.filter(({ kind }) => kind !== "redo log")) {
-    for await (const step of checkLiveFile(dataDirectory, relative(dataDirectory, path), layout)) {
-      result.steps++;
-      if (step.damage !== undefined) {
-        result.damage.push(step.damage);
-        break;
-      }
-      result.rereads += Number(step.isBad);
-      if (step.isBad) await pause(3_000);
-    }
+  for await (const step of checkLiveServer((work) => withSession(server, work))) {
+    result.steps++;
+    if (step.damage !== undefined) return { ...result, damage: [step.damage] };
+    result.rereads += Number(step.isBad);
+    if (step.isBad) await pause(PAUSE_MS);
   }
   return result;
 }
@@ -61,6 +50,7 @@ t.test("changing files raise no alarm", async (t) => {
     create(name, format),
     fill(name),
     `ALTER TABLE app.${name} FORCE`,
+    `ALTER TABLE app.${name} ADD INDEX (body(500))`,
     "ALTER UNDO TABLESPACE innodb_undo_001 SET INACTIVE",
     fill(name),
     `TRUNCATE app.${name}`,
@@ -89,6 +79,23 @@ t.test("a bad page is named", async (t) => {
   (await server.hold("FLUSH TABLES app.t FOR EXPORT"))();
   const page = await damageLeafPage(`${server.directory}/data/app/t.ibd`);
   t.strictSame((await checkAll()).damage, [`page ${page} of app/t.ibd has a wrong checksum`]);
+  await server.query("DROP TABLE app.t");
+});
+
+t.test("zeros are damage only in a page that is in use", async (t) => {
+  const tables = { plain: 16_384, packed: 4_096, punched: 16_384 } as const;
+  for (const [name, pageBytes] of Object.entries(tables)) {
+    await server.query(create(name, FORMATS[name as keyof typeof tables]));
+    await server.query(fill(name));
+    (await server.hold(`FLUSH TABLES app.${name} FOR EXPORT`))();
+    t.strictSame((await checkAll()).damage, [], `${name}, with its unused pages`);
+    const file = await open(`${server.directory}/data/app/${name}.ibd`, "r+");
+    await file.write(Buffer.alloc(pageBytes), 0, pageBytes, 9 * pageBytes).finally(() =>
+      file.close()
+    );
+    t.strictSame((await checkAll()).damage, [`page 9 of app/${name}.ibd holds only zeros`]);
+    await server.query(`DROP TABLE app.${name}`);
+  }
 });
 
 t.test("a request for a check never hides damage", (t) =>

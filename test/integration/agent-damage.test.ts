@@ -8,7 +8,7 @@ import { pods } from "../../src/api/kinds.ts";
 import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { PAGE_STATE_SQL, parsePageState } from "../../src/mysql/pages/state.ts";
-import { damageLeafPage } from "../damage-page.ts";
+import { damageLeafPage, zeroLeafPage } from "../damage-page.ts";
 import { safety } from "../safety.ts";
 import {
   actionsSince,
@@ -94,6 +94,15 @@ t.test("a Cluster of three", async (t) => {
       return writer.acknowledged.length > wanted ||
         JSON.stringify(await membersOf(world, namespace));
     });
+  };
+  /** Waits for the check that follows a start of mysqld. */
+  const untilPagesChecked = async (member: Instance): Promise<void> => {
+    const since = member.lines.length;
+    await waitFor("the page check has passed", HEAL_MS, () => {
+      const lines = member.lines.slice(since);
+      return Promise.resolve(lines.some(({ msg }) => msg === "the page check has passed") || "no");
+    });
+    await untilHealthy(world, namespace, HEAL_MS);
   };
   /** Exactly the members in `cloned` are replaced by a clone after `fault`. */
   const expectRepair = async (t: Test, cloned: Instance[], fault: () => Promise<void>) => {
@@ -185,6 +194,26 @@ t.test("a Cluster of three", async (t) => {
     });
     t.equal(await findPrimary(), primary, "the intact member is the primary");
     for (const member of instances) t.equal(Number((await member.sql(READ_COLD))[0]?.n), 500);
+  });
+
+  await t.test("a page of zeros on both secondaries, and an UPDATE", async (t) => {
+    const primary = await findPrimary();
+    const others = instances.filter((one) => one !== primary);
+    for (const member of others) {
+      await member.session(["FLUSH TABLES app.cold FOR EXPORT", "UNLOCK TABLES"]);
+      await member.stopServer();
+      member.startServer();
+      restartAfterAborts(member);
+      await untilPagesChecked(member);
+    }
+    await expectRepair(t, others, async () => {
+      for (const member of others) await zeroLeafPage(fileOf(member));
+      await primary.sql("UPDATE app.cold SET n = 2");
+      await waitFor("both are marked", HEAL_MS, () => {
+        return Promise.resolve(others.every(isMarked) || "they are not");
+      });
+    });
+    for (const member of instances) t.equal(Number((await member.sql(READ_COLD))[0]?.n), 1000);
   });
 });
 

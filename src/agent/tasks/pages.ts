@@ -2,11 +2,9 @@
 // a clone, after a crash, on request, and while the member is marked. An agent that restarts begins
 // the check of a clone again.
 
-import { relative } from "node:path";
 import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
-import { checkLiveFile, LIVE_STEP_BYTES, type LiveStep } from "../../mysql/pages/check.ts";
-import { listInnodbFiles } from "../../mysql/pages/files.ts";
+import { checkLiveServer, type LiveStep } from "../../mysql/pages/live.ts";
 import { type PageState, requestPageCheck, setPageState } from "../../mysql/pages/state.ts";
 import { readLastCloneDonor } from "../../mysql/replication/last-clone.ts";
 import type { ContextFields } from "../context.ts";
@@ -88,7 +86,9 @@ export class PageCheckTask implements Task {
     if (mark) await this.#show("damaged");
     else await this.#show(isNewClone ? "pending" : "checked", "requested");
     const isDue = mark || isNewClone || this.#hasCrashed || local.data?.pageCheck === "requested";
-    if (!isDue || !isOnline(local.member)) return;
+    // A member that crashes whenever it applies never gets ONLINE.
+    const mayRunOutside = this.#hasCrashed && !mark && !isNewClone;
+    if (!isDue || !(isOnline(local.member) || mayRunOutside)) return;
     await this.#continueCheck(clonedAt, mark);
     return RUN_PAUSE_MS;
   }
@@ -115,11 +115,13 @@ export class PageCheckTask implements Task {
   }
 
   async #continueCheck(clonedAt: number, mark: DamageMark | undefined): Promise<void> {
-    const { clock, log, pages } = this.#options;
+    const { clock, local, log, pages } = this.#options;
     if (clock.monotonic() < this.#nextStepAt) return;
+    const begin = (): AsyncGenerator<LiveStep> =>
+      checkLiveServer((work) => local.withSession(work));
     const check = this.#check?.clonedAt === clonedAt
       ? this.#check
-      : { steps: this.#readAllFiles(), clonedAt, markedAt: mark?.at, unchecked: 0 };
+      : { steps: begin(), clonedAt, markedAt: mark?.at, unchecked: 0 };
     // A generator that has thrown would look finished, so it is kept only after a step has worked.
     this.#check = undefined;
     let step: LiveStep | undefined;
@@ -151,24 +153,5 @@ export class PageCheckTask implements Task {
     this.#shown = undefined;
     await this.#show("checked");
     log.info("the page check has passed", { unchecked });
-  }
-
-  /** The files are listed twice, so that a table that was renamed meanwhile is checked too. */
-  async *#readAllFiles(): AsyncGenerator<LiveStep> {
-    const buffer = Buffer.allocUnsafe(LIVE_STEP_BYTES);
-    const checked = new Set<string>();
-    for (let round = 0; round < 2; round++) {
-      const innodb = await this.#options.local.withSession(listInnodbFiles);
-      const { dataDirectory, files, innodbPageSize } = innodb;
-      const pathsOf = (kinds: RegExp): string[] =>
-        files.filter(({ kind }) => kinds.test(kind)).map((one) =>
-          relative(dataDirectory, one.path)
-        );
-      const layout = { buffer, innodbPageSize, systemFiles: pathsOf(/^system/) };
-      for (const path of pathsOf(/tablespace$/).filter((one) => !checked.has(one))) {
-        checked.add(path);
-        yield* checkLiveFile(dataDirectory, path, layout);
-      }
-    }
   }
 }

@@ -2,7 +2,6 @@
 
 import { open, stat } from "node:fs/promises";
 import { ignoreNotFound } from "../../base/errors.ts";
-import { crc32c } from "./checksums.ts";
 import {
   classifyPage,
   parseTablespaceHeader,
@@ -70,42 +69,4 @@ export function checkPages(bytes: Buffer, position: number, file: TablespaceFile
     }
   }
   return { unchecked };
-}
-
-/** One read of a running server's file. After a bad page, the caller must pause. */
-export type LiveStep = {
-  readonly unchecked: number;
-  readonly isBad: boolean;
-  /** Set if the page was bad in the same way before the pause, so that no write explains it. */
-  readonly damage?: string | undefined;
-};
-
-export const LIVE_STEP_BYTES = 1 << 20;
-
-/**
- * Each step opens the file and reads its header again, because the server may drop, truncate or
- * rebuild it at any time. The check does not get past a bad page until the page is good or gone.
- */
-export async function* checkLiveFile(
-  directory: string,
-  path: string,
-  { buffer, ...layout }: PageLayout & { readonly buffer: Buffer },
-): AsyncGenerator<LiveStep> {
-  let lastBad = "";
-  for (let position = 0;;) {
-    const file = await readTablespaceFile(directory, path, layout);
-    const bytes = await readRange(`${directory}/${path}`, position, buffer);
-    // The header on disk can be older than a change of the tablespace's encryption.
-    const { bad, unchecked }: PageResults = file.hasHeader
-      ? checkPages(bytes, position, { ...file, isEncrypted: true })
-      : { unchecked: Math.sign(bytes.length) };
-    const seen = bad ? `${file.id} ${bad.damage} ${crc32c(bad.page)}` : "";
-    const damage = seen === lastBad ? bad?.damage : undefined;
-    lastBad = seen;
-    const isLast = bytes.length < buffer.length || !file.hasHeader;
-    yield { unchecked, isBad: bad !== undefined, damage };
-    if (bad !== undefined) continue;
-    if (isLast) return;
-    position += buffer.length;
-  }
 }

@@ -38,7 +38,13 @@ const AT = {
   spaceId: 34,
   body: 38,
   spaceFlags: 54,
+  descriptors: 150,
 } as const;
+/** The offsets within an extent's descriptor. */
+const DESCRIPTOR = { state: 20, bitmap: 24 } as const;
+const DESCRIPTOR_TYPES = [8, 9];
+/** A lower state is uninitialised, and the higher ones have pages in use. */
+const FREE_EXTENT_STATE = 1;
 export const TABLESPACE_HEADER_BYTES = AT.spaceFlags + 4;
 const TRAILER_BYTES = 8;
 const NO_CHECKSUM = 0xdeadbeef;
@@ -79,6 +85,42 @@ export function classifyPage(stored: Buffer, number: number, space: Tablespace):
   return isOwn && stored.readUInt32BE(AT.number) === number ? verdict : "belongs in another place";
 }
 
+/** The numbers of the pages in `bytes` that look unused. `bytes` begins at a page's `position`. */
+export function listEmptyPages(bytes: Buffer, position: number, space: Tablespace): number[] {
+  const { pageBytes } = space;
+  const numbers: number[] = [];
+  for (let at = 0; at + pageBytes <= bytes.length; at += pageBytes) {
+    if (isUnused(bytes.subarray(at, at + pageBytes))) numbers.push((position + at) / pageBytes);
+  }
+  return numbers;
+}
+
+/** Those of the pages that their extent descriptor page shows in use; none if that is unreadable. */
+export function listUsedPages(
+  numbers: readonly number[],
+  descriptors: Buffer,
+  space: Tablespace,
+  serverPageBytes: number,
+): number[] {
+  const isReadable = DESCRIPTOR_TYPES.includes(descriptors.readUInt16BE(AT.type)) &&
+    classifyPage(descriptors, descriptors.readUInt32BE(AT.number), space) === "intact";
+  if (!isReadable) return [];
+  const extentPages = countExtentPages(serverPageBytes);
+  return numbers.filter((number) => {
+    // A descriptor page covers as many pages as it has bytes.
+    const extent = Math.floor(number % space.pageBytes / extentPages);
+    const at = AT.descriptors + extent * (DESCRIPTOR.bitmap + extentPages / 4);
+    // Each page has two bits, of which the first means free.
+    const bit = 2 * (number % extentPages);
+    const isFree = descriptors.readUInt8(at + DESCRIPTOR.bitmap + (bit >> 3)) >> bit % 8 & 1;
+    return descriptors.readUInt32BE(at + DESCRIPTOR.state) > FREE_EXTENT_STATE && !isFree;
+  });
+}
+
+function countExtentPages(pageBytes: number): number {
+  return Math.max(64, (1 << 20) / pageBytes);
+}
+
 function isUnused(page: Buffer): boolean {
   const isZero = (from: number, to: number): boolean =>
     page.compare(ZEROS, from, to, from, to) === 0;
@@ -87,7 +129,7 @@ function isUnused(page: Buffer): boolean {
 
 /** Before MySQL 8.0.20, the system tablespace's second and third extent held copies of other pages. */
 function isDoublewriteCopy(number: number, { id, pageBytes }: Tablespace): boolean {
-  const extentPages = Math.max(64, (1 << 20) / pageBytes);
+  const extentPages = countExtentPages(pageBytes);
   return id === 0 && number >= extentPages && number < 3 * extentPages;
 }
 
