@@ -10,6 +10,7 @@ import {
   isOnEmptyDir,
   type VolumeMove,
 } from "../../../api/cluster/volume-move.ts";
+import { claimNamesOf } from "../../pod-problem.ts";
 import { hasEphemeralData, listDataClaims } from "../model/claims.ts";
 import {
   type ClusterSnapshot,
@@ -29,7 +30,7 @@ export function findPendingVolumeMove(snapshot: ClusterSnapshot): VolumeMove | u
 export function pendingVolumeMove(snapshot: ClusterSnapshot): PendingOperation[] {
   const { name, namespace } = snapshot.cluster.metadata;
   const wanted = wantedVolumeOf(snapshot);
-  const move = findPendingVolumeMove(snapshot);
+  const move = findPendingVolumeMove(withoutRunningReplacements(snapshot));
   if (wanted === undefined || move === undefined) return [];
   const claims = move.claims.map((claim) => {
     const state = claim.metadata.deletionTimestamp
@@ -46,6 +47,17 @@ export function pendingVolumeMove(snapshot: ClusterSnapshot): PendingOperation[]
     `spec.volumeClaimTemplate asks for ${describeVolume(wanted)}, but ${difference}. ` +
     `Unless it is running, run kubectl mysql move-volumes ${name} -n ${namespace}`;
   return [{ reason: "VolumeMovePending", message }];
+}
+
+/** A claim that was deleted together with its Pod needs no move for that reason. */
+function withoutRunningReplacements(snapshot: ClusterSnapshot): ClusterSnapshot {
+  const leaving = snapshot.pods.filter(({ metadata }) => metadata.deletionTimestamp)
+    .flatMap(claimNamesOf);
+  const claims = snapshot.claims.map((claim) => {
+    const { deletionTimestamp: _deleted, ...metadata } = claim.metadata;
+    return leaving.includes(metadata.name) ? { ...claim, metadata } : claim;
+  });
+  return { ...snapshot, claims };
 }
 
 /** Kubernetes gives a claim the default StorageClass as soon as one exists. */

@@ -5,6 +5,7 @@ import { verdict } from "../status/builders.ts";
 import type { ClusterStatus } from "../../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../../src/api/kinds.ts";
 import { SPEC_SIZE_ANNOTATION } from "../../../../../src/api/labels.ts";
+import { pendingVolumeMove } from "../../../../../src/controllers/cluster/operations/move-volumes.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../../src/controllers/cluster/status/status.ts";
 import { temporaryDataVolume } from "../../../../../src/controllers/jobs/job-pod.ts";
@@ -148,4 +149,19 @@ t.test("an ignored setting does not hide the move, for which the plugin waits", 
     reconcile({ ...stage, mysqld: { slave_skip_errors: "1062" } }).applied,
     "False VolumeMovePending",
   );
+});
+
+t.test("a volume that is replaced by hand needs no move", async (t) => {
+  const deletionTimestamp = "2027-01-01T00:00:00Z";
+  const cluster = aCluster({ volumeClaimTemplate: { spec: specOf("2Gi a") } }, bootstrapped());
+  const countWarnings = (volume: string, podMetadata: object): number => {
+    const claim = { metadata: { name: "data-main-0", deletionTimestamp }, spec: specOf(volume) };
+    const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data-main-0" } }];
+    const pod = { metadata: { name: "main-0", ...podMetadata }, spec: { containers: [], volumes } };
+    const objects = { claims: [claim as never], pods: [pod as never] };
+    return pendingVolumeMove(aSnapshot({ cluster, live: liveObjects(cluster), ...objects })).length;
+  };
+  t.equal(countWarnings("2Gi a", { deletionTimestamp }), 0);
+  t.equal(countWarnings("2Gi a", {}), 1, "its Pod stays");
+  t.equal(countWarnings("2Gi b", { deletionTimestamp }), 1, "it is part of a move");
 });
