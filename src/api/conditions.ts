@@ -131,7 +131,7 @@ const OPERATOR_REASONS = {
   NoReport: act(
     "no agent has reported yet, or an agent hangs, or cannot reach the API server or update its Pod",
   ),
-  PodPending: act("a Pod cannot be scheduled or started"),
+  PodPending: act("a Pod cannot be scheduled, or a container keeps failing to start"),
   PodOutdated: act("a Pod with an outdated spec fails to start"),
   InvalidSpec: act("the spec is invalid, so changes wait; failover and recovery continue"),
   ChangeRefused: act("a running Cluster cannot take this change"),

@@ -21,11 +21,15 @@ const REPAIRED_BY: Readonly<Record<string, readonly string[]>> = {
   RestartMembers: ["AccountsDamaged"],
 } satisfies Partial<Record<RecoveryPlan["action"], ConditionReason[]>>;
 
-/** A plan that lacks a proof does not count, because the missing member may still return. */
+/** A plan does not count while a missing member may still return: it lacks a proof, or restarts. */
 export function awaitsApproval({ metadata, status }: Cluster): boolean {
+  const restarting = (status?.instances ?? [])
+    .filter(({ waiting }) => waiting === "ServerDown" || waiting === "ServerStarting")
+    .map(({ name }) => name);
   return (status?.plans ?? []).some((plan) =>
     plan.hash !== metadata.annotations?.[APPROVE_PLAN_ANNOTATION] &&
-    listUnprovenMembers(plan).length === 0
+    listUnprovenMembers(plan).length === 0 &&
+    !plan.members.some(({ fate, name }) => fate === "Absent" && restarting.includes(name))
   );
 }
 

@@ -261,7 +261,9 @@ function declarationInContext(reason: string, cluster: Cluster): Reason {
       break;
     case "PagesDamaged": {
       const { damagedMembers = [] } = trustEvidenceOf(cluster.status);
-      if (instances.every(({ name }) => damagedMembers.includes(name))) return act(meaning);
+      const isNoneIntact = instances.every(({ name }) => damagedMembers.includes(name));
+      const failsToStart = findCondition(conditions, "Ready")?.reason === "PodPending";
+      if (isNoneIntact || failsToStart) return act(meaning);
       break;
     }
     case "NoReport":

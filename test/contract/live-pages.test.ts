@@ -98,6 +98,24 @@ t.test("zeros are damage only in a page that is in use", async (t) => {
   }
 });
 
+t.test("zeros are found although a light load holds the checkpoint back", async (t) => {
+  for (const name of ["cold", "hot"]) await server.query(create(name));
+  await server.query(fill("cold"));
+  const options = { "innodb-max-dirty-pages-pct": "90", "innodb-max-dirty-pages-pct-lwm": "10" };
+  await server.restart({ options });
+  const file = await open(`${server.directory}/data/app/cold.ibd`, "r+");
+  await file.write(Buffer.alloc(16_384), 0, 16_384, 9 * 16_384).finally(() => file.close());
+  const done = new AbortController();
+  const write = () => server.query("REPLACE app.hot VALUES (1, RANDOM_BYTES(9))");
+  await write();
+  const writer = (async () => {
+    while (!done.signal.aborted) await write();
+  })();
+  const { damage, rereads } = await checkAll().finally(() => done.abort());
+  await writer;
+  t.strictSame([damage, rereads], [["page 9 of app/cold.ibd holds only zeros"], 0]);
+});
+
 t.test("a request for a check never hides damage", (t) =>
   withSession(server, async (session) => {
     t.equal(await readPageState(session), "pending");

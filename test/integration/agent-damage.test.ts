@@ -112,8 +112,12 @@ t.test("a Cluster of three", async (t) => {
     await waitFor("all pages are intact and checked", REPAIR_MS, async () => {
       const states = await Promise.all(instances.map(stateOf));
       const bad = instances.filter((one) => readFileSync(fileOf(one)).includes("DAMAGED!"));
-      return bad.length === 0 && states.every((state) => state === "checked") ||
-        JSON.stringify({ states, members: await membersOf(world, namespace) });
+      if (bad.length === 0 && states.every((state) => state === "checked")) return true;
+      const history = instances.map(({ lines }) =>
+        lines.flatMap(({ donor, msg }) => donor ?? (/page/.test(`${msg}`) ? msg : []))
+      );
+      const members = await membersOf(world, namespace);
+      return JSON.stringify({ bad: bad.map(({ pod }) => pod), states, history, members });
     });
     await untilWritten();
     await untilIdle(world, namespace);
@@ -214,6 +218,24 @@ t.test("a Cluster of three", async (t) => {
       });
     });
     for (const member of instances) t.equal(Number((await member.sql(READ_COLD))[0]?.n), 1000);
+  });
+
+  await t.test("an abort of both secondaries without a bad page", async (t) => {
+    const primary = await findPrimary();
+    const others = instances.filter((one) => one !== primary);
+    const before = others.map(({ lines }) => lines.length);
+    await expectRepair(t, [], async () => {
+      const group = await groupStart(primary);
+      await Promise.all(others.map((one) => one.signalServer("SIGSEGV")));
+      await waitFor("the group is rebooted", REPAIR_MS, async () => {
+        return !["", group].includes(await groupStart(primary)) || "it is not";
+      });
+      await findPrimary();
+    });
+    for (const [index, { lines, pod }] of others.entries()) {
+      const passed = lines.slice(before[index]).filter(({ msg }) => /has passed/.test(`${msg}`));
+      t.equal(passed.length, 1, `${pod} has checked its pages`);
+    }
   });
 });
 

@@ -288,7 +288,7 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
     await this.signalServer("SIGKILL");
   }
 
-  async signalServer(signal: "SIGKILL" | "SIGSTOP" | "SIGCONT"): Promise<void> {
+  async signalServer(signal: "SIGKILL" | "SIGSEGV" | "SIGSTOP" | "SIGCONT"): Promise<void> {
     const pid = await readServerPid(this.#root);
     if (signal === "SIGSTOP") await freezeProcess(pid);
     else process.kill(pid, signal);

@@ -12,7 +12,7 @@ import {
   DAMAGE_MARK_FILE,
   renderMysqldWrapperScript,
 } from "../../src/agent/init/wrapper-script.ts";
-import { DAMAGED_START_OPTION } from "../../src/mysql/pages/state.ts";
+import { ABORTED_START_OPTION, DAMAGED_START_OPTION } from "../../src/mysql/pages/state.ts";
 import { waitFor } from "../e2e/wait.ts";
 
 t.setTimeout(180_000);
@@ -148,4 +148,17 @@ t.test("only mysqld's own report of a corrupt page marks the volume", async (t) 
   rmSync(`${root}/volume/data/${DAMAGE_MARK_FILE}`);
   t.ok(await isMarkedAfter(corrupt));
   t.match((await startContainer(t, root)).arguments, DAMAGED_START_OPTION);
+});
+
+t.test("only the start after an abort asks for a page check", async (t) => {
+  const root = createPod(t);
+  writeFileSync(`${root}/mysqld`, MYSQLD.replace(/while :.*/, "exit 2"));
+  await (await startContainer(t, root)).exit;
+  writeFileSync(`${root}/mysqld`, MYSQLD);
+  for (const isRequested of [true, false]) {
+    const { arguments: given, child, exit } = await startContainer(t, root);
+    t.equal(given.includes(ABORTED_START_OPTION), isRequested);
+    child.kill("SIGTERM");
+    await exit;
+  }
 });

@@ -19,7 +19,7 @@ import {
 } from "./facts.ts";
 import type { Group, RunningGroup } from "./group.ts";
 import { isUnfitBeyondDamage, listIntactDonors, waitForIntactDonor } from "./recovery/damage.ts";
-import { podNameOf } from "./recovery/outage.ts";
+import { mayCrashOnJoin, podNameOf } from "./recovery/outage.ts";
 import { approvalCommand, isPlanApproved, withPlanHash } from "./recovery/recovery-plan.ts";
 import { listUnfitDonors, planRepair, waitForRepairOf } from "./recovery/repair.ts";
 
@@ -50,7 +50,7 @@ export function decideUnfinishedCopy(local: ServerWithData, group: Group): Agent
   // The channel's applier error is the only evidence of a conflict. It must go only for a reboot.
   const isEvidence = findLastingError(local) !== "" && !data.awaitsClone && group.type === "group";
   if (isEvidence) return undefined;
-  const mayBeKeptOut = data.damage !== undefined || data.crashesOnApply === true;
+  const mayBeKeptOut = mayCrashOnJoin(data) || data.crashesOnApply === true;
   return { type: "stop-copy", ...mayBeKeptOut && { needsLease: true } };
 }
 
@@ -88,7 +88,9 @@ export function decideCopy(
   const threshold = failures["catch-up"] ? FALLBACK_THRESHOLD : CATCH_UP_THRESHOLD;
   // MySQL Shell checks this server's own tables, so their correction must arrive before the retry.
   const isBehind = missing > threshold || unsupportedTables !== undefined;
-  if (!isBehind || now - caughtUpAt < CAUGHT_UP_VALID_MS) return undefined;
+  // A server that has aborted may do so again, and in a group of two it would take the quorum along.
+  const isSuspect = local.data.pageCheck === "requested";
+  if (!(isBehind || isSuspect) || now - caughtUpAt < CAUGHT_UP_VALID_MS) return undefined;
   const source = chooseSource(facts, local, group);
   return source && { type: "catch-up", source: source.address };
 }

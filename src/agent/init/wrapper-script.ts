@@ -16,7 +16,7 @@ import {
   SHUTDOWN_MARKER_FILE,
 } from "./stop-signal.ts";
 import { renderLogFilter } from "../../mysql/error-text.ts";
-import { DAMAGED_START_OPTION } from "../../mysql/pages/state.ts";
+import { ABORTED_START_OPTION, DAMAGED_START_OPTION } from "../../mysql/pages/state.ts";
 
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
@@ -49,6 +49,7 @@ restarts=${run}/restarts
 running=${run}/${RUNNING_MARKER_FILE}
 shutdown=${places.volumeDirectory}/${SHUTDOWN_MARKER_FILE}
 log=${run}/error-log
+aborted=${run}/aborted
 damaged=${data}/${DAMAGE_MARK_FILE}
 temporary=${temporaryDirectoryOn(places.volumeDirectory)}
 stopping=
@@ -132,6 +133,7 @@ while [ -z "$stopping" ]; do
   # The node's disk may be too small for a sort. On a full volume, the tmpdir of my.cnf applies.
   mkdir "$temporary" && set -- --tmpdir="$temporary"
   [ -f ${run}/${STARTUP_SQL_FILE} ] && set -- "$@" --init-file=${run}/${STARTUP_SQL_FILE}
+  [ -f "$aborted" ] && rm "$aborted" && set -- "$@" ${ABORTED_START_OPTION}
   [ -f "$damaged" ] && set -- "$@" ${DAMAGED_START_OPTION}
   # For an agent that starts while every connection is taken. The user's own settings win.
   grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
@@ -153,6 +155,8 @@ while [ -z "$stopping" ]; do
   rm -f "$running"
   [ -n "$stopping" ] && [ "$code" -ne 137 ] && rm -f "$shutdown"
   [ -n "$stopping" ] && break
+  # A bad page can also crash mysqld without a message. Its signal handler exits with code 2.
+  case $code in 2|134|135|139) true > "$aborted";; esac
   ended=signal-$((code - 128))
   if [ "$code" -eq 137 ] && [ "$(oom_kills)" != "$kills" ]; then
     echo "mysqld.sh: the kernel killed mysqld because it was out of memory" >&2

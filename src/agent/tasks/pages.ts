@@ -85,9 +85,10 @@ export class PageCheckTask implements Task {
     if (mark && isNewClone) await this.#askDonorToCheck(clonedAt);
     if (mark) await this.#show("damaged");
     else await this.#show(isNewClone ? "pending" : "checked", "requested");
-    const isDue = mark || isNewClone || this.#hasCrashed || local.data?.pageCheck === "requested";
-    // A member that crashes whenever it applies never gets ONLINE.
-    const mayRunOutside = this.#hasCrashed && !mark && !isNewClone;
+    const isRequested = local.data?.pageCheck === "requested";
+    const isDue = mark || isNewClone || this.#hasCrashed || isRequested;
+    // A member that aborts whenever it applies never gets ONLINE.
+    const mayRunOutside = isRequested && !mark && local.data?.cloneDonor === undefined;
     if (!isDue || !(isOnline(local.member) || mayRunOutside)) return;
     await this.#continueCheck(clonedAt, mark);
     return RUN_PAUSE_MS;

@@ -117,6 +117,11 @@ export function listUsedPages(
   });
 }
 
+/** The position in the redo log of the page's last change. */
+export function lsnOf(page: Buffer): number {
+  return Number(page.readBigUInt64BE(AT.lsn));
+}
+
 function countExtentPages(pageBytes: number): number {
   return Math.max(64, (1 << 20) / pageBytes);
 }

@@ -1,7 +1,8 @@
 // Checks all pages of a running server, in steps.
 //
 // A page of zeros is damaged only if it is in use and mysqld has written it. So such a page is a
-// suspect until the end of the check, and damaged if it is still empty after the next checkpoint.
+// suspect until the end of the check, and damaged if it is still empty when the checkpoint has passed
+// its allocation. A later checkpoint cannot be awaited, because a light load causes none for hours.
 
 import { relative } from "node:path";
 import type { Session } from "../session.ts";
@@ -13,7 +14,7 @@ import {
   readTablespaceFile,
 } from "./check.ts";
 import { crc32c } from "./checksums.ts";
-import { listEmptyPages, listUsedPages } from "./classify.ts";
+import { listEmptyPages, listUsedPages, lsnOf } from "./classify.ts";
 import { listInnodbFiles } from "./files.ts";
 
 /** One read. After a bad page, the caller must pause. */
@@ -31,8 +32,10 @@ type StepResults = PageResults & {
   readonly isLast: boolean;
   /** The numbers of the pages that are in use and hold only zeros. */
   readonly zeroed: readonly number[];
+  /** Those pages were allocated before this position of the redo log. */
+  readonly lsn: number;
 };
-type Suspects = Pick<StepResults, "spaceId" | "zeroed"> & {
+type Suspects = Pick<StepResults, "lsn" | "spaceId" | "zeroed"> & {
   readonly path: string;
   readonly position: number;
   readonly layout: Layout;
@@ -43,12 +46,10 @@ const STEP_BYTES = 1 << 20;
 /** Five minutes, at the agent's pace. */
 const MAX_CHECKPOINT_PAUSES = 100;
 /** An index build writes no redo log, so a checkpoint says nothing about its pages. */
-const PROGRESS_SQL = `SELECT
-    MAX(IF(VARIABLE_NAME = 'Innodb_redo_log_current_lsn', VARIABLE_VALUE, NULL)) current,
-    MAX(IF(VARIABLE_NAME = 'Innodb_redo_log_checkpoint_lsn', VARIABLE_VALUE, NULL)) checkpoint,
+const PROGRESS_SQL = `SELECT VARIABLE_VALUE checkpoint,
     EXISTS (SELECT 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE = 'TABLE'
       AND LOCK_TYPE IN ('SHARED_UPGRADABLE', 'SHARED_NO_WRITE', 'EXCLUSIVE')) isAltering
-  FROM performance_schema.global_status`;
+  FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Innodb_redo_log_checkpoint_lsn'`;
 
 /**
  * The check does not get past a bad page until the page is good or gone. The files are listed twice,
@@ -78,13 +79,13 @@ async function* checkFile(
 ): AsyncGenerator<LiveStep> {
   let lastBad = "";
   for (let position = 0;;) {
-    const { bad, isLast, spaceId, unchecked, zeroed } = await readStep(path, position, layout);
+    const { bad, isLast, lsn, spaceId, unchecked, zeroed } = await readStep(path, position, layout);
     const seen = bad ? `${spaceId} ${bad.damage} ${crc32c(bad.page)}` : "";
     const damage = seen === lastBad ? bad?.damage : undefined;
     lastBad = seen;
     yield { unchecked, isBad: bad !== undefined, damage };
     if (bad !== undefined) continue;
-    if (zeroed.length > 0) suspects.push({ path, position, layout, spaceId, zeroed });
+    if (zeroed.length > 0) suspects.push({ path, position, layout, lsn, spaceId, zeroed });
     if (isLast) return;
     position += STEP_BYTES;
   }
@@ -94,23 +95,19 @@ async function* checkSuspects(
   suspects: readonly Suspects[],
   withSession: WithSession,
 ): AsyncGenerator<LiveStep> {
-  let awaitedLsn: number | undefined;
-  let isWritten = false;
   let pauses = 0;
-  for (const { layout, path, position, spaceId, zeroed } of suspects) {
+  for (const { layout, lsn, path, position, spaceId, zeroed } of suspects) {
     for (;;) {
+      const [progress] = await withSession((session) => session.query(PROGRESS_SQL));
       const now = await readStep(path, position, layout);
       const page = now.zeroed.find((one) => zeroed.includes(one));
       if (page === undefined || now.spaceId !== spaceId) break;
-      if (isWritten) {
-        yield { unchecked: 0, isBad: true, damage: `page ${page} of ${path} holds only zeros` };
-        continue;
+      const isWritten = Number(progress?.checkpoint) >= lsn && !Number(progress?.isAltering);
+      if (!isWritten && pauses++ === MAX_CHECKPOINT_PAUSES) {
+        return yield { unchecked: 1, isBad: false };
       }
-      if (pauses++ === MAX_CHECKPOINT_PAUSES) return yield { unchecked: 1, isBad: false };
-      const [progress = {}] = await withSession((session) => session.query(PROGRESS_SQL));
-      if (!Number(progress.isAltering)) awaitedLsn ??= Number(progress.current ?? Infinity);
-      isWritten = Number(progress.checkpoint) >= (awaitedLsn ?? Infinity);
-      yield { unchecked: 0, isBad: true };
+      const damage = isWritten ? `page ${page} of ${path} holds only zeros` : undefined;
+      yield { unchecked: 0, isBad: true, damage };
     }
     yield { unchecked: 0, isBad: false };
   }
@@ -121,16 +118,17 @@ async function readStep(path: string, position: number, layout: Layout): Promise
   const { buffer, directory } = layout;
   const file = await readTablespaceFile(directory, path, layout);
   const bytes = await readRange(`${directory}/${path}`, position, buffer);
-  const step = { spaceId: file.id, isLast: bytes.length < STEP_BYTES || !file.hasHeader };
-  if (!file.hasHeader) return { ...step, unchecked: Math.sign(bytes.length), zeroed: [] };
+  const isLast = bytes.length < STEP_BYTES || !file.hasHeader;
+  const step = { spaceId: file.id, isLast, zeroed: [], lsn: 0 };
+  if (!file.hasHeader) return { ...step, unchecked: Math.sign(bytes.length) };
   // The header on disk can be older than a change of the tablespace's encryption.
   const results = checkPages(bytes, position, { ...file, isEncrypted: true });
   // The system tablespace reserves pages that it never writes.
   const empty = file.id === 0 ? [] : listEmptyPages(bytes, position, file);
-  if (empty.length === 0) return { ...step, ...results, zeroed: [] };
+  if (empty.length === 0) return { ...step, ...results };
   const descriptorsAt = position - position % file.pageBytes ** 2;
   const descriptors = Buffer.alloc(file.pageBytes);
   await readRange(`${directory}/${path}`, descriptorsAt, descriptors);
   const zeroed = listUsedPages(empty, descriptors, file, layout.innodbPageSize);
-  return { ...step, ...results, zeroed };
+  return { ...step, ...results, zeroed, lsn: lsnOf(descriptors) };
 }

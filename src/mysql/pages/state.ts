@@ -9,7 +9,7 @@ import type { Session } from "../session.ts";
 /**
  *   checked    nothing is known against the pages
  *   pending    a clone has not been checked yet, or the agent has not seen this mysqld yet
- *   requested  a copy of this server had a bad page
+ *   requested  a copy of this server had a bad page, or mysqld has aborted
  *   damaged    the volume has the damage mark
  */
 export type PageState = "checked" | "pending" | "requested" | "damaged";
@@ -20,6 +20,7 @@ const valueOf = (state: PageState): string => `pages:${state}`;
 
 export const PAGE_STATE_SQL = `@@global.${VARIABLE}`;
 export const DAMAGED_START_OPTION = `--${VARIABLE}=${valueOf("damaged")}`;
+export const ABORTED_START_OPTION = `--${VARIABLE}=${valueOf("requested")}`;
 /** Describes damage whose place is not known. */
 export const UNLOCATED_DAMAGE = "a page is corrupt";
 

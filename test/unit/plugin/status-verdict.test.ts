@@ -20,6 +20,7 @@ const firstLine = (stage: Stage): string | undefined =>
   renderStaged(stage).split("\n")[0]?.replace("db/main: ", "");
 const state = (name: string): Stage => ON_CALL_STATES[name]![0];
 const failover = state("a failover in progress");
+const lostQuorum = state("a lost quorum with a plan to approve");
 const clone = state("a member that has been cloning for two hours");
 const lag = state("a secondary has been lagging for two minutes");
 
@@ -128,6 +129,11 @@ check("what repairs itself asks for no action", {
     { pods: [0, 1, 2].map((one) => anOnlinePod(one, 3, DAMAGE)) },
     /Action needed: PagesDamaged/,
   ],
+  "a plan that leaves out a restarting member": [{
+    ...lostQuorum,
+    minutes: 1,
+    pods: [lostQuorum.pods![0]!, ...[1, 2].map((one) => waitingPod(one, "ServerDown", "down"))],
+  }, /^Writes fail\. No action needed yet/],
   "a secondary's hung agent": [hungAgent("main-1"), /^Writes work\. No action needed yet/],
   "the primary's hung agent": [hungAgent("main-0"), /^Writes may fail\. No action needed yet/],
 });

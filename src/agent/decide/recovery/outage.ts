@@ -97,7 +97,7 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
     isSeedDamaged: best?.server.data.damage !== undefined,
     keptOut: servers.filter((server) =>
       server !== best?.server &&
-      (server.data.crashesOnApply || isSeedIntact && server.data.damage !== undefined)
+      (server.data.crashesOnApply || isSeedIntact && mayCrashOnJoin(server.data))
     ).map(({ address }) => address),
     seed: best?.index,
     complete: completeSeed !== undefined,
@@ -116,6 +116,11 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessm
     leaving: servers.filter(({ member }) => stateOf(member) === "ERROR")
       .map(({ address }) => podNameOf(facts, address)),
   };
+}
+
+/** True if the server is damaged, or has aborted and has not passed a page check since. */
+export function mayCrashOnJoin({ damage, pageCheck }: DataFacts): boolean {
+  return damage !== undefined || pageCheck === "requested";
 }
 
 /** The Pod name for an address, or the address itself if it is not one of this Cluster's. */

@@ -22,6 +22,7 @@ type Servers = Readonly<Record<number, Partial<DataFacts>>>;
 
 const BAD = { damage: "page 7 of shop/orders.ibd is damaged" };
 const UNCHECKED = { pageCheck: "pending" } as const;
+const ABORTED = { pageCheck: "requested" } as const;
 const BACKLOG = { received: `${a.GROUP}:9-10` };
 const CRASHES = { ...BACKLOG, crashesOnApply: true };
 const EQUAL = { 0: 10, 1: 10, 2: 10 };
@@ -202,6 +203,16 @@ export const DAMAGE: readonly Row[] = [
     name: "the intact member is the seed, and keeps the damaged ones out",
     facts: down(2, { 0: BAD, 1: BAD }),
     expect: { ...REBOOT, keptOut: [VIA, DONOR] },
+  },
+  {
+    name: "a member that has aborted is kept out of the reboot",
+    facts: down(0, { 1: UNCHECKED, 2: ABORTED }),
+    expect: { ...REBOOT, keptOut: [a.addressOfOrdinal(2)] },
+  },
+  {
+    name: "a member that has aborted catches up first, however little it lacks",
+    facts: left({ 2: ABORTED }),
+    expect: { type: "catch-up", source: VIA },
   },
   {
     name: "a damaged member waits for the intact seed, even if that has a backlog",
