@@ -48,8 +48,8 @@ function withBackoff(action: AgentAction, facts: Facts): AgentAction {
 /** Runs the checks below in order, and returns the first action that a check produces. */
 function decideByState(facts: Facts): AgentAction {
   const { local } = facts;
-  if (facts.now - local.at > MAX_OBSERVATION_AGE_MS) return observationIsOld();
   if (local.server !== "up") return serverDoesNotAnswer(local);
+  if (facts.now - local.at > MAX_OBSERVATION_AGE_MS) return observationIsOld();
   return clusterIsPausedOrDeleted(facts) ??
     podWasReplaced(facts, local) ??
     recoveryHasFailed(local) ??

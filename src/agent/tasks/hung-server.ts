@@ -32,9 +32,11 @@ export class HungServerKiller implements Task {
 
   observe({ disk, local }: TaskView): void {
     if (local.server === "up" || local.errno !== undefined) this.#silentSince = local.at;
-    else if (!local.isSlow) this.#silentSince = undefined;
-    // A restart does not help a server that waits for its disk.
-    else if (disk !== undefined && this.#silentSince !== undefined) this.#silentSince = local.at;
+    else if (local.server === "starting") this.#silentSince = undefined;
+    // A hang can begin with another error than a timeout. A restart does not help against a disk.
+    else if (this.#silentSince !== undefined && (!local.isSlow || disk !== undefined)) {
+      this.#silentSince = local.at;
+    }
   }
 
   isNeeded({ local }: TaskView): boolean {

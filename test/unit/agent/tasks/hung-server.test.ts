@@ -10,6 +10,7 @@ const UP = { local: { server: "up" } };
 const SILENT = { local: { server: "unusable", isSlow: true } };
 const STARTING = { local: { server: "starting" } };
 const REFUSING = { local: { server: "unusable", errno: 1040 } };
+const CLOSED = { local: { server: "down", detail: "the connection is closed" } };
 const STALLED = { ...SILENT, disk: { type: "stalled" } };
 
 /** Each observation is a state and its time in seconds. */
@@ -21,6 +22,8 @@ const ROWS: [string, boolean, Observations][] = [
   ["it answered in between", false, [[UP, 0], [SILENT, 100], [UP, 200], [SILENT, 400]]],
   ["a refusal is an answer", false, [[UP, 0], [REFUSING, 200], [SILENT, 400]]],
   ["silent since its start", false, [[UP, 0], [STARTING, 1], [SILENT, 2], [SILENT, 9000]]],
+  ["the hang begins with a closed connection", true, [[UP, 0], [CLOSED, 3], [SILENT, 303]]],
+  ["it is not running", false, [[UP, 0], [CLOSED, 3], [CLOSED, 900]]],
   ["it waits for its disk", false, [[UP, 0], [STALLED, 20], [STALLED, 900]]],
   ["its disk has just returned", false, [[UP, 0], [STALLED, 900], [SILENT, 910]]],
   ["silent for long after that", true, [[UP, 0], [STALLED, 900], [SILENT, 1200]]],
