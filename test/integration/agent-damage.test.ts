@@ -95,9 +95,12 @@ t.test("a Cluster of three", async (t) => {
         JSON.stringify(await membersOf(world, namespace));
     });
   };
-  /** Waits for the check that follows a start of mysqld. */
-  const untilPagesChecked = async (member: Instance): Promise<void> => {
+  /** Afterwards neither the buffer pool nor the redo log has a page of app.cold. */
+  const restartCold = async (member: Instance): Promise<void> => {
     const since = member.lines.length;
+    await member.stopServer();
+    member.startServer();
+    restartAfterAborts(member);
     await waitFor("the page check has passed", HEAL_MS, () => {
       const lines = member.lines.slice(since);
       return Promise.resolve(lines.some(({ msg }) => msg === "the page check has passed") || "no");
@@ -134,6 +137,7 @@ t.test("a Cluster of three", async (t) => {
   };
 
   await t.test("a donor, before anyone has read the page", async (t) => {
+    await restartCold(second);
     await expectRepair(t, [second, third], async () => {
       await damage(second);
       await third.stopServer();
@@ -203,13 +207,7 @@ t.test("a Cluster of three", async (t) => {
   await t.test("a page of zeros on both secondaries, and an UPDATE", async (t) => {
     const primary = await findPrimary();
     const others = instances.filter((one) => one !== primary);
-    for (const member of others) {
-      await member.session(["FLUSH TABLES app.cold FOR EXPORT", "UNLOCK TABLES"]);
-      await member.stopServer();
-      member.startServer();
-      restartAfterAborts(member);
-      await untilPagesChecked(member);
-    }
+    for (const member of others) await restartCold(member);
     await expectRepair(t, others, async () => {
       for (const member of others) await zeroLeafPage(fileOf(member));
       await primary.sql("UPDATE app.cold SET n = 2");
