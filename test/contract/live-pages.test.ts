@@ -1,6 +1,6 @@
 // The page check under a server that writes, truncates, rebuilds and drops its tablespaces.
 
-import { open } from "node:fs/promises";
+import { open, truncate } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
@@ -79,6 +79,15 @@ t.test("a bad page is named", async (t) => {
   (await server.hold("FLUSH TABLES app.t FOR EXPORT"))();
   const page = await damageLeafPage(`${server.directory}/data/app/t.ibd`);
   t.strictSame((await checkAll()).damage, [`page ${page} of app/t.ibd has a wrong checksum`]);
+  await server.query("DROP TABLE app.t");
+});
+
+t.test("a truncated file is named", async (t) => {
+  await server.query(create("t"));
+  await server.query(fill("t"));
+  (await server.hold("FLUSH TABLES app.t FOR EXPORT"))();
+  await truncate(`${server.directory}/data/app/t.ibd`, 1 << 20);
+  t.strictSame((await checkAll()).damage, ["app/t.ibd is truncated"]);
   await server.query("DROP TABLE app.t");
 });
 

@@ -144,8 +144,10 @@ t.test("only mysqld's own report of a corrupt page marks the volume", async (t) 
   t.notOk(await isMarkedAfter("[ERROR] [MY-013183] [InnoDB] Assertion failure: buf0lru.cc"));
   t.notOk(await isMarkedAfter("[ERROR] [MY-012640] [InnoDB] Error number 28"));
   t.notOk(await isMarkedAfter(`[Note] [MY-010926] [Server] Access denied for user ' ${corrupt}'`));
-  t.ok(await isMarkedAfter("[ERROR] [MY-013183] [InnoDB] Assertion failure: btr0pcur.cc:339"));
-  rmSync(`${root}/volume/data/${DAMAGE_MARK_FILE}`);
+  for (const text of ["[MY-013183] [InnoDB] Assertion failure: btr0pcur.cc", "[MY-012153] Try"]) {
+    t.ok(await isMarkedAfter(`[ERROR] ${text}`), text);
+    rmSync(`${root}/volume/data/${DAMAGE_MARK_FILE}`);
+  }
   t.ok(await isMarkedAfter(corrupt));
   t.match((await startContainer(t, root)).arguments, DAMAGED_START_OPTION);
 });

@@ -59,12 +59,14 @@ ${renderWaitForDrainShellFunction(run)}
 
 ${renderHungShutdownShellFunction(hungShutdownSeconds)}
 
-# A page of zeros or an outdated one passes its checksum, and then fails an assertion of the B-tree.
+# A page has a wrong checksum, or lies beyond its file's end. A page of zeros or an outdated one passes
+# its checksum, and then fails an assertion of the B-tree.
 # A torn page that the doublewrite files repair has another code. The code must follow the time and
 # the thread, because the rest of a line can quote a user.
 note_damage() {
   case \${line#* * } in
-    '[ERROR] [MY-011906] '* | '[ERROR] [MY-013183] [InnoDB] Assertion failure: btr0'*)
+    '[ERROR] [MY-011906] '* | '[ERROR] [MY-012153] '* | \\
+    '[ERROR] [MY-013183] [InnoDB] Assertion failure: btr0'*)
       touch "$damaged" && sync "$damaged" ${data};;
   esac
 }

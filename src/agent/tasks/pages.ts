@@ -90,7 +90,7 @@ export class PageCheckTask implements Task {
     // A member that aborts whenever it applies never gets ONLINE.
     const mayRunOutside = isRequested && !mark && local.data?.cloneDonor === undefined;
     if (!isDue || !(isOnline(local.member) || mayRunOutside)) return;
-    await this.#continueCheck(clonedAt, mark);
+    await this.#continueCheck(clonedAt, mark, isOnline(local.member));
     return RUN_PAUSE_MS;
   }
 
@@ -115,7 +115,12 @@ export class PageCheckTask implements Task {
     }
   }
 
-  async #continueCheck(clonedAt: number, mark: DamageMark | undefined): Promise<void> {
+  /** A check passes only in the group. Until then, a member that has aborted stays a suspect. */
+  async #continueCheck(
+    clonedAt: number,
+    mark: DamageMark | undefined,
+    mayPass: boolean,
+  ): Promise<void> {
     const { clock, local, log, pages } = this.#options;
     if (clock.monotonic() < this.#nextStepAt) return;
     const begin = (): AsyncGenerator<LiveStep> =>
@@ -128,7 +133,8 @@ export class PageCheckTask implements Task {
     let step: LiveStep | undefined;
     for (let count = 0; count < STEPS_PER_RUN && !step?.isBad; count++) {
       const next = await check.steps.next();
-      if (next.done) return await this.#finish(check);
+      if (next.done && mayPass) return await this.#finish(check);
+      if (next.done) break;
       step = next.value;
       check.unchecked += step.unchecked;
     }

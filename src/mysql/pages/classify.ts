@@ -8,6 +8,8 @@ export type Tablespace = {
   readonly id: number;
   /** The size of a page in the file. */
   readonly pageBytes: number;
+  /** The tablespace has at least this many pages. */
+  readonly pages: number;
   /** True for ROW_FORMAT=COMPRESSED, whose pages have no trailer. */
   readonly isRowCompressed: boolean;
   readonly isEncrypted: boolean;
@@ -37,6 +39,7 @@ const AT = {
   compressedBytes: 32,
   spaceId: 34,
   body: 38,
+  spacePages: 46,
   spaceFlags: 54,
   descriptors: 150,
 } as const;
@@ -65,6 +68,7 @@ export function parseTablespaceHeader(header: Buffer, serverPageBytes: number): 
   return {
     isHeaderValid: 512 << pageShift === serverPageBytes && header.some(Boolean),
     id: header.readUInt32BE(AT.body),
+    pages: header.readUInt32BE(AT.spacePages),
     pageBytes: Math.min(compressedShift ? 512 << compressedShift : Infinity, serverPageBytes),
     isRowCompressed: compressedShift > 0,
     isEncrypted: (flags & ENCRYPTION_FLAG) !== 0,

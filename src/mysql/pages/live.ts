@@ -123,8 +123,13 @@ async function readStep(path: string, position: number, layout: Layout): Promise
   if (!file.hasHeader) return { ...step, unchecked: Math.sign(bytes.length) };
   // The header on disk can be older than a change of the tablespace's encryption.
   const results = checkPages(bytes, position, { ...file, isEncrypted: true });
-  // The system tablespace reserves pages that it never writes.
-  const empty = file.id === 0 ? [] : listEmptyPages(bytes, position, file);
+  // The system tablespace can continue in other files, and reserves pages that it never writes.
+  if (file.id === 0) return { ...step, ...results };
+  if (isLast && position + bytes.length < file.pages * file.pageBytes) {
+    const bad = { damage: `${path} is truncated`, page: Buffer.alloc(0) };
+    return { ...step, ...results, bad };
+  }
+  const empty = listEmptyPages(bytes, position, file);
   if (empty.length === 0) return { ...step, ...results };
   const descriptorsAt = position - position % file.pageBytes ** 2;
   const descriptors = Buffer.alloc(file.pageBytes);

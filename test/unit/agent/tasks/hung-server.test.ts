@@ -5,8 +5,11 @@ import t from "tap";
 import { HungServerKiller } from "../../../../src/agent/tasks/hung-server.ts";
 import { systemClock as clock } from "../../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../../src/base/log.ts";
+import * as a from "../builders.ts";
 
-const UP = { local: { server: "up" } };
+const UP = { local: { server: "up", member: a.member(1) } };
+const ALONE = { local: { server: "up", member: a.member(0) }, cluster: { members: 1 } };
+const PRIMARY = { ...ALONE, cluster: { members: 3 } };
 const SILENT = { local: { server: "unusable", isSlow: true } };
 const STARTING = { local: { server: "starting" } };
 const REFUSING = { local: { server: "unusable", errno: 1040 } };
@@ -19,6 +22,8 @@ type Observations = [{ local: object }, number][];
 const ROWS: [string, boolean, Observations][] = [
   ["silent for five minutes", true, [[UP, 0], [SILENT, 1], [SILENT, 300]]],
   ["silent for less", false, [[UP, 0], [SILENT, 1], [SILENT, 299]]],
+  ["a primary, after two minutes", true, [[PRIMARY, 0], [SILENT, 1], [SILENT, 120]]],
+  ["the only member", false, [[ALONE, 0], [SILENT, 1], [SILENT, 299]]],
   ["it answered in between", false, [[UP, 0], [SILENT, 100], [UP, 200], [SILENT, 400]]],
   ["a refusal is an answer", false, [[UP, 0], [REFUSING, 200], [SILENT, 400]]],
   ["silent since its start", false, [[UP, 0], [STARTING, 1], [SILENT, 2], [SILENT, 9000]]],

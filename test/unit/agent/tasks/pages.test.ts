@@ -152,3 +152,20 @@ t.test("the mark is reported while mysqld is down, and only a later clone clears
   t.equal(await records.readMark(CLONED_AT), undefined, "a later one, with mysqld's clock behind");
   t.notOk(existsSync(mark));
 });
+
+t.test("after an abort, the check runs outside the group, but passes only in it", async (t) => {
+  const { mark, start, state, write } = createMember(t);
+  const runAs = (task: PageCheckTask, member: object) => {
+    state.now += 5_000;
+    const local = { server: "up", member, data: { pageCheck: "requested" } };
+    return task.run({ local } as never);
+  };
+  const [outside, task] = [{ uuid: "a", members: [] }, start()];
+  for (let round = 0; round < 2; round++) await runAs(task, outside);
+  t.equal(state.shown.length, 1, "only the first statement, which keeps the request");
+  await runAs(task, ONLINE);
+  t.equal(state.shown.length, 2);
+  write(withByte(1));
+  for (let round = 0; round < 2; round++) await runAs(task, outside);
+  t.ok(existsSync(mark));
+});

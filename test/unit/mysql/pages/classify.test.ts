@@ -7,6 +7,7 @@ import { Chance } from "../../../model/random.ts";
 
 const SPACE = {
   id: 7,
+  pages: 4,
   pageBytes: 4096,
   isRowCompressed: false,
   isEncrypted: false,
