@@ -7,7 +7,8 @@ import { killServer } from "../../test/e2e/faults.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 
 const TABLE = "chaos_pages.t";
-const LAST_CLONE = "SELECT MAX(end_time) FROM performance_schema.clone_status";
+const LAST_CLONE =
+  "SELECT MAX(end_time) FROM performance_schema.clone_status WHERE state = 'Completed'";
 const HEAL_MS = 400_000;
 
 /** Must run well before the fault, or mysqld repairs the page from its doublewrite files. */
@@ -18,7 +19,7 @@ export async function createTableToDamage(database: Database): Promise<void> {
   await sql(database, primary, `INSERT INTO ${TABLE} VALUES (1, 0)`);
 }
 
-/** The returned function reads the page, and waits until a clone has replaced the member's data. */
+/** The returned function waits until a clone has replaced the member's data, and reads the page. */
 export async function damagePage(database: Database, pod: string): Promise<() => Promise<void>> {
   await sql(database, pod, `FLUSH LOCAL TABLES ${TABLE} FOR EXPORT`);
   await sql(database, pod, "UNLOCK TABLES");
@@ -27,11 +28,11 @@ export async function damagePage(database: Database, pod: string): Promise<() =>
   // A restart empties the buffer pool, which still has the good page.
   await killServer(database, pod);
   return async () => {
-    await waitFor(`${pod} can read the page`, HEAL_MS, async () => {
-      await sql(database, pod, `SELECT SUM(n) FROM ${TABLE}`);
-      return true;
+    // The check that follows a crash finds the page. Each read of it would interrupt the clone.
+    await waitFor(`${pod} is cloned`, HEAL_MS, async () => {
+      const [last] = await sql(database, pod, LAST_CLONE);
+      return last !== before && last !== "NULL" || "it is not";
     });
-    const [last] = await sql(database, pod, LAST_CLONE);
-    if (last === before) throw new Error("mysqld has repaired the page without a clone");
+    await sql(database, pod, `SELECT SUM(n) FROM ${TABLE}`);
   };
 }

@@ -153,7 +153,10 @@ t.test("a Cluster of three", async (t) => {
     }
   });
 
-  await t.test("a secondary whose agent is down", async (t) => {
+  await t.test("a secondary whose agent is down, with a prepared transaction", async (t) => {
+    const xa = (verb: string): string => `XA ${verb} 'order', 'branch', 7`;
+    await first.session([xa("START"), "INSERT app.t VALUES (-1)", xa("END"), xa("PREPARE")]);
+    await untilApplied(first, instances);
     await expectRepair(t, [second], async () => {
       await damage(second);
       await second.stopAgent();
@@ -164,6 +167,9 @@ t.test("a Cluster of three", async (t) => {
       });
       await second.startAgent();
     });
+    await first.session([xa("COMMIT")]);
+    await untilApplied(first, instances);
+    t.ok((await rowsOf(second)).has(-1), safety("the clone has the prepared transaction"));
   });
 
   await t.test("the primary", async (t) => {

@@ -32,11 +32,11 @@ const SHELL_PRIVILEGES = splitList(
 );
 
 /**
- * The agent needs these to purge binary logs, kill root's connections, use the admin port and clone
- * another member.
+ * The agent needs these to purge binary logs, kill root's connections, use the admin port, clone
+ * another member and find the prepared transactions that would block that clone.
  */
 const AGENT_PRIVILEGES = splitList(
-  "BINLOG_ADMIN, SYSTEM_USER, SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN",
+  "BINLOG_ADMIN, SYSTEM_USER, SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN, XA_RECOVER_ADMIN",
 );
 
 /** MySQL Shell requires this privilege from 8.3 on. Older servers reject a GRANT that names it. */
@@ -44,7 +44,7 @@ const GTID_TAG_PRIVILEGE = "TRANSACTION_GTID_TAG";
 
 /**
  * The agent's account lacks GTID_TAG_PRIVILEGE if MySQL 8.0 created it.
- * Stored data up to 0.3.0: it also lacks some or all of AGENT_PRIVILEGES. An account that lacks
+ * Stored data up to 0.6.0: it also lacks some or all of AGENT_PRIVILEGES. An account that lacks
  * only these is not reported as damaged.
  */
 export const PRIVILEGES_ADDED_LATER: readonly string[] = [...AGENT_PRIVILEGES, GTID_TAG_PRIVILEGE];

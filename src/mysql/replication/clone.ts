@@ -16,6 +16,8 @@ export const HAS_CLONE_MARK_SQL =
 const CLONE_TIMEOUT_MS = 14 * 86_400_000;
 /** The MySQL error for a CLONE that finished, but could not restart the server by itself. */
 const ER_RESTART_SERVER_FAILED = 3707;
+/** XA RECOVER fails with this error if the account lacks the privilege. */
+const ER_XAER_RMERR = 1401;
 const ER_CLONE_DONOR = 3862;
 const ER_TOO_MANY_CONCURRENT_CLONES = 3634;
 
@@ -26,6 +28,23 @@ export async function markForClone(session: Session): Promise<void> {
     [],
     60_000,
   );
+}
+
+/**
+ * The statements that roll back the prepared XA transactions, whose locks would keep CLONE from
+ * dropping their tables. The donor has those that the group knows.
+ * @throws SqlError
+ */
+export async function listXaRollbacks(session: Session): Promise<string[]> {
+  const rows = await session.query("XA RECOVER CONVERT XID").catch((error: unknown) => {
+    // Stored data up to 0.6.0: the account lacks the privilege until the member has been in the group.
+    if (sqlErrno(error) === ER_XAER_RMERR) return [];
+    throw error;
+  });
+  return rows.map(({ data, formatID, gtrid_length }) => {
+    const [hex, length] = [String(data).slice("0x".length), 2 * Number(gtrid_length)];
+    return `XA ROLLBACK X'${hex.slice(0, length)}', X'${hex.slice(length)}', ${formatID}`;
+  });
 }
 
 /** Whether the session's account may clone this server. @throws SqlError */

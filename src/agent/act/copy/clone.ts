@@ -11,6 +11,7 @@ import {
   cancelClone,
   cloneInstance,
   grantClonePrivilege,
+  listXaRollbacks,
   markForClone,
   mayCloneServer,
   readCloneStatus,
@@ -50,7 +51,8 @@ export async function cloneFrom(
       await assertNoNewTransactions(session, facts);
       assertLeaseHeld(permit);
       await markForClone(session);
-      await eraseGroupState(session, requireServerUp(facts).member.version);
+      const { version } = requireServerUp(facts).member;
+      await eraseGroupState(session, version, await listXaRollbacks(session));
       const caFile = await readTrustedCaFile(session, account);
       // read_only and offline_mode stay on.
       await session.query("SET GLOBAL super_read_only = OFF, GLOBAL clone_ssl_ca = ?", [caFile]);
