@@ -173,10 +173,13 @@ t.test("a Cluster of three", async (t) => {
   });
 
   await t.test("the primary", async (t) => {
-    await expectRepair(t, [first], async () => {
-      await damage(first);
+    // The first primary wrote the page, so its crash recovery could rebuild it. A clone's cannot.
+    await restartCold(first);
+    const cloned = await findPrimary();
+    await expectRepair(t, [cloned], async () => {
+      await damage(cloned);
       // Only its restart empties the buffer pool. A crash alone leads to a check.
-      await first.killServer();
+      await cloned.killServer();
     });
     const primary = await findPrimary();
     await expectRepair(t, [primary], async () => {
