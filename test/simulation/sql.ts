@@ -184,6 +184,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     };
     stop();
   }],
+  [/^XA RECOVER/, (_, answer) => answer([])],
   [/^SHOW SCHEMAS LIKE/, ({ server }, answer) => answer(server.volume.metadata ? [{}] : [])],
   [/^DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata/, ({ server }, answer) => {
     server.volume.metadata = undefined;
