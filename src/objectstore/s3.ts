@@ -262,11 +262,13 @@ export class S3Store implements ObjectStore {
 type ListQuery = {
   readonly prefix: string;
   readonly delimiter?: string;
-  readonly after?: string | undefined;
+  readonly after?: string;
 };
 
-function listCall({ after, ...query }: ListQuery, token?: string): S3Request {
-  const start = after === undefined ? {} : { "start-after": after };
-  const page = token === undefined ? start : { "continuation-token": token };
-  return { method: "GET", key: "", query: { "list-type": "2", ...query, ...page } };
+function listCall({ prefix, delimiter, after }: ListQuery, token?: string): S3Request {
+  const query: Record<string, string> = { "list-type": "2", prefix };
+  if (delimiter !== undefined) query["delimiter"] = delimiter;
+  if (token !== undefined) query["continuation-token"] = token;
+  else if (after !== undefined) query["start-after"] = after;
+  return { method: "GET", key: "", query };
 }

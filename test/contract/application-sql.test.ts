@@ -38,7 +38,9 @@ t.setTimeout(timeout);
 const reference = await startReference(t, 16_219, SQL_REFERENCE as Series);
 
 await t.test("members and a restore have the rows of a plain server", { timeout }, async (t) => {
-  const mysqld = SQL_WORKERS ? { replica_parallel_workers: SQL_WORKERS } : {};
+  const mysqld: Record<string, string> = SQL_WORKERS
+    ? { replica_parallel_workers: SQL_WORKERS }
+    : {};
   const group = await startGroup(t, { port: 16_210, series: SQL_SERIES as Series, mysqld });
   const [primary, ...secondaries] = group.members;
   await run(primary, "CREATE DATABASE app", "USE app", ...POSTS);

@@ -60,7 +60,7 @@ export function oneOfEach(all: readonly Audited[]): Audited[] {
 /** A request that changes nothing. The server asks for the right before it reads a body. */
 export function dryRequest(verb: Audited["verb"], path: string, what: string): KubeRequest {
   const method = METHODS[verb];
-  const query = verb === "watch" ? { watch: "1" } : {};
+  const query: Record<string, string> = verb === "watch" ? { watch: "1" } : {};
   if (method === "GET") return { what, method, path, query, headers: {} };
   const headers = { "content-type": `application/${verb === "patch" ? "merge-patch+" : ""}json` };
   return { what, method, path, query: { dryRun: "All" }, headers, body: '{"dryRun":["All"]}' };

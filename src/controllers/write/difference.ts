@@ -9,6 +9,7 @@
 //   - The notation of a quantity. The API server normalises it (1000m becomes 1).
 
 import { quantityValue } from "../../api/quantity.ts";
+import { sameJson } from "../../base/json.ts";
 import { PORT_KEYS } from "./edited-ports.ts";
 
 /** Paths whose strings are quantities. */
@@ -54,7 +55,7 @@ function compare(desired: unknown, live: unknown, path: string): string | undefi
 function compareMaps(desired: object, live: unknown, path: string): string | undefined {
   if (typeof live !== "object" || live === null) {
     // The API server often omits an empty map (it keeps emptyDir: {}, but may drop resources: {}).
-    return Object.keys(desired).length === 0 ? undefined : `${path.slice(1)} is missing`;
+    return sameJson(desired, {}) ? undefined : `${path.slice(1)} is missing`;
   }
   if (SELECTOR_PATH.test(path)) {
     const added = Object.keys(live).find((key) => fieldOf(desired, key) === undefined);

@@ -34,10 +34,12 @@ function start(multiPrimary = false) {
     spec: { containers: [{ name: "mysql" }, { name: "exporter" }] },
     status: {},
   }));
-  const selector = multiPrimary ? { [ROLE_LABEL]: "primary" } : { [POD_NAME]: "main-0" };
+  const selector: Record<string, string> = multiPrimary
+    ? { [ROLE_LABEL]: "primary" }
+    : { [POD_NAME]: "main-0" };
   const service = {
     metadata: { name: "main-primary" },
-    spec: { selector: selector as Record<string, string>, publishNotReadyAddresses: false },
+    spec: { selector, publishNotReadyAddresses: false },
   };
   const find = (name: string) => pods.find(({ metadata }) => metadata.name === name);
   const get = async ({ name }: { name: string }) => structuredClone(find(name) ?? service);

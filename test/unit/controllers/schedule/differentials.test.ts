@@ -31,7 +31,7 @@ function made(
   type = "Complete",
 ): Backup {
   const backup = aBackup(day, (type || undefined) as "Complete");
-  const annotations = base ? { [BASE_ANNOTATION]: locationOf(base) } : {};
+  const annotations: Record<string, string> = base ? { [BASE_ANNOTATION]: locationOf(base) } : {};
   return {
     ...backup,
     metadata: { ...backup.metadata, annotations, uid: day },

@@ -24,6 +24,7 @@ const rows: [string, object, object, string | undefined][] = [
   ["a missing value", { spec: { type: "x" } }, { spec: {} }, 'spec.type nothing → "x"'],
   ["a missing map", { spec: { a: { b: 1 } } }, { spec: {} }, "spec.a is missing"],
   ["an empty map equals a missing one", { spec: { a: {} } }, { spec: {} }, undefined],
+  ["a map of undefined fields equals a missing one", { a: { b: undefined } }, {}, undefined],
   ["an extra item", { a: [1] }, { a: [1, 2] }, "a has 2 → 1 items"],
   [
     "a list item is identified by its name",

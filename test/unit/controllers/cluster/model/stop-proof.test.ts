@@ -153,7 +153,9 @@ function afterLossOfNode({ before, node, pod, stated }: LostNode) {
   const stored = { name: "main-2", ordinal: 2, state: "Down", node: "node-2" } as const;
   const instances = [{ ...stored, ...(before !== undefined && { stopped: before }) }];
   const plain = aCluster({}, bootstrapped({ instances }));
-  const annotations = stated === undefined ? {} : { [POWERED_OFF_ANNOTATION]: stated };
+  const annotations: Record<string, string> = stated === undefined
+    ? {}
+    : { [POWERED_OFF_ANNOTATION]: stated };
   const snapshot = aSnapshot({
     cluster: { ...plain, metadata: { ...plain.metadata, annotations } },
     live: liveObjects(plain),

@@ -39,7 +39,9 @@ function reconcile({ claims, mysqld = {}, spec, status, template }: Stage) {
     live: template ? live : live.slice(0, -1),
     claims: claims.map((volume, ordinal): PersistentVolumeClaim => {
       const [storage = "", , recorded] = volume.split(" ");
-      const annotations = recorded ? { [SPEC_SIZE_ANNOTATION]: recorded } : {};
+      const annotations: Record<string, string> = recorded
+        ? { [SPEC_SIZE_ANNOTATION]: recorded }
+        : {};
       return {
         ...{ apiVersion: "v1", kind: "PersistentVolumeClaim" },
         metadata: { name: `data-main-${ordinal}`, annotations },

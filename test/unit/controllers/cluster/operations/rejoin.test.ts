@@ -27,7 +27,9 @@ function plan(reports: readonly Report[], spec = {}, request?: string, verificat
     { ...DATA_VOLUME, members: reports.length, ...spec },
     bootstrapped(verification && { verification: { ...verification } }),
   );
-  const annotations = request === undefined ? {} : { [REJOIN_ANNOTATION]: request };
+  const annotations: Record<string, string> = request === undefined
+    ? {}
+    : { [REJOIN_ANNOTATION]: request };
   const cluster = { ...plain, metadata: { ...plain.metadata, annotations } };
   const live = liveObjects({ ...cluster, spec: { ...cluster.spec, paused: false } });
   const { template } = (live.at(-1) as StatefulSet).spec;

@@ -363,7 +363,9 @@ t.test("a request above the node's capacity is refused, unless the member is to 
   ];
   for (const [name, spec, override, isRefused] of rows) {
     const plain = aCluster({ ...DATA_VOLUME, resources, ...spec }, bootstrapped());
-    const annotations = override === "" ? {} : { [LARGER_NODES_ANNOTATION]: override };
+    const annotations: Record<string, string> = override === ""
+      ? {}
+      : { [LARGER_NODES_ANNOTATION]: override };
     const cluster = { ...plain, metadata: { ...plain.metadata, annotations } };
     const live = liveObjects(cluster);
     const snapshot = aSnapshot({ cluster, live, pods, nodes: new Map([["n1", node]]) });
