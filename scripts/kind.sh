@@ -41,7 +41,7 @@ up() {
   kubectl apply -f deploy/crds/mysqlbackups.yaml >/dev/null
   kubectl apply -k deploy/install >/dev/null
   kubectl wait --for=condition=Established crd --all --timeout=60s >/dev/null
-  kubectl -n mysql-cluster-operator rollout status deployment/mysql-operator --timeout=180s
+  kubectl -n "$OPERATOR_NAMESPACE" rollout status deployment/mysql-operator --timeout=180s
 }
 
 case ${1:-} in

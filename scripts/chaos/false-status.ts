@@ -5,13 +5,14 @@ import { read } from "../../test/e2e/api.ts";
 import { LOGIN } from "../../test/e2e/careless/kinds.ts";
 import { type Database, primaryOf, sql } from "../../test/e2e/database.ts";
 import { connect } from "../../test/e2e/mysql.ts";
+import { OPERATOR_NAMESPACE } from "../../test/e2e/operator.ts";
 import { serviceAddress } from "../../test/e2e/outside-writer.ts";
 import { runPlugin } from "../../test/e2e/run-plugin.ts";
 
 const LIMIT_MS = 30_000;
 const WRITE_TIMEOUT_MS = 5_000;
 const OPERATOR_LEASE =
-  "/apis/coordination.k8s.io/v1/namespaces/mysql-operator/leases/mysql-operator";
+  `/apis/coordination.k8s.io/v1/namespaces/${OPERATOR_NAMESPACE}/leases/mysql-operator`;
 /** The operator renews its Lease more often than this while it reaches the API server. */
 const LEASE_SILENCE_MS = 12_000;
 

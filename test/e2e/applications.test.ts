@@ -22,6 +22,7 @@ import { killServer } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { askOnce, connect } from "./mysql.ts";
 import { restrictedNamespace } from "./namespace.ts";
+import { OPERATOR_ACCOUNT } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 
 const namespace = await restrictedNamespace(t, "applications");
@@ -166,7 +167,7 @@ await t.test("the connection Secret follows the spec and an edited password", as
   await t.rejects(apply(typo("shop_db", { name: "other" })), { message: /immutable/ });
   const edit = (name: string, ...flags: string[]) =>
     run("patch", "secret", name, "-p", '{"stringData":{"password":"a@b"}}', ...flags);
-  const asOperator = "--as=system:serviceaccount:mysql-operator:mysql-operator";
+  const asOperator = `--as=${OPERATOR_ACCOUNT}`;
   await t.rejects(edit("private", asOperator), { message: /only connection Secrets/ });
   await t.rejects(edit("typo-connection", asOperator), { message: /may not change a password/ });
   await edit("typo-connection");

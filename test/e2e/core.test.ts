@@ -9,19 +9,26 @@ import { ROLLED, untilApplied } from "./day-two.ts";
 import { killServer, signalServer } from "./faults.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { operatorIs, waitForOperatorRollout } from "./operator.ts";
+import {
+  OPERATOR_NAMESPACE,
+  operatorIs,
+  removeOperator,
+  waitForOperatorRollout,
+} from "./operator.ts";
 
-const OPERATOR_NAMESPACE = "mysql-cluster-operator";
 const TIMEOUT_MS = 300_000;
 const PODS = ["main-0", "main-1", "main-2"];
 
 t.test("the core installation", async (t) => {
-  t.teardown(restoreOperator);
+  t.teardown(async () => {
+    await removeOperator(OPERATOR_NAMESPACE);
+    await operatorIs(true);
+  });
   const database = { namespace: await restrictedNamespace(t, "databases"), name: "main" };
-  await operatorIs(false);
+  await removeOperator(OPERATOR_NAMESPACE);
   const start = Date.now();
   await kubectl(["apply", "-k", "fixtures/kubernetes/overlay-core"]);
-  await waitForOperatorRollout(OPERATOR_NAMESPACE);
+  await waitForOperatorRollout();
   await runLife(t, database);
 
   const requests = readAuditLog().filter((one) =>
@@ -73,15 +80,4 @@ async function runLife(t: Test, database: Database): Promise<void> {
     ["failover", "outage", "restart", "scaling"],
     safety("the Cluster has the row that it acknowledged after each step"),
   );
-}
-
-/** `kubectl delete -k` would also delete the Cluster CRD. */
-async function restoreOperator(): Promise<void> {
-  const kinds = "validatingadmissionpolicybinding,validatingadmissionpolicy";
-  const policies = ["mysql-cluster-operator-lease", "mysql-cluster-operator-deployment"];
-  await kubectl(["delete", kinds, ...policies, "--ignore-not-found"]);
-  await kubectl(["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found"], {
-    limitMs: TIMEOUT_MS,
-  });
-  await operatorIs(true);
 }

@@ -11,7 +11,7 @@ import { type Database, getPods, manifest, sql, waitUntilRight } from "./databas
 import { killAgent } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { killOperator, leader, leaseHolder, operatorPods } from "./operator.ts";
+import { killOperator, leader, leaseHolder, OPERATOR_NAMESPACE, operatorPods } from "./operator.ts";
 import { expectWithin, waitFor } from "./wait.ts";
 
 const SEEDS = Number(process.env["CREATION_SEEDS"] ?? 1);
@@ -96,7 +96,7 @@ async function killAgents(t: Test, database: Database, chance: Chance): Promise<
 }
 
 function logs(pod: string): Promise<string> {
-  return kubectl(["-n", "mysql-operator", "logs", pod]);
+  return kubectl(["-n", OPERATOR_NAMESPACE, "logs", pod]);
 }
 
 /** Whatever was repeated, the members are members of one and the same group. */

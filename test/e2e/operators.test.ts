@@ -11,13 +11,11 @@ import { type Database, getCluster, manifest, waitUntilRight } from "./database.
 import { deletePod } from "./faults.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { operatorIs, operatorPods, waitForOperatorRollout } from "./operator.ts";
+import { EARLIER_NAMESPACE, operatorPods } from "./operator.ts";
 import { kubeconfig } from "./kubeconfig.ts";
+import { install, TODAY } from "./versions.ts";
 
-const NAMESPACE = "mysql-operator";
-const ACCOUNT = "system:serviceaccount:mysql-operator:mysql-operator";
-/** Names of the ClusterRoles and of their bindings in deploy/everywhere. */
-const EVERYWHERE = ["mysql-operator-everywhere", "mysql-operator-secrets"];
+const ACCOUNT = `system:serviceaccount:${EARLIER_NAMESPACE}:mysql-operator`;
 const NODE_IMAGE = "localhost/mysql-operator:dev";
 const DENO_IMAGE = "localhost/mysql-operator:dev-deno";
 /** `deno task operator` with the minimal image's permissions: only credential plugins need to run. */
@@ -29,11 +27,7 @@ const RIGHT_MS = 240_000;
 
 // Guarantee: out-of-cluster
 t.test("other ways to run the operator", async (t) => {
-  t.teardown(async () => {
-    const leader = ["role,rolebinding", "mysql-operator-leader", "--ignore-not-found"];
-    await kubectl(["-n", NAMESPACE, "delete", ...leader]);
-    await operatorIs(true);
-  });
+  t.teardown(() => install(TODAY));
   const [databases, more, elsewhere, onNode, onDeno] = await Promise.all(
     ["databases", "more-databases", "elsewhere", "process-node", "process-deno"]
       .map(async (name): Promise<Database> => ({
@@ -41,7 +35,6 @@ t.test("other ways to run the operator", async (t) => {
         name: "main",
       })),
   ) as [Database, Database, Database, Database, Database];
-  await operatorIs(false);
   await withRolesOnly(t);
   const processes = [
     startOperator(t, ["node", "src/main.ts"], { ...onNode, image: NODE_IMAGE }),
@@ -65,8 +58,8 @@ t.test("other ways to run the operator", async (t) => {
     undefined,
     "elsewhere nobody did anything",
   );
-  for (const { metadata: { name } } of await operatorPods()) {
-    t.notMatch(await kubectl(["-n", NAMESPACE, "logs", name]), /forbidden/i, name);
+  for (const { metadata: { name } } of await operatorPods(EARLIER_NAMESPACE)) {
+    t.notMatch(await kubectl(["-n", EARLIER_NAMESPACE, "logs", name]), /forbidden/i, name);
   }
   t.equal(await agentImage(onNode), NODE_IMAGE);
   t.equal(await agentImage(onDeno), DENO_IMAGE);
@@ -79,10 +72,8 @@ t.test("other ways to run the operator", async (t) => {
 
 /** The operator as deploy/namespaced has it. */
 async function withRolesOnly(t: Test): Promise<void> {
-  await kubectl(["delete", "clusterrolebinding", ...EVERYWHERE]);
-  await kubectl(["delete", "clusterrole", ...EVERYWHERE]);
-  await kubectl(["apply", "-k", "fixtures/kubernetes/overlay-namespaced"]);
-  await waitForOperatorRollout();
+  const overlay = "fixtures/kubernetes/overlay-namespaced";
+  await install({ overlay, image: NODE_IMAGE, namespace: EARLIER_NAMESPACE });
   const questions = [["list", "pods"], ["get", "secrets"], ["list", "mysqlclusters"]] as const;
   for (const [verb, resource] of questions) {
     t.equal(await mayEverywhere(verb, resource), "no", `${verb} ${resource} everywhere`);

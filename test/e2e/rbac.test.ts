@@ -18,6 +18,7 @@ import {
   readAudited,
   replaysOf,
 } from "./audit-log.ts";
+import { OPERATOR_ACCOUNT, OPERATOR_NAMESPACE } from "./operator.ts";
 import { SERVICE_MONITORS } from "./service-monitors.ts";
 import { waitFor } from "./wait.ts";
 
@@ -132,8 +133,10 @@ function isForFeature({ objectRef, requestObject }: Audited): boolean {
 
 const audited = readAudited();
 const sentBy = (who: RegExp) => audited.filter(({ user }) => who.test(user.username));
-const ofOperator = sentBy(/^system:serviceaccount:mysql-operator:mysql-operator$/);
-const atHome = ofOperator.filter(({ requestURI }) => requestURI.includes("s/mysql-operator/"));
+const ofOperator = sentBy(new RegExp(`^${OPERATOR_ACCOUNT}$`));
+const atHome = ofOperator.filter(({ requestURI }) =>
+  requestURI.includes(`/namespaces/${OPERATOR_NAMESPACE}/`)
+);
 const ofAgents = oneOfEach(sentBy(/^system:serviceaccount:.*-agent$/)).flatMap(replaysOf);
 const everywhere = oneOfEach(ofOperator).flatMap(replaysOf);
 const agentRules = ofOperator.flatMap(({ requestObject }) => requestObject?.rules ?? []);

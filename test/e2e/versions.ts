@@ -6,7 +6,12 @@ import { join } from "node:path";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
 import { cluster, kubectl, ROOT, run } from "./kubectl.ts";
-import { waitForOperatorRollout } from "./operator.ts";
+import {
+  EARLIER_NAMESPACE,
+  OPERATOR_NAMESPACE,
+  removeOperator,
+  waitForOperatorRollout,
+} from "./operator.ts";
 import { waitFor } from "./wait.ts";
 import { AGENT_BEFORE_UPGRADE_ANNOTATION, CLUSTER_LABEL } from "../../src/api/labels.ts";
 
@@ -15,6 +20,8 @@ export type Version = {
   readonly overlay: string;
   readonly image: string;
   readonly operatorImage?: string;
+  /** The namespace that the manifests install into, if not that of deploy/install. */
+  readonly namespace?: string;
 };
 
 export const TODAY: Version = {
@@ -35,16 +42,23 @@ export async function releasedVersion(release: string): Promise<Version> {
   };
   const overlay = join(folder, "source/fixtures/kubernetes/overlay");
   const image = await load("operator.tar", "image");
-  if (!existsSync(join(folder, "minimal.tar"))) return { overlay, image };
-  return { overlay, image, operatorImage: await load("minimal.tar", "minimal-image") };
+  const hasInstall = existsSync(join(folder, "source/deploy/install"));
+  const namespace = hasInstall ? OPERATOR_NAMESPACE : EARLIER_NAMESPACE;
+  if (!existsSync(join(folder, "minimal.tar"))) return { overlay, image, namespace };
+  return { overlay, image, namespace, operatorImage: await load("minimal.tar", "minimal-image") };
 }
 
-/** Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it runs. */
-export async function install({ overlay, image, operatorImage = image }: Version): Promise<void> {
+/**
+ * Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it
+ * runs. An operator in the other namespace is removed first, because the policies allow only one.
+ */
+export async function install(version: Version): Promise<void> {
+  const { overlay, image, operatorImage = image, namespace = OPERATOR_NAMESPACE } = version;
+  await removeOperator(namespace === OPERATOR_NAMESPACE ? EARLIER_NAMESPACE : OPERATOR_NAMESPACE);
   await kubectl(["apply", "-k", overlay]);
-  await waitForOperatorRollout();
+  await waitForOperatorRollout(namespace);
   await waitFor(`only ${operatorImage} as operator`, 60_000, async () => {
-    const pods = await podsOf("mysql-operator", "app.kubernetes.io/name=mysql-operator");
+    const pods = await podsOf(namespace, "app.kubernetes.io/name=mysql-operator");
     const images = pods.flatMap(({ spec }) => spec.containers.map((container) => container.image));
     return images.every((each) => each === operatorImage) || images.join();
   });

@@ -28,7 +28,7 @@ import {
 } from "../day-two.ts";
 import { apply, kubectl, patchSpec } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
-import { killOperator, leader } from "../operator.ts";
+import { killOperator, leader, OPERATOR_NAMESPACE } from "../operator.ts";
 import { agents, install, TODAY } from "../versions.ts";
 import { waitFor } from "../wait.ts";
 
@@ -131,7 +131,7 @@ function others(issue: Issue): Record<string, Change> {
       const metadata = { annotations: { "mysql.oracle.com/agent-image": image } };
       const spec = { containers: [{ name: "operator", image }] };
       const patch = JSON.stringify({ spec: { template: { metadata, spec } } });
-      await kubectl(["-n", "mysql-operator", "patch", "deployment/mysql-operator", "-p", patch]);
+      await kubectl(["-n", OPERATOR_NAMESPACE, "patch", "deployment/mysql-operator", "-p", patch]);
       return everyPod(database, async (pod) => (await agents(database))[pod], image);
     },
   };
