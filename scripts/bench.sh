@@ -2,7 +2,7 @@
 # bench.sh NAME [FLAGS]: runs a benchmark, prints its tables, and exits 1 if a target is missed.
 #
 #   watch [--pods 10000] [--changes 20000] [--runs 5]
-#       CPU and memory of listing and watching Pods, compared with client-go, kube-rs and
+#       CPU and memory of listing and watching Pods, compared with client-go and
 #       @kubernetes/client-node. Five runs take about half an hour.
 #   operator [--clusters 100,1000] [--quiet 60] [--rate 20] [--seconds 30]
 #       Memory, startup, idle cost and latency with many Clusters on an API server without nodes,
@@ -113,21 +113,6 @@ moco() {
   echo "$out"
 }
 
-# Builds the kube-rs program; prints its path.
-kube_rs() {
-  local out
-  out=$CACHE/bench-kube-rs-$(key_of "$BENCH"/kube-rs/{Cargo.toml,Cargo.lock,src/main.rs})-$CPU
-  if [ ! -x "$out" ]; then
-    command -v cargo >/dev/null || die "the kube-rs program needs Rust 1.100 or newer: https://rustup.rs"
-    say "building the kube-rs program: about 5 minutes on two cores"
-    CARGO_TARGET_DIR=$out.target cargo build --quiet --release --locked --manifest-path "$BENCH/kube-rs/Cargo.toml" >&2 ||
-      die "cargo build of $BENCH/kube-rs failed"
-    mv "$out.target/release/bench-kube-rs" "$out"
-    rm -rf "$out.target"
-  fi
-  echo "$out"
-}
-
 # Installs @kubernetes/client-node; prints the folder.
 client_node() {
   local out=$CACHE/bench-client-node-$CLIENT_NODE_VERSION
@@ -199,9 +184,8 @@ shift
 if [ "$name" = watch ]; then
   mkdir -p "$CACHE"
   peer_go=$(go_program client-go)
-  peer_rs=$(kube_rs)
   peer_node=$(client_node)
-  set -- --client-go "$peer_go" --kube-rs "$peer_rs" --client-node "$peer_node" "$@"
+  set -- --client-go "$peer_go" --client-node "$peer_node" "$@"
 fi
 if [ "$name" = operator ]; then
   mkdir -p "$CACHE"

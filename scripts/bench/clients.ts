@@ -13,7 +13,6 @@ const OURS_PARSED = "ours, all parsed";
 export const TYPED = "client-go typed JSON";
 const DYNAMIC = "client-go dynamic JSON";
 export const PROTOBUF = "client-go protobuf";
-export const KUBE_RS = "kube-rs";
 export const CLIENT_NODE = "client-node";
 
 const DOCKERFILE = readFileSync(new URL("../../deploy/Dockerfile", import.meta.url), "utf8");
@@ -37,8 +36,6 @@ export type Options = {
   runs: number;
   /** The path of the binary built from client-go/. */
   clientGo: string;
-  /** The path of the binary built from kube-rs/. */
-  kubeRs: string;
   /** The folder into which @kubernetes/client-node was installed. */
   clientNode: string;
 };
@@ -52,7 +49,6 @@ export function readOptions(): Options {
       changes: text("20000"),
       runs: text("5"),
       "client-go": text(""),
-      "kube-rs": text(""),
       "client-node": text(""),
     },
   });
@@ -66,7 +62,6 @@ export function readOptions(): Options {
     changes: number("changes", 1),
     runs: number("runs", 1),
     clientGo: values["client-go"],
-    kubeRs: values["kube-rs"],
     clientNode: values["client-node"],
   };
 }
@@ -76,7 +71,7 @@ export const programOf = (file: string): string => fileURLToPath(new URL(file, i
 
 /** The command for each client. `cache` is the compile cache directory, as in the image. */
 export function clientCommands(
-  { clientGo, clientNode, kubeRs }: Options,
+  { clientGo, clientNode }: Options,
   { kubeconfig, cache }: { kubeconfig: string; cache: string },
 ): ClientCommand[] {
   const follow = [kubeconfig, NAMESPACE, podName(0)];
@@ -96,7 +91,6 @@ export function clientCommands(
     onGo(TYPED, "typed-json"),
     onGo(DYNAMIC, "dynamic"),
     onGo(PROTOBUF, "typed-protobuf"),
-    { name: KUBE_RS, argv: [kubeRs, ...follow], env: {} },
     // Runs without our V8 flags, which would slow down a client with a large heap.
     {
       ...onNode(CLIENT_NODE, "client-node.ts"),

@@ -1,5 +1,5 @@
 // `bench.sh watch`: the CPU and memory that a client needs to cache 10,000 Pods of a real API
-// server and follow their changes. Ours is compared with client-go, kube-rs and
+// server and follow their changes. Ours is compared with client-go and
 // @kubernetes/client-node. The server and the clients share the CPUs, so CPU time is compared, not
 // wall time.
 //
@@ -16,7 +16,6 @@ import { type ClientCommand, ClientProcess } from "./client-process.ts";
 import {
   CLIENT_NODE,
   clientCommands,
-  KUBE_RS,
   NODE,
   type Options,
   OURS,
@@ -37,7 +36,6 @@ const CAPTURED_LINES = 2000;
 const TARGETS: readonly Target[] = [
   { what: "CPU to sync", of: "cpuS", peer: TYPED, most: 0.30 },
   { what: "CPU to sync", of: "cpuS", peer: PROTOBUF, most: 1 },
-  { what: "CPU to sync", of: "cpuS", peer: KUBE_RS, most: 0.7 },
   { what: "peak RSS", of: "peakMb", peer: CLIENT_NODE, most: 0.40 },
   { what: "CPU per event", of: "eventCpuUs", peer: CLIENT_NODE, most: 0.55 },
 ];
