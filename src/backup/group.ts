@@ -116,8 +116,8 @@ export async function withMemberSession<T>(
   server: Endpoint,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const session = await openMemberSession(group, server);
-  return await work(session).finally(() => session.close());
+  using session = await openMemberSession(group, server);
+  return await work(session);
 }
 
 export function dumpSessionsOn(

@@ -78,9 +78,8 @@ export async function readPieces(
   chunk: Buffer,
 ): Promise<void> {
   for (const { path, position, offset, length } of pieces) {
-    const file = await open(join(directory, path));
-    const { bytesRead } = await file.read(chunk, offset, length, position)
-      .finally(() => file.close());
+    await using file = await open(join(directory, path));
+    const { bytesRead } = await file.read(chunk, offset, length, position);
     if (bytesRead !== length) throw new Error(`${path} became shorter while it was copied`);
   }
 }

@@ -39,35 +39,31 @@ export async function removeBackup(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, clusterName = "", log, path, recreation } = options;
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  try {
-    const sign = recreation &&
-      await findSignOfOriginal(store, { ...recreation, clusterName, path }, signal);
-    if (sign) {
-      throw new TerminalError(
-        `nothing was removed, because the original of this recreated Backup may still run: ${sign} ` +
-          "is newer than this copy. Delete the recreated Backup objects, which leaves their data",
-      );
-    }
-    const root = storageRootOfBackup(path);
-    const isDump = isDumpPath(path) || root === path;
-    // In this order, because a differential releases its hold only after it is complete.
-    await assertNotHeld(store, options, signal);
-    if (!isDump) await assertNotNeeded(store, path, signal);
-    await store.discardParts(path, signal);
-    // A dump is deleted before its mark, without which it would look trustworthy.
-    await store.delete(path, signal);
-    const keys = await listObjectKeys(store, `${path}-`, signal);
-    await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
-    const entries = isDump ? [] : await listObjectKeys(store, `${backupCatalogKey(path)}-`, signal);
-    for (const entry of entries) await store.delete(entry, signal);
-    const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
-    const location = { root, store, key, clock, log };
-    const logs = isDump ? 0 : await pruneArchivedLogs(location, signal);
-    log.info("removed", { path, objects: keys.length, logs });
-  } finally {
-    await store.close();
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const sign = recreation &&
+    await findSignOfOriginal(store, { ...recreation, clusterName, path }, signal);
+  if (sign) {
+    throw new TerminalError(
+      `nothing was removed, because the original of this recreated Backup may still run: ${sign} ` +
+        "is newer than this copy. Delete the recreated Backup objects, which leaves their data",
+    );
   }
+  const root = storageRootOfBackup(path);
+  const isDump = isDumpPath(path) || root === path;
+  // In this order, because a differential releases its hold only after it is complete.
+  await assertNotHeld(store, options, signal);
+  if (!isDump) await assertNotNeeded(store, path, signal);
+  await store.discardParts(path, signal);
+  // A dump is deleted before its mark, without which it would look trustworthy.
+  await store.delete(path, signal);
+  const keys = await listObjectKeys(store, `${path}-`, signal);
+  await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
+  const entries = isDump ? [] : await listObjectKeys(store, `${backupCatalogKey(path)}-`, signal);
+  for (const entry of entries) await store.delete(entry, signal);
+  const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
+  const location = { root, store, key, clock, log };
+  const logs = isDump ? 0 : await pruneArchivedLogs(location, signal);
+  log.info("removed", { path, objects: keys.length, logs });
 }
 
 async function assertNotNeeded(

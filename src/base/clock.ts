@@ -91,7 +91,7 @@ export const systemClock: Clock = {
  * A timeout. Its `signal` aborts when the parent signal aborts, or with a TimeoutError when the
  * time is up.
  */
-export interface Deadline {
+export interface Deadline extends Disposable {
   readonly signal: AbortSignal;
   /** True once the timeout has expired. An abort of the parent signal does not set it. */
   readonly expired: boolean;
@@ -99,7 +99,7 @@ export interface Deadline {
   restart(ms: number): void;
   /** Cancels the timeout. `signal` is still aborted if the parent signal is aborted. */
   disarm(): void;
-  /** Cancels the timer and stops listening to the parent signal. Call it when the work is done. */
+  /** Cancels the timer and stops listening to the parent signal. `using` calls it. */
   clear(): void;
 }
 
@@ -120,6 +120,10 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
       controller.abort(new DOMException(`no answer within ${leftMs} ms`, "TimeoutError"));
     });
   };
+  const clear = (): void => {
+    cancel();
+    parent?.removeEventListener("abort", follow);
+  };
   restart(ms);
   if (parent?.aborted) follow();
   else parent?.addEventListener("abort", follow, { once: true });
@@ -130,10 +134,8 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
     },
     restart,
     disarm: () => cancel(),
-    clear() {
-      cancel();
-      parent?.removeEventListener("abort", follow);
-    },
+    clear,
+    [Symbol.dispose]: clear,
   };
 }
 

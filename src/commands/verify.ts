@@ -30,7 +30,7 @@ export async function runVerify(options: Options, signal: AbortSignal): Promise<
   const { clock, clusterName: name, log, podNamespace: namespace, request } = options;
   const connection = await loadConnection({ ...options, run: createExec(clock) });
   const userAgent = `mysql-operator-verify/${OPERATOR_VERSION}`;
-  const client = connect(connection, { userAgent, limitMs: API_TIMEOUT_MS, clock, log });
+  await using client = connect(connection, { userAgent, limitMs: API_TIMEOUT_MS, clock, log });
   const publish = (report: VerificationReport): Promise<unknown> => {
     const body = [
       { op: "test", path: "/status/verification/job", value: request.job },
@@ -45,8 +45,7 @@ export async function runVerify(options: Options, signal: AbortSignal): Promise<
   const limits = { absent, loadPercent, scope, patienceMs: PATIENCE_MS };
   const verify = (signal: AbortSignal): Promise<void> =>
     verifyData({ ...shared, ...limits, ...serversOf(options), signal });
-  await writeJobResult(options, () => withPublishedReport({ ...shared, publish, signal }, verify))
-    .finally(() => client.close());
+  await writeJobResult(options, () => withPublishedReport({ ...shared, publish, signal }, verify));
 }
 
 function serversOf(options: Options): Pick<VerifyOptions, "members" | "source"> {

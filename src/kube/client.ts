@@ -73,6 +73,10 @@ export class KubeClient {
     await this.#transport.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   /**
    * Sends any request. Returns the parsed JSON, or the text of a non-JSON response such as /readyz.
    */

@@ -132,13 +132,9 @@ class WatchDriver<T extends KubeObject> {
     const request = buildWatchRequest(type, this.#options, { resourceVersion, timeoutSeconds });
     if (this.#isCompressed) request.headers["accept-encoding"] = "gzip";
     const lifetimeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
-    const deadline = startDeadline(clock, lifetimeMs, this.#signal);
-    try {
-      const chunks = await client.openStream(request, deadline.signal);
-      await this.#read(chunks, deadline, clock.monotonic() + lifetimeMs);
-    } finally {
-      deadline.clear();
-    }
+    using deadline = startDeadline(clock, lifetimeMs, this.#signal);
+    const chunks = await client.openStream(request, deadline.signal);
+    await this.#read(chunks, deadline, clock.monotonic() + lifetimeMs);
   }
 
   async #read(

@@ -53,20 +53,16 @@ export async function copyByClone(
     if (!INCOMPATIBLE_ERRORS.includes(sqlErrno(cause) ?? 0)) throw error;
     throw new CloneRefusedError("a clone needs the source's settings in spec.mysqld", { cause });
   });
-  const session = await openClonedServer(context, donor, signal);
-  try {
-    pathsInDataDirectory(await listInnodbFiles(session));
-    await removeGroupReplicationState(session);
-    await removeChannels(session);
-    await removeSourceAccounts(session, context);
-    await lockAccountsWithoutPlugin(session, context.warn);
-    const [row] = await session.query(
-      "SELECT SUM(ESTIMATE) size FROM performance_schema.clone_progress",
-    );
-    report(Number(row?.size), Number(row?.size));
-  } finally {
-    session.close();
-  }
+  using session = await openClonedServer(context, donor, signal);
+  pathsInDataDirectory(await listInnodbFiles(session));
+  await removeGroupReplicationState(session);
+  await removeChannels(session);
+  await removeSourceAccounts(session, context);
+  await lockAccountsWithoutPlugin(session, context.warn);
+  const [row] = await session.query(
+    "SELECT SUM(ESTIMATE) size FROM performance_schema.clone_progress",
+  );
+  report(Number(row?.size), Number(row?.size));
 }
 
 /** RESET REPLICA ALL skips a group's channels, and one of them stores a password. */

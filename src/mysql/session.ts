@@ -172,6 +172,10 @@ export class Session {
     this.#break();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #break(cause?: SqlError): void {
     if (this.#broken) return;
     this.#broken = true;

@@ -112,6 +112,10 @@ export class AzureStore implements ObjectStore {
     await this.#agent.destroy();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async *#pages(
     selection: Readonly<Record<string, string>>,
     signal: AbortSignal,

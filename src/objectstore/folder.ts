@@ -68,14 +68,10 @@ export class FolderStore implements ObjectStore {
 
   getPart(key: string, from: number): Promise<Buffer | undefined> {
     return this.#try("read", key, async () => {
-      const file = await open(this.#pathOf(key)).catch(ignoreNotFound);
-      try {
-        const part = Buffer.alloc(MULTIPART_PART_BYTES);
-        const found = await file?.read(part, 0, MULTIPART_PART_BYTES, from);
-        return found && part.subarray(0, found.bytesRead);
-      } finally {
-        await file?.close();
-      }
+      await using file = await open(this.#pathOf(key)).catch(ignoreNotFound);
+      const part = Buffer.alloc(MULTIPART_PART_BYTES);
+      const found = await file?.read(part, 0, MULTIPART_PART_BYTES, from);
+      return found && part.subarray(0, found.bytesRead);
     });
   }
 
@@ -93,21 +89,17 @@ export class FolderStore implements ObjectStore {
   async *list(prefix: string, signal?: AbortSignal, after = ""): AsyncGenerator<StoredObject> {
     const parent = prefix.slice(0, prefix.lastIndexOf("/") + 1);
     const start = () => opendir(join(this.#root, parent)).catch(ignoreNotFound);
-    const folder = await this.#try("list", prefix, start);
+    await using folder = await this.#try("list", prefix, start);
     if (folder === undefined) return;
     const next = () => this.#try("list", prefix, () => folder.read().catch(ignoreNotFound));
-    try {
-      for (let entry = await next(); entry; entry = await next()) {
-        const key = parent + entry.name;
-        if (!key.startsWith(prefix)) continue;
-        if (entry.isDirectory()) yield* this.list(`${key}/`, signal, after);
-        if (!entry.isFile() || key <= after || key.endsWith(UNFINISHED_SUFFIX)) continue;
-        const path = join(this.#root, key);
-        const found = await this.#try("stat", key, () => stat(path).catch(ignoreNotFound));
-        if (found !== undefined) yield { key, bytes: found.size };
-      }
-    } finally {
-      await folder.close();
+    for (let entry = await next(); entry; entry = await next()) {
+      const key = parent + entry.name;
+      if (!key.startsWith(prefix)) continue;
+      if (entry.isDirectory()) yield* this.list(`${key}/`, signal, after);
+      if (!entry.isFile() || key <= after || key.endsWith(UNFINISHED_SUFFIX)) continue;
+      const path = join(this.#root, key);
+      const found = await this.#try("stat", key, () => stat(path).catch(ignoreNotFound));
+      if (found !== undefined) yield { key, bytes: found.size };
     }
   }
 
@@ -121,6 +113,10 @@ export class FolderStore implements ObjectStore {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #pathOf(key: string): string {
@@ -163,10 +159,6 @@ export async function exists(path: string): Promise<boolean> {
  * Flushes a directory to disk, so that a file created or renamed in it survives a power failure.
  */
 export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path);
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
+  await using folder = await open(path);
+  await folder.sync();
 }

@@ -15,7 +15,7 @@ export const toUploadBody = (data: Buffer): UploadBody => ({ data, sha256: sha25
 
 export type StoredObject = { readonly key: string; readonly bytes: number };
 
-export interface ObjectStore {
+export interface ObjectStore extends AsyncDisposable {
   /** Stores the object atomically. @throws StoreError */
   put(key: string, body: UploadBody, signal: AbortSignal): Promise<void>;
   /** Returns the object's content, or undefined if it does not exist. @throws StoreError */
@@ -47,6 +47,7 @@ export interface ObjectStore {
    * @throws StoreError
    */
   folders(prefix: string, signal: AbortSignal, after?: string): Promise<string[]>;
+  /** Never fails, so `await using` cannot wrap a StoreError in a SuppressedError. */
   close(): Promise<void>;
 }
 

@@ -30,8 +30,8 @@ export async function sendHttpRequest(
   { body, headers, idleMs, method, origin, path }: HttpRequest,
   signal: AbortSignal,
 ): Promise<S3Response> {
-  const total = startDeadline(clock, TOTAL_TIMEOUT_MS, signal);
-  const idle = startDeadline(clock, idleMs, total.signal);
+  using total = startDeadline(clock, TOTAL_TIMEOUT_MS, signal);
+  using idle = startDeadline(clock, idleMs, total.signal);
   let isOver = false;
   // Splits a large request body into slices, and restarts the idle timeout at each slice. The HTTP
   // client (undici) takes the next slice only after the socket has accepted the previous one, so
@@ -67,8 +67,6 @@ export async function sendHttpRequest(
     };
   } finally {
     isOver = true;
-    idle.clear();
-    total.clear();
   }
 }
 

@@ -144,6 +144,10 @@ export class S3Store implements ObjectStore {
     await this.#agent.destroy();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   get #headers(): Readonly<Record<string, string>> {
     return this.#options.place.headers ?? {};
   }

@@ -174,7 +174,7 @@ export class Controller {
     context: ReconcileContext,
     signal: AbortSignal,
   ): Promise<ReconcileResultOrError> {
-    const deadline = startDeadline(this.#options.clock, RECONCILE_TIMEOUT_MS, signal);
+    using deadline = startDeadline(this.#options.clock, RECONCILE_TIMEOUT_MS, signal);
     const timeout = untilAborted(deadline.signal).then(() => {
       if (deadline.expired) throw new Error(`reconcile timed out after ${RECONCILE_TIMEOUT_MS} ms`);
       return new Promise<never>(() => {}); // on shutdown, wait for the reconcile to end
@@ -184,8 +184,6 @@ export class Controller {
       return { result: await Promise.race([running, timeout]) };
     } catch (error) {
       return { error, expired: deadline.expired, aborted: signal.aborted };
-    } finally {
-      deadline.clear();
     }
   }
 }

@@ -199,20 +199,17 @@ export class LeaseLock {
   async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
-    const { signal, clear } = startDeadline(clock, limitMs, parent);
-    try {
-      // The holder updates the Lease without reading it first. If that update fails, fall back to
-      // reading the Lease and trying again.
-      if (this.held && await this.#put(render, signal).catch(() => false)) return true;
-      const view = await this.#read(signal);
-      if (canAcquireLease(view, identity, clock.monotonic())) {
-        return await this.#put(render, signal);
-      }
-      this.#sinceSent = undefined; // another process holds the Lease
-      return false;
-    } finally {
-      clear();
+    using deadline = startDeadline(clock, limitMs, parent);
+    const { signal } = deadline;
+    // The holder updates the Lease without reading it first. If that update fails, fall back to
+    // reading the Lease and trying again.
+    if (this.held && await this.#put(render, signal).catch(() => false)) return true;
+    const view = await this.#read(signal);
+    if (canAcquireLease(view, identity, clock.monotonic())) {
+      return await this.#put(render, signal);
     }
+    this.#sinceSent = undefined; // another process holds the Lease
+    return false;
   }
 
   async #read(signal: AbortSignal): Promise<ObservedLease> {

@@ -79,7 +79,10 @@ t.test("the exporter's account follows its Secret and cannot read application ta
           return await session.query(...args);
         },
       };
-      await t.rejects(sync(first, async () => ({ ...ends, close() {} }) as Session), /ends here/);
+      await t.rejects(
+        sync(first, async () => ({ ...ends, [Symbol.dispose]() {} }) as Session),
+        /ends here/,
+      );
     });
     await keep(first, [1, ACCESS_DENIED]);
     await keep(undefined, [ACCESS_DENIED, ACCESS_DENIED]);

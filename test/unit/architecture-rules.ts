@@ -118,8 +118,7 @@ const IMPURE = /\basync\b|\bawait\b|from "node:(fs|net|http|https|http2|child_pr
 const RANDOM = /\b(random(Bytes|Fill\w*|Int|UUID)|getRandomValues|generateKey\w*)\b/;
 
 const VAGUE_NAME = /(^|\/)(utils?|helpers?|common|misc|shared|lib|types)(\.ts)?(\/|$)/;
-const NOT_ERASABLE =
-  /^\s*(export\s+)?(const\s+)?enum\s|^\s*(export\s+)?namespace\s|^\s*(await )?using\s/m;
+const NOT_ERASABLE = /^\s*(export\s+)?(const\s+)?enum\s|^\s*(export\s+)?namespace\s/m;
 
 export type Source = { path: string; text: string };
 

@@ -80,7 +80,7 @@ export class PreStopRequestAuthorizer {
   /** Why the request is refused; undefined if the API server shows that the Pod is terminating. */
   async #findRefusalReason(): Promise<string | undefined> {
     const { client, clock, identity: { namespace, podName: name, podUid }, log } = this.#options;
-    const deadline = startDeadline(clock, READ_TIMEOUT_MS);
+    using deadline = startDeadline(clock, READ_TIMEOUT_MS);
     try {
       const pod = await client.of(pods).get({ namespace, name }, deadline.signal);
       return isPodTerminating(pod, podUid) ? undefined : "the Pod is not terminating";
@@ -88,8 +88,6 @@ export class PreStopRequestAuthorizer {
       // The details stay in the log: the caller is not authenticated.
       log.warn("cannot read the Pod for a drain request", { err: describeError(error) });
       return "the API server did not confirm that the Pod is terminating";
-    } finally {
-      deadline.clear();
     }
   }
 

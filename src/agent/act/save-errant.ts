@@ -187,12 +187,8 @@ async function writeSynced(file: string, text: string): Promise<void> {
 }
 
 async function sync(path: string, flags: string): Promise<void> {
-  const handle = await open(path, flags);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(path, flags);
+  await handle.sync();
 }
 
 async function syncFolder(path: string): Promise<void> {

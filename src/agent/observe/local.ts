@@ -118,12 +118,8 @@ export class LocalServerObserver {
 
   /** Runs `work` on a separate session, for statements that may be slow. @throws SqlError */
   async withSession<T>(work: (session: Session) => Promise<T>): Promise<T> {
-    const session = await this.open(this.#options.login, SLOW_CONNECT_TIMEOUT_MS);
-    try {
-      return await work(session);
-    } finally {
-      session.close();
-    }
+    using session = await this.open(this.#options.login, SLOW_CONNECT_TIMEOUT_MS);
+    return await work(session);
   }
 
   /** Opens a separate session, by default with the agent's account. @throws SqlError */

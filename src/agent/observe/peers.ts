@@ -102,8 +102,8 @@ export async function withPeerSession<T>(
   options: PeerConnectionOptions,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const session = await openPeerSession(address, options);
-  return await work(session).finally(() => session.close());
+  using session = await openPeerSession(address, options);
+  return await work(session);
 }
 
 /** Splits `host:port`. */

@@ -52,7 +52,7 @@ async function findNetworkFault(
   { host, port }: Endpoint,
   { clock, hosts }: ReachabilityOptions,
 ): Promise<ConnectionFault | undefined> {
-  const deadline = startDeadline(clock, STEP_TIMEOUT_MS);
+  using deadline = startDeadline(clock, STEP_TIMEOUT_MS);
   let step: "name" | "connection" = "name";
   try {
     const address = hosts?.lookUp(host) ??
@@ -65,7 +65,5 @@ async function findNetworkFault(
     return undefined;
   } catch (error) {
     return { step, detail: describeError(error) };
-  } finally {
-    deadline.clear();
   }
 }

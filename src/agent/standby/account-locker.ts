@@ -96,19 +96,15 @@ export class CopiedAccountLocker implements Task {
   async #readSource(spec: ReplicaSpec, executed: GtidSet): Promise<InventoryAccount[] | undefined> {
     const { clock, credentials, openSource } = this.#options;
     const server = { host: spec.source.host, port: spec.source.port };
-    const session = await openSource({
+    using session = await openSource({
       server,
       login: await credentials.login(spec),
       clock,
       ...TIMEOUTS,
     });
-    try {
-      const atSource = new GtidSet(await readExecutedGtids(session));
-      const isRelated = executed.minus(atSource).size < executed.size;
-      return isRelated ? await readInventoryAccounts(session) : undefined;
-    } finally {
-      session.close();
-    }
+    const atSource = new GtidSet(await readExecutedGtids(session));
+    const isRelated = executed.minus(atSource).size < executed.size;
+    return isRelated ? await readInventoryAccounts(session) : undefined;
   }
 
   async #closeConnections(session: Session): Promise<void> {

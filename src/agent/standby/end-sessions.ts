@@ -32,8 +32,8 @@ export async function endClientSessions(
   for (const id of ids) {
     await killConnection(session, id).catch(async (error: unknown) => {
       if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
-      const asRoot = await root.openSession();
-      await killConnection(asRoot, id).finally(() => asRoot.close());
+      using asRoot = await root.openSession();
+      await killConnection(asRoot, id);
     });
   }
   const poll = { clock, signal, intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS };

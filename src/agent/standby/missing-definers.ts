@@ -68,14 +68,12 @@ export class MissingDefinerObserver implements Task {
   }
 
   async run(): Promise<number> {
-    const session = await this.#root.openSession();
+    using session = await this.#root.openSession();
     const timer = new ScanTimer(this.#clock);
     try {
       this.#missing = await timer.time(() => readMissingDefiners(session));
     } catch (error) {
       if (!timer.hasTimedOut) throw error;
-    } finally {
-      session.close();
     }
     this.#hasTimedOut = timer.hasTimedOut;
     return derivePauseMs({ readMs: timer.readMs, hasFailed: timer.hasTimedOut }, CHECK_INTERVAL_MS);

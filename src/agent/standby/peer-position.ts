@@ -22,8 +22,8 @@ export async function readPeerSiteGtids(
 ): Promise<string> {
   const { host, port } = spec.source;
   const login = await credentials.login(spec);
-  const session = await openSource({ server: { host, port }, login, clock, ...TIMEOUTS });
-  return await readExecutedGtids(session).finally(() => session.close());
+  using session = await openSource({ server: { host, port }, login, clock, ...TIMEOUTS });
+  return await readExecutedGtids(session);
 }
 
 /** The peer site skips this site's internal transactions. */

@@ -38,8 +38,8 @@ export class ProgramPublisher implements Task {
     const { local: { session }, root } = this.#options;
     if (session === undefined) return "skipped";
     if (await areProgramChecksumsRequested(session)) {
-      const asRoot = await root.openSession();
-      await publishProgramChecksums(asRoot, session).finally(() => asRoot.close());
+      using asRoot = await root.openSession();
+      await publishProgramChecksums(asRoot, session);
     }
   }
 }

@@ -112,7 +112,7 @@ export class SiteReconciler {
     this.#extra = new ExtraTransactionChecker(options.local, options.dataDirectory);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#source.close();
     this.#session.close();
   }
@@ -251,8 +251,8 @@ export class SiteReconciler {
         return await lockWrites(session, lock, AGENT_USER);
       case "unlock-writes":
         if (facts.disabledEvents?.length) {
-          const asRoot = await this.#options.root.openSession();
-          await disableRecordedEvents(asRoot).finally(() => asRoot.close());
+          using asRoot = await this.#options.root.openSession();
+          await disableRecordedEvents(asRoot);
         }
         return await unlockWrites(session, nextRecordGtid(id, executed));
       case "write-record":

@@ -160,30 +160,26 @@ export class SiteTask implements Task {
     const { clock, cluster, local } = this.#options;
     const { signal } = this.#closed;
     const session = await local.open();
-    const reconciler = new SiteReconciler({
+    using reconciler = new SiteReconciler({
       ...this.#options,
       signal,
       readCluster: () => cluster.read(signal),
     }, session);
-    try {
-      for (let steps = 0; this.#site !== undefined && !signal.aborted;) {
-        const pass = await reconciler.reconcile(this.#site, cluster.facts ?? this.#cluster);
-        if (pass === undefined) break;
-        this.#role = deriveRole(pass.local);
-        steps = pass.step === undefined ? 0 : steps + 1;
-        if (steps > MAX_CONSECUTIVE_STEPS) {
-          throw new Error(`the step ${pass.step?.type} has no effect`);
-        }
-        if (pass.step !== undefined) continue;
-        if (pass.facts !== undefined) await this.#reporter.update(session, pass.facts);
-        this.#confirmedAt = clock.monotonic();
-        if (!pass.facts?.extra.unchecked) succeeded();
-        await clock.sleep(pauseAfter(pass), signal).catch(() => {}); // an abort ends the loop
+    for (let steps = 0; this.#site !== undefined && !signal.aborted;) {
+      const pass = await reconciler.reconcile(this.#site, cluster.facts ?? this.#cluster);
+      if (pass === undefined) break;
+      this.#role = deriveRole(pass.local);
+      steps = pass.step === undefined ? 0 : steps + 1;
+      if (steps > MAX_CONSECUTIVE_STEPS) {
+        throw new Error(`the step ${pass.step?.type} has no effect`);
       }
-      return 0;
-    } finally {
-      reconciler.close();
+      if (pass.step !== undefined) continue;
+      if (pass.facts !== undefined) await this.#reporter.update(session, pass.facts);
+      this.#confirmedAt = clock.monotonic();
+      if (!pass.facts?.extra.unchecked) succeeded();
+      await clock.sleep(pauseAfter(pass), signal).catch(() => {}); // an abort ends the loop
     }
+    return 0;
   }
 }
 

@@ -39,11 +39,7 @@ export class AbandonedRedirectCleaner implements Task {
 
   async run(): Promise<void> {
     const { clock, local } = this.#options;
-    const deadline = startDeadline(clock, CLEANUP_TIMEOUT_MS);
-    try {
-      await local.withSession((session) => endRedirect(this.#options, session, deadline.signal));
-    } finally {
-      deadline.clear();
-    }
+    using deadline = startDeadline(clock, CLEANUP_TIMEOUT_MS);
+    await local.withSession((session) => endRedirect(this.#options, session, deadline.signal));
   }
 }

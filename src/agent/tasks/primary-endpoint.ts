@@ -84,8 +84,8 @@ export class PrimaryServiceReadinessTask implements Task {
   }
 
   async run(): Promise<number> {
-    const deadline = startDeadline(this.#options.clock, CHECK_TIMEOUT_MS);
-    await this.#check(deadline.signal).finally(() => deadline.clear());
+    using deadline = startDeadline(this.#options.clock, CHECK_TIMEOUT_MS);
+    await this.#check(deadline.signal);
     if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) {
       return FAST_POLL_INTERVAL_MS;
     }

@@ -143,8 +143,8 @@ export class ReadEndpointTask implements Task {
   }
 
   async run(): Promise<number> {
-    const deadline = startDeadline(this.#options.clock, TIMEOUT_MS);
-    return await this.#update(deadline.signal).finally(() => deadline.clear());
+    using deadline = startDeadline(this.#options.clock, TIMEOUT_MS);
+    return await this.#update(deadline.signal);
   }
 
   async #update(signal: AbortSignal): Promise<number> {

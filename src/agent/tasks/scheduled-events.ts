@@ -72,10 +72,9 @@ export class ScheduledEventEnabler implements Task {
   async run({ local: { member: { viewId } }, spec }: ServerView): Promise<RunResult> {
     const { log, multiPrimary, readEventLog: readLog, root } = this.#options;
     this.#isEligible = true;
-    const session = await root.openSession();
+    using session = await root.openSession();
     const group = { hasNewView: viewId !== this.#viewId, hasSource: spec?.replica !== undefined };
-    const result = await resumeScheduledEvents(session, { ...group, multiPrimary, readLog })
-      .finally(() => session.close());
+    const result = await resumeScheduledEvents(session, { ...group, multiPrimary, readLog });
     if (result === undefined) return { skippedForMs: 1_000 };
     this.#viewId = viewId;
     const { enabled: events, states } = result;

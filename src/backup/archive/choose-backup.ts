@@ -100,52 +100,48 @@ export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal):
   }
   const until = parseRecoveryTargetText(options.until);
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const storage = { store, keys, signal };
+  const owners = "gtid" in until ? await findHistoriesWith(until.gtid, root, storage) : [];
+  const problems: string[] = [];
+  let doubtful: string | undefined;
+  let trusted: string | undefined;
+  const undone = new GtidSet(options.gtids?.toLowerCase());
+  const candidates = listCandidates(await listBackups(root, storage), until, owners);
+  for (const { folder } of withoutGtids(candidates, undone)) {
+    const distrust = await readDistrust(store, folder, signal);
+    if (distrust !== undefined && doubtful !== undefined) continue;
+    const opened = distrust && (distrust.level === "rejected" || undone.size > 0)
+      ? describeDistrust(distrust)
+      : await readManifest(folder, storage);
+    const problem = typeof opened === "string"
+      ? opened
+      : (options.target && describeWhyServerCannotOpenBackup(opened.manifest, options.target)) ??
+        await describeLostData(opened.manifest, { store, folder, key: opened.key }, signal);
+    if (problem !== undefined) {
+      log.warn("this backup is passed over", { folder, problem });
+      problems.push(`${folder}: ${problem}`);
+    } else if (distrust !== undefined) doubtful = folder;
+    else {
+      // An older backup needs the same logs and more, so it reaches no target that this one misses.
+      trusted = folder;
+      break;
+    }
+  }
+  const path = trusted ?? doubtful;
+  if (path === undefined) {
+    throw new TerminalError(
+      `no backup before the target is usable. The newest is ${problems[0]}`,
+    );
+  }
   try {
-    const owners = "gtid" in until ? await findHistoriesWith(until.gtid, root, storage) : [];
-    const problems: string[] = [];
-    let doubtful: string | undefined;
-    let trusted: string | undefined;
-    const undone = new GtidSet(options.gtids?.toLowerCase());
-    const candidates = listCandidates(await listBackups(root, storage), until, owners);
-    for (const { folder } of withoutGtids(candidates, undone)) {
-      const distrust = await readDistrust(store, folder, signal);
-      if (distrust !== undefined && doubtful !== undefined) continue;
-      const opened = distrust && (distrust.level === "rejected" || undone.size > 0)
-        ? describeDistrust(distrust)
-        : await readManifest(folder, storage);
-      const problem = typeof opened === "string"
-        ? opened
-        : (options.target && describeWhyServerCannotOpenBackup(opened.manifest, options.target)) ??
-          await describeLostData(opened.manifest, { store, folder, key: opened.key }, signal);
-      if (problem !== undefined) {
-        log.warn("this backup is passed over", { folder, problem });
-        problems.push(`${folder}: ${problem}`);
-      } else if (distrust !== undefined) doubtful = folder;
-      else {
-        // An older backup needs the same logs and more, so it reaches no target that this one misses.
-        trusted = folder;
-        break;
-      }
-    }
-    const path = trusted ?? doubtful;
-    if (path === undefined) {
-      throw new TerminalError(
-        `no backup before the target is usable. The newest is ${problems[0]}`,
-      );
-    }
-    try {
-      await checkRecoveryTarget({ ...options, path }, signal);
-      return path;
-    } catch (err) {
-      if (!(err instanceof TerminalError) || !trusted || !doubtful) throw err;
-      log.warn("the newest trusted backup does not reach the target", { folder: trusted, err });
-      await checkRecoveryTarget({ ...options, path: doubtful }, signal);
-      return doubtful;
-    }
-  } finally {
-    await store.close();
+    await checkRecoveryTarget({ ...options, path }, signal);
+    return path;
+  } catch (err) {
+    if (!(err instanceof TerminalError) || !trusted || !doubtful) throw err;
+    log.warn("the newest trusted backup does not reach the target", { folder: trusted, err });
+    await checkRecoveryTarget({ ...options, path: doubtful }, signal);
+    return doubtful;
   }
 }
 

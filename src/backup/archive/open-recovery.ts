@@ -72,49 +72,45 @@ export async function prepareRecovery(
 ): Promise<DownloadedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
   const until = options.until === "" ? undefined : parseRecoveryTargetText(options.until);
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  try {
-    const data = await store.get(manifestObjectKey(path), signal);
-    if (data === undefined) throw new Error(`there is no backup at ${path}`);
-    const doubt = await admitBackup(store, path, signal);
-    const backupKeys = await readEncryptionKeysFromSecret(encryptionDirectory);
-    const backup = await decodeManifest(
-      data,
-      findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
-    ).catch((cause: unknown) => {
-      throw new Error(`cannot use the backup at ${path}`, { cause });
-    });
-    await options.onManifest?.(backup);
-    if (until === undefined) {
-      const target = new GtidSet(backup.gtidExecuted);
-      const time = Date.parse(backupRecoveryPointTime(backup));
-      const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0, largestBytes: 0 };
-      return {
-        backup,
-        target,
-        time,
-        ...noLogs,
-        ...withDistrustWarning(deriveBackupTimeWarning(backup), doubt),
-      };
-    }
-    const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
-    const place = { store, root: storageRootOfBackup(path), keys };
-    // The credentials may only read.
-    const onChangedChunk = (chunk: ChangedLogChunk): Promise<void> =>
-      markChangedLogChunk(store, chunk, signal)
-        .catch((err: unknown) => options.log.warn("cannot mark the damaged chunk", { err }));
-    const logs = await downloadArchivedLogs(
-      { ...options, ...place, backup, until, onChangedChunk },
-      signal,
-    );
-    const { copiedAt, epoch } = backup;
-    const choices = epoch === undefined ? [] : await readChoices({ ...place, epoch }, signal);
-    const passed = choices.findLast(({ at }) =>
-      Date.parse(copiedAt) < Date.parse(at) && Date.parse(at) <= logs.time
-    );
-    const verdict = doubt ?? (passed && { level: "doubtful", cause: describeChoice(passed) });
-    return { ...withDistrustWarning(logs, verdict), backup };
-  } finally {
-    await store.close();
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const data = await store.get(manifestObjectKey(path), signal);
+  if (data === undefined) throw new Error(`there is no backup at ${path}`);
+  const doubt = await admitBackup(store, path, signal);
+  const backupKeys = await readEncryptionKeysFromSecret(encryptionDirectory);
+  const backup = await decodeManifest(
+    data,
+    findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
+  ).catch((cause: unknown) => {
+    throw new Error(`cannot use the backup at ${path}`, { cause });
+  });
+  await options.onManifest?.(backup);
+  if (until === undefined) {
+    const target = new GtidSet(backup.gtidExecuted);
+    const time = Date.parse(backupRecoveryPointTime(backup));
+    const noLogs = { skipped: [], eventChanges: [], count: 0, bytes: 0, largestBytes: 0 };
+    return {
+      backup,
+      target,
+      time,
+      ...noLogs,
+      ...withDistrustWarning(deriveBackupTimeWarning(backup), doubt),
+    };
   }
+  const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
+  const place = { store, root: storageRootOfBackup(path), keys };
+  // The credentials may only read.
+  const onChangedChunk = (chunk: ChangedLogChunk): Promise<void> =>
+    markChangedLogChunk(store, chunk, signal)
+      .catch((err: unknown) => options.log.warn("cannot mark the damaged chunk", { err }));
+  const logs = await downloadArchivedLogs(
+    { ...options, ...place, backup, until, onChangedChunk },
+    signal,
+  );
+  const { copiedAt, epoch } = backup;
+  const choices = epoch === undefined ? [] : await readChoices({ ...place, epoch }, signal);
+  const passed = choices.findLast(({ at }) =>
+    Date.parse(copiedAt) < Date.parse(at) && Date.parse(at) <= logs.time
+  );
+  const verdict = doubt ?? (passed && { level: "doubtful", cause: describeChoice(passed) });
+  return { ...withDistrustWarning(logs, verdict), backup };
 }

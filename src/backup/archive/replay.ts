@@ -64,31 +64,27 @@ export async function replayLogs(
     log.info("the binary logs are already replayed");
     return await readRecordedPoint(volume);
   }
-  const session = await waitForTemporaryServer(options, signal);
-  try {
-    const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
-    const before = await readScheduledEventStates(session);
-    const plan = await downloadAndApply(session, { ...options, path }, signal);
-    await removeGroupReplicationState(session);
-    const unknown = await restoreScheduledEventStates(session, { ...plan, before });
-    if (unknown.length > 0) {
-      log.warn("these scheduled events stay disabled, because their original status is unknown", {
-        events: unknown,
-      });
-    }
-    const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
-    const warning = [plan.warning, await describePreparedXa(session)].filter(Boolean).join("; ");
-    const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
-    log.info("replayed", { bytes: plan.bytes, ...point });
-    await stopTemporaryServer(session, options, signal);
-    const record = JSON.stringify({ folder: path, ...point, beside });
-    await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
-    await rename(dataDirectory, restoredDataDirectory(volume));
-    await syncFolder(volume);
-    return point;
-  } finally {
-    session.close();
+  using session = await waitForTemporaryServer(options, signal);
+  const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
+  const before = await readScheduledEventStates(session);
+  const plan = await downloadAndApply(session, { ...options, path }, signal);
+  await removeGroupReplicationState(session);
+  const unknown = await restoreScheduledEventStates(session, { ...plan, before });
+  if (unknown.length > 0) {
+    log.warn("these scheduled events stay disabled, because their original status is unknown", {
+      events: unknown,
+    });
   }
+  const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
+  const warning = [plan.warning, await describePreparedXa(session)].filter(Boolean).join("; ");
+  const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
+  log.info("replayed", { bytes: plan.bytes, ...point });
+  await stopTemporaryServer(session, options, signal);
+  const record = JSON.stringify({ folder: path, ...point, beside });
+  await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
+  await rename(dataDirectory, restoredDataDirectory(volume));
+  await syncFolder(volume);
+  return point;
 }
 
 async function downloadAndApply(

@@ -65,20 +65,16 @@ export async function checkBackupStorageAccess(
   signal: AbortSignal,
 ): Promise<void> {
   await readBackupEncryptionKey(options);
-  const store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
-  try {
-    // List before writing. If the endpoint URL wrongly includes the bucket, the listing fails
-    // before anything is written to the wrong place.
-    for await (const _ of store.list(`${options.path}-`, signal)) break;
-    const marker = await writeStartMarker(store, options, signal);
-    const problem = await describeUploadSizeProblem(store, marker, signal);
-    if (problem !== undefined) {
-      throw new StoreError(
-        `the storage does not list an object that was just uploaded: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
-      );
-    }
-  } finally {
-    await store.close();
+  await using store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
+  // List before writing. If the endpoint URL wrongly includes the bucket, the listing fails
+  // before anything is written to the wrong place.
+  for await (const _ of store.list(`${options.path}-`, signal)) break;
+  const marker = await writeStartMarker(store, options, signal);
+  const problem = await describeUploadSizeProblem(store, marker, signal);
+  if (problem !== undefined) {
+    throw new StoreError(
+      `the storage does not list an object that was just uploaded: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
+    );
   }
 }
 
@@ -102,7 +98,7 @@ export async function createBackup(
 ): Promise<BackupResult> {
   const { path } = options;
   const key = await readBackupEncryptionKey(options);
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
@@ -115,8 +111,6 @@ export async function createBackup(
   } catch (error) {
     if (error instanceof DamagedCopyError) await reportDamagedCopy(options, error.donor);
     throw error;
-  } finally {
-    await store.close();
   }
 }
 

@@ -51,7 +51,7 @@ export async function storeDump(options: DumpOptions, signal: AbortSignal): Prom
   });
   const hash = createHash("sha256");
   let [bytes, storedBytes] = [0, 0];
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const upload = async (chunks: AsyncGenerator<Buffer>): Promise<void> => {
     const text = observe(chunks, (chunk) => report(bytes += chunk.length));
     const packed = observe(packDump(text, key), (chunk) => {
@@ -79,7 +79,7 @@ export async function storeDump(options: DumpOptions, signal: AbortSignal): Prom
     isEventEnabled: ({ name, schema }) =>
       events.some((one) => one.enabled && one.name === name && one.schema === schema),
     store: upload,
-  }, signal).finally(() => store.close());
+  }, signal);
   for (const warning of warnings) log.warn("the dump has a warning", { warning });
   return {
     location: path,
@@ -113,10 +113,6 @@ async function estimateBytes(session: Session, databases: readonly string[]): Pr
 }
 
 async function checkStorageReachable(options: DumpOptions, signal: AbortSignal): Promise<void> {
-  const store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
-  try {
-    for await (const _ of store.list(options.path, signal)) break;
-  } finally {
-    await store.close();
-  }
+  await using store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
+  for await (const _ of store.list(options.path, signal)) break;
 }

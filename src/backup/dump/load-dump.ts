@@ -39,15 +39,7 @@ const NO_CHECKSUMS =
 
 /** Replaces the tables that the dump contains. Returns what the user should know about the result. */
 export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<string[]> {
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  return await loadFrom(store, options, signal).finally(() => store.close());
-}
-
-async function loadFrom(
-  store: ObjectStore,
-  options: LoadOptions,
-  signal: AbortSignal,
-): Promise<string[]> {
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const { log, path, rename = [] } = options;
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
   const download = createDownloader(store, options, signal);

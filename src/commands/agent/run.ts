@@ -81,16 +81,12 @@ export async function runAgent(
 ): Promise<void> {
   const connection = await loadConnection({ ...config, ...deps, run: createExec(deps.clock) });
   const userAgent = `mysql-operator-agent/${OPERATOR_VERSION}`;
-  const client = connect(connection, { userAgent, limitMs: API_REQUEST_TIMEOUT_MS, ...deps });
-  try {
-    const settings = await readAgentSettings(config);
-    await startAgent(
-      { config, settings, identity: instanceIdentityOf(config), client, ...deps },
-      signal,
-    );
-  } finally {
-    await client.close();
-  }
+  await using client = connect(connection, { userAgent, limitMs: API_REQUEST_TIMEOUT_MS, ...deps });
+  const settings = await readAgentSettings(config);
+  await startAgent(
+    { config, settings, identity: instanceIdentityOf(config), client, ...deps },
+    signal,
+  );
 }
 
 export type StartAgentOptions = AgentDeps & {

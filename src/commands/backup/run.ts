@@ -257,22 +257,20 @@ async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promi
 async function mark(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
   const { distrust, path: location } = options;
   if (distrust === null) throw new TerminalError("backup mark needs --distrust");
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  await markBackup(store, { ...distrust, location }, signal).finally(() => store.close());
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  await markBackup(store, { ...distrust, location }, signal);
 }
 
 async function inspect(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  return JSON.stringify(
-    await inspectBackup(store, { ...options, keys }, signal).finally(() => store.close()),
-  );
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  return JSON.stringify(await inspectBackup(store, { ...options, keys }, signal));
 }
 
 async function findLost(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const bases = options.path.split(",");
-  return JSON.stringify(await findLostBases(store, bases, signal).finally(() => store.close()));
+  return JSON.stringify(await findLostBases(store, bases, signal));
 }
 
 async function readGroupAccess(

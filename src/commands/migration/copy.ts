@@ -32,7 +32,7 @@ export async function runCopy(options: Options, signal: AbortSignal): Promise<vo
   const { clock, clusterName: name, log, podNamespace: namespace, podUid, request } = options;
   const connection = await loadConnection({ ...options, run: createExec(clock) });
   const userAgent = `mysql-operator-copy/${OPERATOR_VERSION}`;
-  const client = connect(connection, { userAgent, limitMs: API_TIMEOUT_MS, clock, log });
+  await using client = connect(connection, { userAgent, limitMs: API_TIMEOUT_MS, clock, log });
   const publish = (report: CopyReport): Promise<unknown> => {
     // The null removes the method that an earlier attempt has reported.
     const body = { status: { initialCopy: { podUid, method: null, ...report } } };
@@ -54,7 +54,7 @@ export async function runCopy(options: Options, signal: AbortSignal): Promise<vo
     );
     return renderRecoveryPoint(point);
   };
-  await writeJobResult(options, copy).finally(() => client.close());
+  await writeJobResult(options, copy);
 }
 
 async function readSourceLogin({ request, sourceDirectory }: Options): Promise<Login> {

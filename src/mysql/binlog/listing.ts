@@ -102,10 +102,10 @@ async function readEventEnd(
   from: number,
 ): Promise<number | undefined> {
   if (dataDirectory === undefined) return undefined;
-  const file = await open(`${dataDirectory}/${name}`);
+  await using file = await open(`${dataDirectory}/${name}`);
   // From its tenth byte on, an event's header has the event's length and the low 32 bits of its end.
   const fields = Buffer.alloc(8);
-  await file.read(fields, 0, fields.length, from + 9).finally(() => file.close());
+  await file.read(fields, 0, fields.length, from + 9);
   const end = from + fields.readUInt32LE(0);
   return end > from && end % 2 ** 32 === fields.readUInt32LE(4) ? end : undefined;
 }

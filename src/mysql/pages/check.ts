@@ -31,8 +31,8 @@ export type PageResults = {
 
 /** Returns the part of `buffer` that was filled, which is empty if the file is missing. */
 export async function readRange(path: string, position: number, buffer: Buffer): Promise<Buffer> {
-  const file = await open(path).catch(ignoreNotFound);
-  const read = await file?.read(buffer, 0, buffer.length, position).finally(() => file.close());
+  await using file = await open(path).catch(ignoreNotFound);
+  const read = await file?.read(buffer, 0, buffer.length, position);
   return buffer.subarray(0, read?.bytesRead ?? 0);
 }
 

@@ -193,14 +193,11 @@ async function readServerBehindService(
   server: Endpoint,
 ): Promise<string | undefined> {
   const timeouts = { connectTimeoutMs: PROBE_TIMEOUT_MS, queryTimeoutMs: PROBE_TIMEOUT_MS };
-  let session: Session | undefined;
   try {
-    session = await open({ server, login: await login(), clock, ...timeouts });
+    using session = await open({ server, login: await login(), clock, ...timeouts });
     return String((await session.query("SELECT @@server_uuid behind"))[0]?.behind);
   } catch (error) {
     if (error instanceof SqlError) return undefined;
     throw error;
-  } finally {
-    session?.close();
   }
 }

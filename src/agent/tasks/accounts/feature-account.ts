@@ -48,7 +48,7 @@ export async function reconcileFeatureAccount(
   ) return;
   const hash = password && hashPassword(password.reveal(), `${account.user} ${clusterUid}`);
   const steps = hash ? planAccount(systemPolicyOf(account), found, { hash }) : planDrop(account);
-  const writer = await open();
-  await runSteps(writer, steps).finally(() => writer.close());
+  using writer = await open();
+  await runSteps(writer, steps);
   log.info(hash ? "set up an account" : "dropped an account", { user: account.user });
 }

@@ -162,14 +162,12 @@ export class PasswordRotatingConnector {
    * `password`. Returns false if the server refuses the login or rejects the new password.
    */
   async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
-    const session = await this.#options.open(login).catch((error: unknown) => {
+    using session = await this.#options.open(login).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) return undefined;
       throw error;
     });
     if (session === undefined) return false;
-    return await this.#setPassword(session, { ...login, password }, true).finally(() =>
-      session.close()
-    );
+    return await this.#setPassword(session, { ...login, password }, true);
   }
 
   /**

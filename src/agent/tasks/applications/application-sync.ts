@@ -118,19 +118,15 @@ export class ApplicationSync implements Task {
   }
 
   async #apply(wanted: WantedApplications): Promise<PassResult> {
-    const session = await this.#options.root.openSession();
-    try {
-      return await applyApplications(wanted, {
-        ...this.#options,
-        session,
-        initSql: this.#initSql,
-        knownOrigins: this.#knownOrigins,
-        isChangingWildcards: this.#isChangingWildcards,
-        verifiedRevision: this.#verified?.revision,
-      });
-    } finally {
-      session.close();
-    }
+    using session = await this.#options.root.openSession();
+    return await applyApplications(wanted, {
+      ...this.#options,
+      session,
+      initSql: this.#initSql,
+      knownOrigins: this.#knownOrigins,
+      isChangingWildcards: this.#isChangingWildcards,
+      verifiedRevision: this.#verified?.revision,
+    });
   }
 }
 

@@ -68,9 +68,8 @@ export class OrphanedAccountObserver implements Task {
 
   async run({ cluster }: TaskView): Promise<void> {
     this.#isEligible = true;
-    const session = await this.#options.root.openSession();
-    const rows = await session.query(ORPHANS_SQL, [ownershipMarkOf(cluster?.uid ?? "")])
-      .finally(() => session.close());
+    using session = await this.#options.root.openSession();
+    const rows = await session.query(ORPHANS_SQL, [ownershipMarkOf(cluster?.uid ?? "")]);
     const names = rows.map(({ name }) => String(name));
     // Users that were applied with the Cluster take their accounts over before the second run.
     this.#orphans = names.filter((name) => this.#candidates.has(name));

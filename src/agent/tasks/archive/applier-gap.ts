@@ -50,15 +50,15 @@ export class ApplierGapRecorder implements Task {
     const location = pending && await this.#options.place();
     if (pending === undefined || location === undefined) return "skipped";
     const { committedAt = 0, epoch, errno, transaction } = pending;
-    const { root, store } = location;
+    await using store = location.store;
     // The applier's message can quote rows, and the record is not encrypted.
     const cause = `transaction ${transaction} stopped a secondary's applier with error ${errno}, ` +
       "and no other secondary had applied it";
     await recordReplayGap(
       { at: committedAt * 1000, cause, gtids: new GtidSet(transaction) },
-      { store, epochFolder: binlogArchiveFolder(root, epoch), previous: "" },
+      { store, epochFolder: binlogArchiveFolder(location.root, epoch), previous: "" },
       { ...this.#options, signal: this.#stop.signal },
-    ).finally(() => store.close());
+    );
     if (this.#pending === pending) this.#pending = undefined;
   }
 

@@ -146,8 +146,8 @@ export class ArchiveChecker implements Task {
     const check = { next, inputs, gap: gap?.gtids, usable, damaged, absent: state.absent, hole };
     await this.#store(place, check);
     if (rotates) {
-      const session = await openSession();
-      await rotateBinaryLog(session).finally(() => session.close());
+      using session = await openSession();
+      await rotateBinaryLog(session);
     }
     return check;
   }

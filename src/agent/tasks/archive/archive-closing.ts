@@ -77,13 +77,10 @@ export class ArchiveClosedMarker {
     try {
       const location = await place();
       if (location === undefined) return;
-      const { root, store } = location;
-      const marker = { key: archiveClosedKey(root), record: { until: formatTime(clock.now()) } };
-      const write = async (): Promise<void> => {
-        if (await store.get(marker.key, this.#signal)) return;
-        await putJsonObject(store, marker, this.#signal);
-      };
-      await write().finally(() => store.close());
+      await using store = location.store;
+      const key = archiveClosedKey(location.root);
+      const marker = { key, record: { until: formatTime(clock.now()) } };
+      if (!await store.get(key, this.#signal)) await putJsonObject(store, marker, this.#signal);
       this.#error = "";
     } catch (error) {
       if (this.#error !== "") return;

@@ -48,8 +48,8 @@ export class ChoiceRecorder implements Task {
     const location = latest && await this.#options.place();
     if (latest === undefined || location === undefined) return "skipped";
     const { epoch, ...choice } = latest;
-    await recordChoice({ ...location, epoch }, choice, this.#stop.signal)
-      .finally(() => location.store.close());
+    await using store = location.store;
+    await recordChoice({ ...location, store, epoch }, choice, this.#stop.signal);
     this.#recordedAt = choice.at;
   }
 

@@ -116,9 +116,9 @@ export class BinlogInspector {
     const { log, openRootSession } = this.#options;
     let isConnected = false;
     try {
-      const session = await openRootSession();
+      using session = await openRootSession();
       isConnected = true;
-      return await readViewsOnMetadata(session).finally(() => session.close());
+      return await readViewsOnMetadata(session);
     } catch (error) {
       log.warn("cannot list the views on the metadata schema", { err: describeError(error) });
       return isConnected && isTimeout(error) ? undefined : [];

@@ -43,22 +43,21 @@ export async function readLogSample(
   const at = clock.now();
   const hasOtherWriters = local?.server === "up" && primariesOf(local.member).length > 1;
   const completeUntil = hasOtherWriters ? at : site?.sourceAppliedUntil;
-  const hasReceivedAll = !hasOtherWriters || await passBarrier(await openSession());
+  const hasReceivedAll = !hasOtherWriters || await passBarrier(openSession);
   const gtids = hasReceivedAll ? await readExecutedGtidsIfCaughtUp(session) : undefined;
   const { number, position } = await readBinlogPosition(session);
   return { at, completeUntil, gtids, number, position };
 }
 
-/** Returns false after a timeout. Closes the session. */
-async function passBarrier(session: Session): Promise<boolean> {
+/** Returns false after a timeout. */
+async function passBarrier(openSession: () => Promise<Session>): Promise<boolean> {
+  using session = await openSession();
   try {
     await waitForOtherPrimaries(session, BARRIER_TIMEOUT_MS);
     return true;
   } catch (error) {
     if (isTimeout(error)) return false;
     throw error;
-  } finally {
-    session.close();
   }
 }
 

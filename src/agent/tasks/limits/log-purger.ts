@@ -285,11 +285,11 @@ export class BinaryLogPurger implements Task {
       const mayTryRoot = clock.monotonic() - this.#rootRefusedAt >= ROOT_LOGIN_RETRY_DELAY_MS;
       if (sqlErrno(error) !== MISSING_PRIVILEGE_ERRNO || !mayTryRoot) throw error;
     }
-    const root = await local.open(rootAccount.login).catch((error: unknown) => {
+    using root = await local.open(rootAccount.login).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) this.#rootRefusedAt = clock.monotonic();
       throw error;
     });
-    await purgeBinlogsBefore(root, number).finally(() => root.close());
+    await purgeBinlogsBefore(root, number);
   }
 
   /**

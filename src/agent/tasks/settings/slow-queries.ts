@@ -102,14 +102,10 @@ export class SlowQueryLogger implements Task {
 
 /** Reads at most MAX_BYTES_PER_ROUND of a file. Undefined if the file does not exist. */
 async function readStart(path: string): Promise<string | undefined> {
-  const file = await open(path).catch(ignoreNotFound);
+  await using file = await open(path).catch(ignoreNotFound);
   if (file === undefined) return undefined;
-  try {
-    const { size } = await file.stat();
-    const buffer = Buffer.alloc(Math.min(size, MAX_BYTES_PER_ROUND));
-    const { bytesRead } = await file.read(buffer, 0, buffer.length, 0);
-    return buffer.toString("utf8", 0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  const { size } = await file.stat();
+  const buffer = Buffer.alloc(Math.min(size, MAX_BYTES_PER_ROUND));
+  const { bytesRead } = await file.read(buffer, 0, buffer.length, 0);
+  return buffer.toString("utf8", 0, bytesRead);
 }

@@ -62,8 +62,8 @@ export class ConnectionReserve {
   async adjust(mayOpen: boolean): Promise<void> {
     const shared = this.#options.local.anySession;
     if (shared !== undefined) return await this.#adjust(shared, mayOpen);
-    const admin = await this.#openAdmin();
-    if (admin !== undefined) await this.#adjust(admin, mayOpen).finally(() => admin.close());
+    using admin = await this.#openAdmin();
+    if (admin !== undefined) await this.#adjust(admin, mayOpen);
   }
 
   /** Closes the reserve before one of its variables changes. The next `adjust` reopens it. */

@@ -72,9 +72,8 @@ export class WriteLimitObserver implements Task {
   }
 
   async run(): Promise<void> {
-    const deadline = startDeadline(this.#options.clock, TIMEOUT_MS);
-    await Promise.all(this.#pods.map((pod) => this.#read(pod, deadline.signal)))
-      .finally(() => deadline.clear());
+    using deadline = startDeadline(this.#options.clock, TIMEOUT_MS);
+    await Promise.all(this.#pods.map((pod) => this.#read(pod, deadline.signal)));
   }
 
   async #read(pod: string, signal: AbortSignal): Promise<void> {

@@ -112,10 +112,6 @@ async function* include(name: string, place: string, script: Script): AsyncGener
       place,
     );
   }
-  const handle = await open(path).catch(explainFileError);
-  try {
-    yield* readScript(handle, { ...script, names: [...names, name] });
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(path).catch(explainFileError);
+  yield* readScript(handle, { ...script, names: [...names, name] });
 }

@@ -101,6 +101,7 @@ for (
         return [{ preemptive: values[ordinal] === "8.0" ? null : values[ordinal] }];
       },
       close() {},
+      [Symbol.dispose]() {},
     } as unknown as Session);
     const dependencies = {
       log,

@@ -20,7 +20,8 @@ function slowServer() {
     await new Promise<void>((resolve) => clock.setTimer(20_000, resolve));
     throw new SqlError("no answer", { timedOut: true });
   };
-  const openSession = async () => ({ query, close() {} }) as unknown as Session;
+  const openSession = async () =>
+    ({ query, close() {}, [Symbol.dispose]() {} }) as unknown as Session;
   const repeat = async (seconds: number, poll: () => void) => {
     for (let second = 0; second < seconds; second++) {
       poll();

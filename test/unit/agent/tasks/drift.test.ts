@@ -101,6 +101,7 @@ function world(...servers: Server[]) {
         throw new SqlError("no answer", { timedOut: true });
       },
       close() {},
+      [Symbol.dispose]() {},
     }) as Session;
   const parts = {
     clock,

@@ -123,7 +123,11 @@ t.test("a joiner is a reader, and during its clone it needs the logs after its d
     login: () => Promise.resolve({ user: "agent", password: new Secret("x") }),
     open: ({ server: { host } }) =>
       Promise.resolve(
-        { query: (sql: string) => Promise.resolve(rowsOf(host, sql)), close() {} } as never,
+        {
+          query: (sql: string) => Promise.resolve(rowsOf(host, sql)),
+          close() {},
+          [Symbol.dispose]() {},
+        } as never,
       ),
   });
   const sets = await readers.read({ member: { members: [] } } as never, 3, undefined);

@@ -52,6 +52,7 @@ function createMember(t: Test, donor = "main-1:3306") {
       open: ({ server }: { server: { host: string } }) => ({
         query: () => Promise.resolve(state.asked.push(server.host)),
         close() {},
+        [Symbol.dispose]() {},
       }),
       pages: new PageRecords(data),
     } as never);

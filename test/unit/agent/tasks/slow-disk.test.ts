@@ -18,7 +18,11 @@ function observed(syncMs: number[], findings: Record<string, string> = {}) {
     bytes: 0,
     committedBytes: 0,
   }));
-  const sessionOf = (n: number) => ({ query: async () => [{ ...totals[n] }], close() {} });
+  const sessionOf = (n: number) => ({
+    query: async () => [{ ...totals[n] }],
+    close() {},
+    [Symbol.dispose]() {},
+  });
   const get = async ({ name }: { name: string }) => {
     const reason = findings[name];
     const report = aReport({ findings: reason ? [{ reason, message: "" }] : [] });

@@ -46,7 +46,7 @@ async function clone(end: End, ca?: string): Promise<{ steps: string[]; error?: 
     login: async () => ({ user: "agent", password: new Secret("x"), ca }),
     open: async () => {
       if (steps.length > 0) throw new SqlError("refused", { refused: true });
-      return { query, close() {} };
+      return { query, close() {}, [Symbol.dispose]() {} };
     },
   };
   const permit = { isStillHeld: () => true, release: async () => steps.push("release the Lease") };

@@ -26,7 +26,7 @@ function start(retryMs?: number) {
   const openAs = ({ password }: Login): Promise<Session> => {
     world.logins++;
     return password.reveal() === world.server
-      ? Promise.resolve({ query, close() {} } as unknown as Session)
+      ? Promise.resolve({ query, close() {}, [Symbol.dispose]() {} } as unknown as Session)
       : Promise.reject(new SqlError("Access denied", { errno: ACCESS_DENIED }));
   };
   const root = new PasswordRotatingConnector({

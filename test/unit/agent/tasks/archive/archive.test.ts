@@ -60,6 +60,7 @@ function start(t: Test, dataDirectory = "/nowhere") {
       ...new Set([...objects.keys()].flatMap((key) => key.match(`^${prefix}[^/]+(?=/)`) ?? [])),
     ],
     close: async () => {},
+    [Symbol.asyncDispose]: async () => {},
   } as unknown as ObjectStore;
   // One row that answers every query. The log stays empty, so no file is read.
   const query = async () =>
@@ -74,7 +75,8 @@ function start(t: Test, dataDirectory = "/nowhere") {
     log,
     archive: archiveIn("old"),
     place: async () => ({ store, root: "c", intervalMs: 10_000 }),
-    openSession: async () => ({ query, broken: false, close() {} }) as unknown as Session,
+    openSession: async () =>
+      ({ query, broken: false, close() {}, [Symbol.dispose]() {} }) as unknown as Session,
     isRunning: async () => !world.hasExited,
     dataDirectory,
     reached: () => {},

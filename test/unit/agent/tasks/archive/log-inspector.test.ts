@@ -51,7 +51,7 @@ t.test("a statement on views is a gap if the views cannot be listed in time", as
   const folder = t.testdir({ log: bytes });
   const store = new FolderStore(folder);
   const gapAfter = async (query: () => Promise<never[]>) => {
-    const openRootSession = async () => ({ query, close() {} }) as unknown as Session;
+    const openRootSession = async () => ({ query, [Symbol.dispose]() {} }) as unknown as Session;
     await new BinlogInspector(
       { clock: new FakeClock(), log, signal, onGap() {}, openRootSession },
       { store, epochFolder: "e", path: `${folder}/log`, previous: "", inspected: 0 },

@@ -20,7 +20,7 @@ t.test("a sample has a GTID set only once the barrier has passed", async (t) => 
     const query = async () => failure ? Promise.reject(new SqlError("", failure)) : [];
     const sample = await readLogSample(session, local, {
       clock,
-      openSession: async () => ({ query, close() {} }) as never,
+      openSession: async () => ({ query, [Symbol.dispose]() {} }) as never,
     });
     t.strictSame([sample.gtids, sample.completeUntil], [gtids, clock.now()]);
   }

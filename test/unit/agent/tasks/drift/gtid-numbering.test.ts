@@ -52,7 +52,11 @@ function start(members: readonly ViewMember[], servers: Server[], isBusy = true)
     if (!sql.includes("gtid_executed")) return [];
     return [{ executed: `${a.GROUP}:1-${isBusy ? ++committed : committed}` }];
   };
-  const sessionOf = (n: number) => ({ query: async (sql: string) => answer(n, sql), close() {} });
+  const sessionOf = (n: number) => ({
+    query: async (sql: string) => answer(n, sql),
+    close() {},
+    [Symbol.dispose]() {},
+  });
   const task = new GtidMismatchDetector({
     clock,
     log,

@@ -15,7 +15,7 @@ t.test("the members' architectures are compared once for each view", async (t) =
   let closed = 0;
   const open: OpenSession = async ({ server }) => ({
     query: async () => [{ machine: onArm.has(server.host) ? "aarch64" : "x86_64" }],
-    close: () => closed++,
+    [Symbol.dispose]: () => closed++,
   } as unknown as Session);
   const login = async () => ({ user: "agent", password: new Secret("password") });
   const task = new ArchitectureObserver({ clock, identity: a.identity(0), login, open });
