@@ -1,6 +1,6 @@
 #!/bin/sh
 # collect-files.sh OUT [FROM]: run in the MySQL image while the operator's image is built. Adds to OUT, which
-# already holds the runtime, mysqladmin, mysqldump, MySQL Shell, a client plugin, every shared library that they need, the
+# already holds the runtime, mysqladmin, MySQL Shell, a client plugin, every shared library that they need, the
 # certificate authorities and an account for uid 27. Nothing else gets into the image. FROM is where the
 # image's files are, if not at /. Works in slim images: no find, no awk.
 # collect-files.sh --runtime-only OUT [FROM]: for the minimal image. Adds only the runtime's libraries and the account.
@@ -107,8 +107,6 @@ take_mysql() {
     if [ -e "$out/usr/local/bin/$program" ]; then check_runtime "$program"; fi
   done
   check_shell
-  # Only for `kubectl mysql export` of release 0.3.0, which runs it in the agent's container.
-  if [ -e "$from/usr/bin/mysqldump" ]; then take_program /usr/bin/mysqldump; fi
   for folder in /usr/lib/mysqlsh /usr/lib64/mysqlsh /usr/libexec/mysqlsh /usr/share/mysqlsh; do
     if [ -d "$from$folder" ]; then take "$folder"; fi
   done

@@ -1,7 +1,7 @@
 # Oracle's current operator uses three names of this folder: a CRD, the namespace and the Deployment.
-# Releases up to 0.3.0 also share a ClusterRole's name. `kubectl delete` matches by name alone, so
-# cleaning up after a failed installation would delete Oracle's objects. This policy rejects those
-# deletions while the CRD is Oracle's. ../install shares no name and omits the policy.
+# `kubectl delete` matches by name alone, so cleaning up after a failed installation would delete
+# Oracle's objects. This policy rejects those deletions while the CRD is Oracle's. ../install shares
+# no name and omits the policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,9 +16,9 @@ spec:
         resources: [customresourcedefinitions]
         resourceNames: [mysqlbackups.mysql.oracle.com]
         operations: [DELETE]
-      - apiGroups: ["", apps, rbac.authorization.k8s.io]
+      - apiGroups: ["", apps]
         apiVersions: [v1]
-        resources: [namespaces, deployments, clusterroles]
+        resources: [namespaces, deployments]
         resourceNames: [mysql-operator]
         operations: [DELETE]
   validations:

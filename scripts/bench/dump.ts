@@ -28,7 +28,7 @@ const PLUGIN = `node --import "data:text/javascript,${PEAK}" src/commands/kubect
 const IMPORT = `${PLUGIN} import main ${folder}/in.sql --yes`;
 const EXPORT = `${PLUGIN} export main - --database shop >/dev/null`;
 const CLIENT = `${PLUGIN} connect main <${folder}/in.sql`;
-const MYSQLDUMP = `kubectl ${flags.join(" ")} exec -i main-0 -c agent -- mysqldump ` +
+const MYSQLDUMP = `kubectl ${flags.join(" ")} exec -i main-0 -c mysql -- mysqldump ` +
   "--defaults-file=/dev/stdin -h main-primary --single-transaction --hex-blob -R -E " +
   `--set-gtid-purged=OFF shop <${folder}/login >/dev/null`;
 

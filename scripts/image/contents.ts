@@ -26,7 +26,6 @@ export const PURPOSES: Purposes = [
     what: "MySQL Shell: used by the agents to manage the group",
   },
   { files: /^usr\/bin\/mysqladmin$/, what: "mysqladmin: used by the agents to ping mysqld" },
-  { files: /^usr\/bin\/mysqldump$/, what: "mysqldump: used by the kubectl plugin of 0.3.0" },
   { files: /^etc\/(ssl|pki)\//, what: "certificate authorities, for backup storage" },
   { files: /^etc\/nsswitch\.conf$/, what: "the order of name lookups: /etc/hosts before DNS" },
   ...IN_BOTH_IMAGES,

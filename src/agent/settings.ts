@@ -66,7 +66,7 @@ export type Identity = {
   readonly local: Endpoint;
   /**
    * The address of mysqld's admin interface, which is exempt from max_connections.
-   * Running Pods up to 0.2.0: mysqld does not listen on this address.
+   * mysqld does not listen there if the user's settings name another address or port.
    */
   readonly admin?: Endpoint;
   /** The address of the primary Service. Undefined in tests, which have no kube-proxy. */

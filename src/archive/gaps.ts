@@ -59,27 +59,15 @@ export async function recordGap(
   const gtids = new GtidSet(known.gap?.gtids);
   if (stop !== undefined) {
     const stopped = new GtidSet(stop.gtids);
-    const hasStop = (one: ArchivePosition | undefined): boolean =>
-      new GtidSet(one?.gtids).contains(stopped);
     // A new primary uploads some transactions again.
-    if (stored.records.some(hasStop) && hasStop(stored.shared.gap)) return false;
+    if (stored.records.some((one) => new GtidSet(one.gtids).contains(stopped))) return false;
     const fresh = stopped.minus(gtids);
     if (fresh.size > 0) stops.push({ until: stop.until, gtids: String(fresh) });
   }
   gtids.addAll(new GtidSet(added.gtids));
-  const gap = { ...added, gtids: String(gtids) };
-  const record = { ...gap, stops: mergeStops(stops) };
+  const record = { ...added, gtids: String(gtids), stops: mergeStops(stops) };
   const own = `${epochFolder}/gaps/${shortHash(JSON.stringify(record))}`;
   await putJsonObject(store, { key: own, record }, signal);
-  // Running Pods up to 0.5.0: those agents read only the shared objects.
-  if (record.stops.length > 0) {
-    await putJsonObject(
-      store,
-      { key: `${epochFolder}/unreplayable`, record: record.stops },
-      signal,
-    );
-  }
-  await putJsonObject(store, { key: `${epochFolder}/gap`, record: gap }, signal);
   if (stored.keys.length >= MAX_OBJECTS) {
     const covered = stored.keys.filter((key) => key !== own);
     // The storage may forbid deleting, which must not stop the archive.

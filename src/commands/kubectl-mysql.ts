@@ -28,8 +28,7 @@ async function main(argv: readonly string[]): Promise<number> {
     await print(process.stdout, parsed.help);
     return 0;
   }
-  const { args, command, flags, kubectlFlags, warnings } = parsed;
-  process.stderr.write(warnings);
+  const { args, command, flags, kubectlFlags } = parsed;
   const result = await command.run(new Kubectl(kubectlFlags), args, { ...flags, ...WIRING });
   const stream = result.code && !result.isResult ? process.stderr : process.stdout;
   await print(stream, await formatResult(result, flags["output"]));

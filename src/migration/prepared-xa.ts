@@ -2,10 +2,9 @@
 // would lack them, and replication would stop for good at the XA COMMIT.
 
 import { type Session, sqlErrno } from "../mysql/session.ts";
+import { ER_XAER_RMERR } from "../mysql/sql-error.ts";
 
 export const XA_PRIVILEGE = "XA_RECOVER_ADMIN";
-/** XA RECOVER fails with this error if the account lacks the privilege. */
-const ER_XAER_RMERR = 1401;
 
 const STARTED_SQL = "SHOW GLOBAL STATUS WHERE Variable_name = 'Com_xa_start' AND Value > 0";
 /** The main thread holds the locks of the transactions that were prepared before a restart. */

@@ -52,6 +52,8 @@ export const TOO_MANY_USER_CONNECTIONS = 1203;
 export const ER_SWITCHOVER_IN_PROGRESS = 4094;
 /** MySQL's error when KILL targets a connection that has already closed. */
 export const ER_NO_SUCH_THREAD = 1094;
+/** XA RECOVER fails with this error if the account lacks the privilege. */
+export const ER_XAER_RMERR = 1401;
 
 /** Whether the error number means that a connection limit is reached. */
 export function isConnectionLimitError(errno: number | undefined): boolean {

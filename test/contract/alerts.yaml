@@ -64,7 +64,7 @@ tests:
       # The agent is replaced after 19 minutes, and the new one has no sample.
       - { series: 'mysql_agent_archived_until_seconds{namespace="db", clusterName="restarted", podName="restarted-0"}', values: "61x18 stale" }
       - { series: 'mysql_operator_archived_until_seconds{namespace="db", cluster="restarted"}', values: "1x30" }
-      # An older agent archives and reports no window to the operator.
+      # The agent archives, but its report has not reached the operator.
       - { series: 'mysql_operator_archived_until_seconds{namespace="db", cluster="main"}', values: "1x30" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="b"}', values: "0x31" }
     alert_rule_test:

@@ -134,13 +134,8 @@ t.test("differential backups", async (t) => {
     });
   });
 
-  await t.test(safety("release 0.5.0 restores the base, and refuses a differential"), async (t) => {
+  await t.test("a backup of release 0.5.0 is no base", async (t) => {
     const released = new Recovery(folder, 17_970, await releasedPrograms(`${folder}/old`, "0.5.0"));
-    const { server } = await released.unpack(t, full.location);
-    t.strictSame(await contentsOf(server), taken[0]?.contents);
-    await server.destroy();
-    const refusal = await released.unpack(t, first.location).then(() => "restored", describeError);
-    t.match(refusal, /made by a newer version \(its format is 2/);
     const { location: old } = await released.createBackup(primary, { path: `${ROOT}/backups/old` });
     t.match(await recovery.createBackup(primary, { base: old }), {
       base: undefined,

@@ -8,7 +8,6 @@ import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import {
   binlogChunkName,
   parseArchiveCheckpoint,
-  parseArchivePosition,
   parseBinlogFileEndRecord,
 } from "../../src/api/backup/log-archive.ts";
 import {
@@ -16,6 +15,7 @@ import {
   listLogChunks,
   readArchiveIndex,
 } from "../../src/archive/archive-index.ts";
+import { readGaps } from "../../src/archive/gaps.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/archive/file.ts";
@@ -145,14 +145,12 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
 
   // After a restore, or a restart that gave something up, the group has another history.
   const later = { bootstrap: { ...status.bootstrap, groupName: "bbbbbbbb-1111" } };
-  const read = async (name: string) => {
-    const text = await store.get(`c/logs/bbbbbbbb-0/${name}`, signal);
-    return parseArchivePosition(text?.toString())?.until;
-  };
+  const readGapTime = async () =>
+    (await readGaps({ store, epochFolder: "c/logs/bbbbbbbb-0" }, signal)).gap?.until;
   const three = archiveOf(second, later);
   await three.until(await write(second, "INSERT INTO app.t VALUES (10)"));
   t.equal(three.archive.lacksBackup, true, "earlier backups do not apply to the new history");
-  const gap = await read("gap");
+  const gap = await readGapTime();
   await write(second, "INSERT INTO app.t VALUES (11)");
   await first.query("FLUSH BINARY LOGS");
   await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
@@ -162,7 +160,7 @@ t.test("the archive has every byte of the binary logs across switchovers, restar
   const four = archiveOf(first, later);
   await four.until(await write(first, "INSERT INTO app.t VALUES (12)"));
   t.equal(
-    await read("gap"),
+    await readGapTime(),
     gap,
     "archiving continues without a gap after a log that was never closed",
   );

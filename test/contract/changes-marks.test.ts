@@ -24,7 +24,7 @@ t.test("the marks of a search", { timeout }, async (t) => {
   const store = new FolderStore(recovery.place.backupsDirectory);
   const search = async (match: string, all = false) => {
     await recovery.archive(primary);
-    const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h", runs: true };
+    const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h" };
     return await findChanges({ ...options, match, all }, AbortSignal.timeout(timeout));
   };
   const start = (name: string, ...args: string[]) => {
@@ -123,7 +123,7 @@ t.test("a secondary's log, whose connection IDs are its appliers'", { timeout },
   await stage.catchUp();
   await recovery.archive(stage.group.members[1]!);
   const store = new FolderStore(recovery.place.backupsDirectory);
-  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h", runs: true };
+  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h" };
   const found = await findChanges({ ...options, match: "app.t" }, AbortSignal.timeout(timeout));
   t.strictSame(
     found.changes.filter(({ kind }) => kind === "INSERT")
@@ -137,7 +137,7 @@ t.test("a load whose end was archived from the next primary's log", { timeout },
   const stage = await UndoStage.start(t, 17_960, { size: 2 });
   const recovery = new Recovery(t.testdir({}), 17_969);
   const store = new FolderStore(recovery.place.backupsDirectory);
-  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h", runs: true };
+  const options = { ...recovery.place, store, keys: [], root: ROOT, since: "1h" };
   const search = (changes = {}) =>
     findChanges({ ...options, match: "app.t", ...changes }, AbortSignal.timeout(timeout));
   await stage.clear();

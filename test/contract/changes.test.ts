@@ -98,7 +98,6 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
           root: ROOT,
           since: "1h30m",
           match: "",
-          runs: true,
           ...flags,
         },
         AbortSignal.timeout(LIMIT.timeout),
@@ -130,15 +129,12 @@ t.test("a search of real binary logs", LIMIT, async (t) => {
       "--location",
       ROOT,
     ];
-    const plain: ChangeSearch = JSON.parse(String(
-      execFileSync(process.execPath, ["src/main.ts", ...args, "--match=payments", "--json"], LIMIT),
-    ));
-    t.strictSame(
-      plain.changes.map(({ gtid, gtids, kind, tables }) => [kind, tables, gtids === gtid]),
-      Array(7).fill(["UPDATE", ["shop.payments"], true]),
-      "without --runs, an entry has one transaction and one kind, and no insert is listed",
-    );
-    t.match(plain.since, /:\d\dZ$/);
+    const expected = (await search({ match: "payments" })).changes;
+    for (const flags of [[], ["--runs"]]) {
+      const command = ["src/main.ts", ...args, ...flags, "--match=payments", "--json"];
+      const printed = JSON.parse(String(execFileSync(process.execPath, command, LIMIT)));
+      t.strictSame(printed.changes, JSON.parse(JSON.stringify(expected)), command.join(" "));
+    }
 
     const single = (await search({ match: "addresses", each: true })).changes;
     t.equal(single.length, 251);

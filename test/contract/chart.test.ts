@@ -73,27 +73,12 @@ t.test("the chart is what kustomize makes", (t) => {
 const ofKinds = (objects: Objects, kinds: RegExp): Objects =>
   Object.fromEntries(Object.entries(objects).filter(([, { kind }]) => kinds.test(kind)));
 
-/** Takes away what the operator has gained since: patching Backups and Restores, and listing quotas. */
-function withoutNewRights(objects: Objects): Objects {
-  for (const role of Object.values(objects)) {
-    if (!role.rules) continue;
-    role.rules = role.rules.filter((
-      { resources, verbs }: { resources: string[]; verbs: string[] },
-    ) => `${resources} ${verbs}` !== "resourcequotas list");
-    for (const rule of role.rules) {
-      if (!["mysqlbackups", "mysqlrestores"].includes(String(rule.resources))) continue;
-      rule.verbs = rule.verbs.filter((verb: string) => verb !== "patch");
-    }
-  }
-  return objects;
-}
-
-t.test("every released entry point has the roles and bindings of 0.4.0, and three more rights", (t) => {
-  const released = earlierRelease(t, "0.4.0");
+t.test("every released entry point has the roles and bindings of 0.6.0", (t) => {
+  const released = earlierRelease(t, "0.6.0");
   const compare = (name: string, render: (root: string) => Objects) => {
     const expected = ofKinds(render(released), /Role/);
     t.not(Object.keys(expected).length, 0);
-    t.strictSame(withoutNewRights(ofKinds(render(ROOT), /Role/)), expected, name);
+    t.strictSame(ofKinds(render(ROOT), /Role/), expected, name);
   };
   const kustomize = (folder: string) => objectsOf(text(kubectl, "kustomize", folder));
   const variants = ["namespaced", "openshift", "without-backups"];
@@ -348,31 +333,15 @@ async function startHelmCluster(t: Test) {
   return { images, run };
 }
 
-for (const release of ["0.4.0", "0.5.0"] as const) {
-  t.test(`Helm upgrades release ${release} to both new images, and rolls back`, async (t) => {
-    const { images, run } = await startHelmCluster(t);
-    const previous = join(earlierRelease(t, release), "deploy");
-    run(helm, "install", "ours", previous, "--create-namespace", "--set", `registry=${REGISTRY}`);
-    run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values");
-    t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
-    run(helm, "rollback", "ours", "1");
-    t.strictSame(images(), [
-      `${REGISTRY}/mysql-operator-minimal:${release}`,
-      `${REGISTRY}/mysql-operator:${release}`,
-    ]);
-  });
-}
-
-t.test("Helm upgrades release 0.3.0, and rolls back", async (t) => {
+t.test("Helm upgrades release 0.6.0 to both new images, and rolls back", async (t) => {
   const { images, run } = await startHelmCluster(t);
-  const previous = join(earlierRelease(t, "0.3.0"), "deploy");
-  run(helm, "install", "ours", previous, "--create-namespace", "--set", "image=own:1");
-  run(helm, "upgrade", "ours", "deploy", "--reuse-values", "--set", "image=own:2");
-  t.strictSame(images(), ["own:2", "own:2"]);
-  t.notMatch(run(kubectl, "get", "clusterroles", "-o", "name"), /\/mysql-operator$/m);
-  const values = `registry=${REGISTRY},image=,operatorImage=`;
-  run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values", "--set", values);
+  const previous = join(earlierRelease(t, "0.6.0"), "deploy");
+  run(helm, "install", "ours", previous, "--create-namespace", "--set", `registry=${REGISTRY}`);
+  run(helm, "upgrade", "ours", "deploy", "--reset-then-reuse-values");
   t.strictSame(images(), [RELEASED_MINIMAL_IMAGE, RELEASED_IMAGE]);
   run(helm, "rollback", "ours", "1");
-  t.strictSame(images(), ["own:1", "own:1"]);
+  t.strictSame(images(), [
+    `${REGISTRY}/mysql-operator-minimal:0.6.0`,
+    `${REGISTRY}/mysql-operator:0.6.0`,
+  ]);
 });

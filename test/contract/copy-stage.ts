@@ -176,7 +176,7 @@ export class CopyPod {
     await writeMysqldStartupFiles({
       identity: instanceIdentityOf({ ...names, clusterDomain: "test", port }),
       settings: parseAgentSettings(JSON.stringify(settings)),
-      ...{ runDirectory: root, temporaryDirectory: root, tlsDirectory: root },
+      ...{ runDirectory: root, agentDirectory: root, temporaryDirectory: root, tlsDirectory: root },
       ...{ rootPasswordFile: `${root}/password`, agentPasswordFile: `${root}/password` },
       ...{ volumeDirectory: `${root}/volume`, userConfigFiles: [], log },
       restoreUid: spec.restoreUid ?? "",

@@ -184,7 +184,6 @@ t.test("a history with logs of both kinds", { timeout }, async (t) => {
     root: ROOT,
     match: "children",
     since: "1h",
-    runs: true,
   }, AbortSignal.timeout(timeout));
   const deletions = found.changes.filter(({ kind }) => kind === "DELETE");
   t.strictSame(

@@ -1,6 +1,7 @@
 // The agent's limits on real servers, with the account of an earlier release: caches and log files are sized without a
 // restart, binary logs keep to their share, and the transaction size limit follows the spec.
 
+import { writeFileSync } from "node:fs";
 import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
@@ -110,6 +111,7 @@ function agentOf(server: Mysqld, ordinal: number) {
   };
   const readMyCnf = () => Promise.resolve(`[mysqld]\n${world.options[ordinal]}\n`);
   const parts = { ...base, resources, archiver: archive, local, volume, readMyCnf };
+  writeFileSync(`${server.directory}/sizes`, "");
   const sizes = new VariableReconciler({
     ...parts,
     pending: { current: undefined, run: async () => 0 },
@@ -198,13 +200,12 @@ await t.test("caches follow the memory limit, unless the user has set them", asy
   await becomes(t, first, [CACHE, 184 * MIB]);
 });
 
-await t.test("the relay log of a server without max_relay_log_size is rotated", async (t) => {
+await t.test("binary logs keep to their share", async (t) => {
   for (let lap = 0; lap < 4; lap++) {
     await churn(17);
     for (const agent of agents) await until("the share", fits(agent));
   }
   await caughtUp(stage, 4102);
-  await until("a new relay log", async () => await secondary.volume.relayLogBytes() < 16 * MIB);
   const [mine, theirs] = await Promise.all(
     servers.map((one) => withSession(one, readExecutedGtids)),
   );

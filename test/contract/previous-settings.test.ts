@@ -70,6 +70,7 @@ for (const [title, changes, expected] of CASES) {
       identity: identity(0),
       settings: parseAgentSettings(JSON.stringify({ leaseName: "main-agent", mysqld })),
       runDirectory: `${root}/run`,
+      agentDirectory: root,
       volumeDirectory,
       temporaryDirectory: root,
       userConfigFiles: [`${root}/myCnf`],

@@ -68,8 +68,8 @@ const parts = {
 const serverFiles = () =>
   Promise.resolve({
     by: `hash of ${world.lines}`,
-    written: { text: myCnf() },
-    wanted: { text: `[mysqld]\n${world.lines}\n` },
+    written: { text: myCnf(), own: "" },
+    wanted: { text: `[mysqld]\n${world.lines}\n`, own: "" },
   });
 const pending = new PendingRestartChecker({ ...parts, serverFiles });
 const live = new VariableReconciler({ ...parts, pending });

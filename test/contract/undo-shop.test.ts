@@ -52,7 +52,7 @@ async function openShop(t: Test, port: number, isNative: boolean) {
   async function find(match: string): Promise<string> {
     await recovery.archive(primary);
     const store = new FolderStore(place.backupsDirectory);
-    const search = { ...place, store, keys: [], root: ROOT, match, since: "1h", runs: true };
+    const search = { ...place, store, keys: [], root: ROOT, match, since: "1h" };
     return (await findChanges(search, signal)).changes.at(-1)?.gtids ?? "";
   }
 

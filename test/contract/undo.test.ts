@@ -42,7 +42,6 @@ t.test("a mistake is found and undone", LIMIT, async (t) => {
       root: ROOT,
       match,
       since,
-      runs: true,
     }, signal);
 
   await member.query("CREATE DATABASE shop");

@@ -1,5 +1,6 @@
 // A variable reconciler for a test server, with the agent's account.
 
+import { writeFileSync } from "node:fs";
 import { AGENT_PASSWORD } from "../../fixtures/mysqld/accounts.ts";
 import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
 import { VariableReconciler } from "../../src/agent/tasks/variables/reconciler.ts";
@@ -17,6 +18,7 @@ export async function applyGroupSettings(server: Mysqld, groupReplication: objec
   const login = { user: AGENT_USER, password: new Secret(AGENT_PASSWORD) };
   const session = await openTestSession(server, systemClock, login);
   const names: string[] = [];
+  writeFileSync(`${server.directory}/sizes`, "");
   await new VariableReconciler({
     clock: systemClock,
     log: {

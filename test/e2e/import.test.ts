@@ -43,7 +43,7 @@ t.test("kubectl mysql import and export", async (t) => {
 
   async function mysqldump(...flags: string[]): Promise<Buffer> {
     const [program = "", ...args] = kubectlArgv();
-    const exec = ["-n", database.namespace, "exec", "-i", primary, "-c", "agent", "--"];
+    const exec = ["-n", database.namespace, "exec", "-i", primary, "-c", "mysql", "--"];
     const dump = ["mysqldump", "--defaults-file=/dev/stdin", "-h", "main-primary", "-R", "-E"];
     const input = renderOptionFile({ user: "root", password: await rootPassword(database) });
     const { status, stderr, stdout } = spawnSync(

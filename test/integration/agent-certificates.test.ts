@@ -74,7 +74,7 @@ function untilServed(instance: Instance, { certificate }: Authority): Promise<vo
 
 function untilShellMode(instance: Instance, mode: string): Promise<void> {
   return waitFor(`${instance.pod} has ssl-mode=${mode}`, HEAL_MS, async () => {
-    const text = await readFile(instance.pathOf("run/client.cnf"), "utf8");
+    const text = await readFile(instance.pathOf("agent/client.cnf"), "utf8");
     return text.includes(`ssl-mode=${mode}\n`) || "another mode";
   });
 }
@@ -193,8 +193,8 @@ await t.test("a verifying Cluster heals after each change of its CA", TIMEOUT, a
   await t.rejects(logInAsJob(2), /certificate/, "a Job refuses an impostor");
   const paths = {
     file: zero.pathOf("bin/mysqlsh"),
-    optionFile: zero.pathOf("run/client.cnf"),
-    workDirectory: zero.pathOf("run/shell"),
+    optionFile: zero.pathOf("agent/client.cnf"),
+    workDirectory: zero.pathOf("agent/shell"),
     path: process.env.PATH ?? "",
   };
   const shell = await createExec(clock)(

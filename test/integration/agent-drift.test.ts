@@ -4,7 +4,6 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { dirname } from "node:path";
 import { promisify } from "node:util";
 import t from "tap";
 import { EVERY_KIND } from "../../fixtures/mysqld/every-kind.ts";
@@ -234,14 +233,13 @@ async function client(program: string, args: readonly string[], input = ""): Pro
 
 /** The command of deploy/docs/troubleshooting.md. */
 async function adopt(primary: Instance, shell: string): Promise<void> {
-  const [row] = await primary.sql("SELECT @@pid_file file, @@port port");
-  const run = dirname(String(row?.file));
+  const [row] = await primary.sql("SELECT @@port port");
   await promisify(execFile)(shell, [
-    `--defaults-file=${run}/client.cnf`,
+    `--defaults-file=${primary.pathOf("agent/client.cnf")}`,
     "--no-wizard",
     "--mysql",
     "--host=127.0.0.1",
     `--port=${row?.port}`,
     ..."-- dba create-cluster main --adoptFromGR=true --manualStartOnBoot=true".split(" "),
-  ], { env: { HOME: `${run}/shell` }, timeout: HEAL_MS });
+  ], { env: { HOME: primary.pathOf("agent/shell") }, timeout: HEAL_MS });
 }

@@ -118,7 +118,7 @@ export class Instance {
   }
 
   async #makeFolders(): Promise<void> {
-    for (const folder of ["run", "volume", "config", "bin", "tmp"]) {
+    for (const folder of ["run", "agent", "volume", "config", "bin", "tmp"]) {
       await mkdir(join(this.#root, folder), { recursive: true });
     }
     await writeFile(join(this.#root, "root-password"), PASSWORDS.root);
@@ -195,6 +195,7 @@ exec ${[...DIE_WITH_PARENT, ...mysqld].join(" ")}`,
         "--address=127.0.0.1",
         "--healthcheck-port=0",
         `--run-directory=${at("run")}`,
+        `--agent-directory=${at("agent")}`,
         `--volume-directory=${at("volume")}`,
         `--config-directory=${at("config")}`,
         `--user-config-file=${at("user.cnf")}`,

@@ -79,7 +79,7 @@ t.test("mysqld does not count as running after its whole container was killed", 
   t.notOk(existsSync(`${root}/run/${KILLED_SHUTDOWN_FILE}`), "no shutdown had begun");
   rmSync(`${root}/run/${RUNNING_MARKER_FILE}`);
   writeFileSync(`${root}/run/${RUNNING_MARKER_FILE}`, "");
-  t.equal(await isRunning(), true, "the plain file of an earlier release counts");
+  t.equal(await isRunning(), true, "the plain file of an image without mkfifo counts");
 });
 
 t.test("a killed shutdown is noted at the next start, and a finished one is not", async (t) => {

@@ -1,4 +1,4 @@
-// The kustomize entry points on a real API server: those of earlier releases upgrade in place, and
+// The kustomize entry points on a real API server: those of release 0.6.0 upgrade in place, and
 // applying the wrong one never yields a second active operator.
 
 import { spawnSync } from "node:child_process";
@@ -15,7 +15,7 @@ t.setTimeout(600_000);
 const LIMIT_MS = 90_000;
 const NAMESPACE = "mysql-cluster-operator";
 
-const released = earlierRelease(t, "0.3.0");
+const released = earlierRelease(t, "0.6.0");
 
 async function startCluster(t: Test) {
   const server = await startApiServer(t, { controllers: false });
@@ -37,43 +37,27 @@ function namesIn(folder: string): string[] {
     .map(({ kind, metadata }) => `${kind} ${metadata.namespace ?? ""}/${metadata.name}`);
 }
 
-t.test("pruning after an upgrade removes only the renamed ClusterRole and binding", async (t) => {
-  const renamed = ["ClusterRole /mysql-operator", "ClusterRoleBinding /mysql-operator"];
-  const expected = {
-    "deploy": renamed,
-    "deploy/openshift": renamed,
-    "deploy/namespaced": [],
-    "deploy/without-backups": [],
-  };
-  for (const [folder, pruned] of Object.entries(expected)) {
+t.test("an upgrade leaves no object over", async (t) => {
+  for (const variant of ["", "install", "openshift", "namespaced", "without-backups"]) {
+    const folder = join("deploy", variant);
     const kept = namesIn(folder);
     const before = namesIn(join(released, folder));
-    t.strictSame(before.filter((name) => !kept.includes(name)), pruned, folder);
+    t.strictSame(before.filter((name) => !kept.includes(name)), [], folder);
   }
 });
 
-for (const release of ["0.4.0", "0.5.0"] as const) {
-  t.test(`deploy/install upgrades an installation of release ${release} in place`, async (t) => {
-    const previous = join(earlierRelease(t, release), "deploy/install");
-    const kept = namesIn("deploy/install");
-    t.strictSame(
-      namesIn(previous).filter((name) => !kept.includes(name)),
-      [],
-      "nothing is left over",
-    );
-    const { run, may } = await startCluster(t);
-    const deployments = (path: string) =>
-      run("get", "deployments", "-A", "-o", `jsonpath={${path}}`);
-    run("apply", "-k", previous);
-    const before = deployments("..metadata.uid");
-    run("apply", "-k", "deploy/install");
-    t.equal(deployments("..metadata.uid"), before);
-    t.equal(deployments("..containers[0].image"), `mysql-operator-minimal:${packageJson.version}`);
-    t.ok(may(NAMESPACE, "patch", "mysqlclusters", "-A"));
-  });
-}
+t.test("deploy/install upgrades an installation of release 0.6.0 in place", async (t) => {
+  const { run, may } = await startCluster(t);
+  const deployments = (path: string) => run("get", "deployments", "-A", "-o", `jsonpath={${path}}`);
+  run("apply", "-k", join(released, "deploy/install"));
+  const before = deployments("..metadata.uid");
+  run("apply", "-k", "deploy/install");
+  t.equal(deployments("..metadata.uid"), before);
+  t.equal(deployments("..containers[0].image"), `mysql-operator-minimal:${packageJson.version}`);
+  t.ok(may(NAMESPACE, "patch", "mysqlclusters", "-A"));
+});
 
-t.test("an installation of release 0.3.0", async (t) => {
+t.test("an installation of release 0.6.0 from deploy", async (t) => {
   const { server, run, may } = await startCluster(t);
   const deployments = () => run("get", "deployments", "-A", "-o", "jsonpath={..metadata.uid}");
   run("apply", "-k", join(released, "deploy"));
@@ -81,7 +65,6 @@ t.test("an installation of release 0.3.0", async (t) => {
   await t.test("deploy upgrades it in place", async (t) => {
     const before = deployments();
     run("apply", "-k", "deploy");
-    run("delete", "clusterrolebinding,clusterrole", "mysql-operator");
     t.equal(deployments(), before);
     t.ok(may("mysql-operator", "patch", "mysqlclusters", "-A"));
   });

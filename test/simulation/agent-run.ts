@@ -174,7 +174,8 @@ export class AgentRun {
       readExporterPassword: () => Promise.resolve(undefined),
       isRunning: () => Promise.resolve(home.server.status !== "down"),
       countRestarts: () => home.restarts,
-      serverFiles: () => Promise.resolve({ written: { text: "" }, wanted: { text: "" }, by: "" }),
+      serverFiles: () =>
+        Promise.resolve({ written: { text: "", own: "" }, wanted: { text: "", own: "" }, by: "" }),
       disk: { freeBytes: () => Promise.resolve(Infinity), write: () => this.#writeToDisk() },
       readRestored: () => Promise.resolve(undefined),
       openArchive: () => Promise.resolve(undefined),

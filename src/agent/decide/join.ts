@@ -9,7 +9,6 @@ import { listIntactDonors, withoutDamageSymptoms } from "./recovery/damage.ts";
 import {
   decideWhenDiverged,
   listsAddress,
-  resumeReclone,
   waitIfInOtherGroup,
   waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
@@ -70,8 +69,6 @@ function checkPreconditions(
       ? waitForRemoval(cluster.members)
       : cloneOrWait(facts, local, group);
   }
-  const resumed = resumeReclone(facts, local, group);
-  if (resumed !== undefined) return resumed;
   if (hasDataWithoutGtids(local.data)) {
     return wait(
       "ForeignData",

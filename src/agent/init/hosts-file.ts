@@ -14,16 +14,17 @@ export type Addresses = ReadonlyMap<string, string>;
 export type HostsContent = {
   /** The text above the agent's lines. */
   readonly base: string;
-  /** The agent's entries, also if they are disabled. */
+  /** The agent's entries. */
   readonly entries: Addresses;
 };
 
 const SEPARATOR = "\n# The agent maintains the lines below.\n";
-/** The longest IPv6 address, and a comment sign. */
+/** Enough for any IPv6 address. */
 const ADDRESS_WIDTH = 46;
 
 export function parseHosts(text: string): HostsContent {
   const [base = "", own = ""] = text.split(SEPARATOR);
+  // Running Pods up to 0.6.0: such an agent turns its entries into comments when it stops.
   return { base, entries: parseAddresses(own.replace(/^#/gm, "")) };
 }
 
@@ -38,15 +39,8 @@ export function parseAddresses(text: string): Addresses {
   return addresses;
 }
 
-/** Disabled entries are comments, which the C library ignores and the next agent reads. */
-export function renderHosts(
-  { base, entries }: HostsContent,
-  state: "enabled" | "disabled",
-): string {
-  const prefix = state === "enabled" ? "" : "#";
-  const lines = [...entries].map(([name, address]) =>
-    `${(prefix + address).padEnd(ADDRESS_WIDTH)} ${name}\n`
-  );
+export function renderHosts({ base, entries }: HostsContent): string {
+  const lines = [...entries].map(([name, address]) => `${address.padEnd(ADDRESS_WIDTH)} ${name}\n`);
   return base + SEPARATOR + lines.join("");
 }
 
@@ -58,7 +52,7 @@ export class HostsFile {
     this.#path = path;
   }
 
-  /** Running Pods up to 0.5.0: there is no such file, and the members use DNS. */
+  /** Undefined if the user mounts their own /etc/hosts. */
   static openIfMounted(path: string): HostsFile | undefined {
     return existsSync(path) ? new HostsFile(path) : undefined;
   }
@@ -72,10 +66,10 @@ export class HostsFile {
     return parseAddresses(readFileSync(this.#path, "utf8")).get(name.toLowerCase());
   }
 
-  write(entries: Addresses, state: "enabled" | "disabled" = "enabled"): void {
+  write(entries: Addresses): void {
     const before = readFileSync(this.#path, "utf8");
     const { base } = parseHosts(before);
-    const text = renderHosts({ base, entries }, state).padEnd(before.length, "\n");
+    const text = renderHosts({ base, entries }).padEnd(before.length, "\n");
     if (text === before) return;
     const descriptor = openSync(this.#path, "r+");
     try {

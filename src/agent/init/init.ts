@@ -2,7 +2,7 @@
 // same input gives the same files, so it is safe to run again, even after an interruption. Files
 // with a password are readable only by the Pod's user. All files are replaced atomically.
 
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
@@ -43,7 +43,8 @@ export type AgentInitOptions = {
   readonly identity: Identity;
   readonly settings: AgentSettings;
   readonly runDirectory: string;
-  readonly agentDirectory?: string;
+  /** For the agent's own files, which mysqld cannot read. */
+  readonly agentDirectory: string;
   readonly volumeDirectory: string;
   readonly temporaryDirectory: string;
   readonly userConfigFiles: readonly string[];
@@ -79,13 +80,8 @@ const TAKE_OVER_SQL_FILE = "take-over.sql";
  * @throws if a mounted file is missing or a password cannot be used
  */
 export async function writeMysqldStartupFiles(options: AgentInitOptions): Promise<void> {
-  const { identity, log, runDirectory, settings } = options;
-  // Create MySQL Shell's working directory in two places. This agent version uses the one under
-  // `agentDirectory`. Running Pods up to 0.2.0: those agents, which can run after an operator
-  // rollback, use the one under `runDirectory`.
-  for (const directory of [runDirectory, agentDirectoryOf(options)]) {
-    await mkdir(`${directory}/shell`, { recursive: true });
-  }
+  const { agentDirectory, identity, log, runDirectory, settings } = options;
+  await mkdir(`${agentDirectory}/shell`, { recursive: true }); // MySQL Shell's working directory
   const [rootPassword, agentPassword] = await Promise.all([
     readPasswordFile(options.rootPasswordFile),
     readPasswordFile(options.agentPasswordFile),
@@ -132,7 +128,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
   const ca = findMountedCa(options);
   if (ca !== undefined) {
     const bundle = await readFile(ca.file, "utf8");
-    await replaceFile(caBundlePath(agentDirectoryOf(options)), bundle, 0o644);
+    await replaceFile(caBundlePath(agentDirectory), bundle, 0o644);
   }
   await writeClientOptionFile(options, agentPassword);
   log.info("instance files written", {
@@ -145,8 +141,8 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
  * Writes the SQL file that mysqld runs on each restart to repair the agent's account. Call this
  * only after the agent has logged in with `agentPassword`.
  *
- * Also deletes the SQL files with which the init container initialised the server.
- * Running Pods up to 0.2.0: those files still contain passwords.
+ * Also deletes the SQL files with which the init container initialised the server, because
+ * they have the hash of root's password.
  */
 export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: Pick<AgentInitOptions, "runDirectory" | "settings">,
@@ -159,24 +155,14 @@ export async function writeStartupSql(
   }
 }
 
-type Directories = Pick<AgentInitOptions, "runDirectory" | "agentDirectory">;
-
-/**
- * The directory for the agent's own files. Running Pods up to 0.2.0: there is no such directory, so
- * the agent uses `runDirectory`, which it shares with mysqld.
- */
-export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories): string {
-  return agentDirectory !== undefined && existsSync(agentDirectory) ? agentDirectory : runDirectory;
-}
-
 /** Writes the option file with which mysqladmin and MySQL Shell log in. */
 export async function writeClientOptionFile(
-  place: Directories & TrustPlace,
+  place: Pick<AgentInitOptions, "agentDirectory"> & TrustPlace,
   password: string,
 ): Promise<void> {
-  const caFile = findVerifyingCaFile(place) && caBundlePath(agentDirectoryOf(place));
+  const caFile = findVerifyingCaFile(place) && caBundlePath(place.agentDirectory);
   const text = renderOptionFile({ user: AGENT_USER, password, caFile });
-  await replaceFile(clientOptionFilePath(agentDirectoryOf(place)), text, 0o600);
+  await replaceFile(clientOptionFilePath(place.agentDirectory), text, 0o600);
 }
 
 export function clientOptionFilePath(agentDirectory: string): string {

@@ -11,7 +11,6 @@ export const RUNNING_MARKER_FILE = "mysqld.running";
 /**
  * Opening a pipe for writing without blocking fails unless a process has it open. In an image
  * without mkfifo, the marker is a plain file, and its presence counts.
- * Running Pods up to 0.3.0: it is always a plain file.
  */
 export async function isServerRunning(runDirectory: string): Promise<boolean> {
   const flags = constants.O_WRONLY | constants.O_NONBLOCK;

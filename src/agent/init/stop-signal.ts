@@ -29,7 +29,6 @@ const DRAIN_WAIT_TIMEOUT_SECONDS = 50;
  * Renders the shell function `await_drain`, which mysqld.sh calls before it forwards SIGTERM to
  * mysqld. The function returns at once if the file "drain.offered" does not exist. In that case the
  * Pod is already drained, or the agent is down.
- * Running Pods up to 0.2.0: those agents never write the file.
  */
 export function renderWaitForDrainShellFunction(runDirectory: string): string {
   const request = `${runDirectory}/${DRAIN_REQUEST_MARKER_FILE}`;

@@ -68,12 +68,6 @@ export class DataVolumeFiles {
     this.#listed = undefined;
   }
 
-  /** The size of the relay log to which the group's transactions are written. */
-  async relayLogBytes(): Promise<number> {
-    const name = (await this.#namesIn(RELAY_LOG_INDEX_FILE)).at(-1);
-    return name === undefined ? 0 : await this.#sizeOf(name);
-  }
-
   /**
    * The bytes in use on a claim of this capacity, and the part of them that is not a log. If the
    * claim is a folder on a shared disk, this is slow, because it visits every file.

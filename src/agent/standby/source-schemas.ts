@@ -65,10 +65,7 @@ export class SchemaComparer {
   readonly #local = new ChecksumCache();
   /** Changes now and then while the source is unlocked, because a restart resets its counter. */
   #epoch = 0;
-  /**
-   * True if the peer's agent has not shown its triggers and events.
-   * Running Pods up to 0.3.0: those agents never do.
-   */
+  /** True if the peer's agent has not shown its triggers and events in time. */
   #hidesPrograms = false;
   #timers: ScanTimer[] = [];
 

@@ -15,7 +15,5 @@ export async function signalServer(
   const poll = { clock, intervalMs: 500, timeoutMs: 15_000, signal: new AbortController().signal };
   if (await pollUntil(() => Promise.resolve(!existsSync(file)), poll)) return;
   rmSync(file, { force: true });
-  throw new Error(
-    "the start script ignores the request, as in a Pod of an older operator; delete the Pod",
-  );
+  throw new Error("the start script ignores the request; delete the Pod");
 }

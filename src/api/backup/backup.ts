@@ -151,19 +151,13 @@ export const backupStatusSchema = z.object({
     .optional(),
 }).describe("Observed state. Read-only.");
 
-/**
- * The variable that lists the Pods that a Job must not copy, separated by commas.
- * Running Pods up to 0.3.0: it is not an argument, because those images reject an unknown flag.
- */
+/** The variable that lists the Pods that a Job must not copy, separated by commas. */
 export const UNFIT_MEMBERS_VARIABLE = "MYSQL_UNFIT_MEMBERS";
 
 /** The variable that says how many chunks a Job transfers at once. */
 export const TRANSFERS_VARIABLE = "MYSQL_TRANSFERS";
 
-/**
- * The variable with the location of the base that is proposed for a differential, or NEW_BASE.
- * Running Pods up to 0.5.0: those images ignore it, and take a full backup.
- */
+/** The variable with the location of the base that is proposed for a differential, or NEW_BASE. */
 export const BASE_VARIABLE = "MYSQL_BACKUP_BASE";
 /** Requests a full backup that later differentials can use as their base. */
 export const NEW_BASE = "new";
@@ -173,7 +167,7 @@ export const isBaseLocation = (base: string): boolean => base !== "" && base !==
 const resultSchema = z.object({
   location: z.string(),
   instance: z.string(),
-  /** Running Pods up to 0.3.0: absent, and such a Job copies any ONLINE member. */
+  /** Running Pods up to 0.6.0: that operator warns if the field is absent. */
   donorChecked: z.boolean().optional(),
   version: z.string(),
   gtidExecuted: z.string().optional(),

@@ -12,14 +12,10 @@ const factsSchema = z.object({
 
 export type JobFacts = z.infer<typeof factsSchema>;
 
-/** Running Pods up to 0.3.0: those Jobs report only these phrases. */
-export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
-const NOTHING_WAS_LOADED = "nothing was loaded";
-
 export function renderJobResult(facts: JobFacts | undefined, text: string): string {
   if (facts === undefined) return text;
   // The notice is all that the user sees of a Job that is killed afterwards.
-  const notice = facts.data === "deleted" ? [PREVIOUS_DATA_DELETED_MESSAGE] : [];
+  const notice = facts.data === "deleted" ? ["the previous data was deleted"] : [];
   return [JSON.stringify(facts), ...notice, text].join("\n");
 }
 
@@ -28,7 +24,5 @@ export function parseJobResult(
 ): Partial<JobFacts> & { readonly lines: readonly string[] } {
   const lines = message.split("\n").filter(Boolean);
   const facts = factsSchema.safeParse(parseJson(lines[0] ?? "")).data;
-  if (facts !== undefined) return { ...facts, lines: lines.slice(1) };
-  if (message.includes(PREVIOUS_DATA_DELETED_MESSAGE)) return { data: "deleted", lines };
-  return message.includes(NOTHING_WAS_LOADED) ? { data: "untouched", lines } : { lines };
+  return facts === undefined ? { lines } : { ...facts, lines: lines.slice(1) };
 }

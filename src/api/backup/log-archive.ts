@@ -8,9 +8,7 @@
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
 //       gaps/HASH                   one gap in the logs; no restore can replay across it
-//       gap                         a summary of the gaps, for earlier releases
 //       choices                     the times at which the user chose a member's data
-//       unreplayable                the same for the transactions that no replay can apply
 //       check                       which backups reached the present at the last check
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time
@@ -25,7 +23,7 @@
 // Stored data up to 0.2.0: positions lack `gtids`, and begin.json lacks `log` and `checkpoint`.
 // Stored data up to 0.3.0: the records lack `key` and `storedBytes`.
 // Stored data up to 0.5.0: the catalog lacks `manifestBytes`.
-// Running Pods up to 0.2.0: those agents read "backup", not catalog/.
+// Stored data up to 0.6.0: an epoch may also have "gap" and "unreplayable", which sum up its gaps.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";

@@ -58,7 +58,7 @@ export function renderRecoveryPoint({ time, gtidExecuted, warning }: RecoveryPoi
 
 /**
  * Parses a restore Job's termination message. Returns undefined if the message is an error or is
- * empty. Running Pods up to 0.2.0: those Jobs leave it empty.
+ * empty.
  */
 export function parseRecoveryPoint(text: string | undefined): RecoveryPoint | undefined {
   // A Job that has deleted the previous data reports that first (job-result.ts).

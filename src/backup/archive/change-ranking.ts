@@ -34,13 +34,13 @@ export class ChangeRanking {
   }
 
   /** @throws TerminalError if a complete list gets too long */
-  add(change: ArchivedChange, isMatch: boolean, size = change.rows): void {
+  add(change: ArchivedChange, isMatch: boolean): void {
     const { isUndo, kind, mayCascade, transactions } = change;
     const key = [kind, mayCascade, isUndo, transactions > 1, isMatch].join();
     const kept = this.#byKind.get(key) ?? [];
     this.#byKind.set(key, kept);
     // Size per minute, so that an application's steady work does not displace a burst.
-    const weight = size / Math.max(MINUTE_MS, durationOf(change));
+    const weight = change.rows / Math.max(MINUTE_MS, durationOf(change));
     const entry = { change, weight, tables: change.tables.join() };
     if (this.#keepsAll) {
       kept.push(entry);

@@ -43,13 +43,7 @@ type SearchOptions = CliBackupStorage & {
   readonly since: string;
   readonly until?: string;
   readonly match: string;
-  /**
-   * Lists whole transactions and runs, with matching inserts and possible cascades. Otherwise an
-   * entry is one transaction's DDL, deletions or updates.
-   * Callers up to 0.4.0: they rely on such entries.
-   */
-  readonly runs?: boolean;
-  /** Like `runs`, but leaves nothing out. */
+  /** Leaves out no change, however small. */
   readonly all?: boolean;
   /** Like `all`, but with a line for each transaction. */
   readonly each?: boolean;
@@ -75,14 +69,12 @@ export async function findChanges(
 ): Promise<ChangeSearch> {
   const { clock, each = false, root, store } = options;
   const [all, match] = [options.all || each, options.match.toLowerCase()];
-  const isWhole = options.runs || all;
   const period = parseTypedPeriod(options.since, options.until, clock.now());
   if ("problem" in period) throw new TerminalError(period.problem);
   const epochs = await listArchiveFolders(store, root, signal);
   if (epochs.length === 0) throw new TerminalError(`${root} has no archived binary logs`);
   const ranking = new ChangeRanking(all);
   const onChange = (change: ArchivedChange): void => {
-    if (!isWhole) return ranking.add(change, true, change.bytes);
     if (change.kind === "INSERT" && !all && match === "") return;
     const isMatch = matches(change, match);
     // A cascade may have reached the table that the user looks for.
@@ -91,7 +83,7 @@ export async function findChanges(
   };
   const loads: ArchivedLoad[] = [];
   const onLoad = (load: ArchivedLoad): void => {
-    if (isWhole && matches(load, match)) loads.push(load);
+    if (matches(load, match)) loads.push(load);
   };
   const problems: string[] = [];
   let archivedUntil: string | undefined;
@@ -105,16 +97,12 @@ export async function findChanges(
     archivedGtids = head && "gtids" in head ? head.gtids : undefined;
     if (Date.parse(head?.until ?? "") < period.from) continue;
     const maxRanges = all ? MAX_RANGES.all : MAX_RANGES.ranked;
-    const runs = new RunFinder({ ...period, each: each || !isWhole, maxRanges, onChange });
+    const runs = new RunFinder({ ...period, each, maxRanges, onChange });
     const finder = new LoadFinder({ ...period, each, maxRanges, onChange: onLoad });
     const visit: Visit = (start, transaction, origin) => {
       if (origin) finder.add(start, transaction, origin);
       if (transaction === undefined) return;
-      const { change, parts = [change], shape } = transaction;
-      if (!isWhole) {
-        return parts.filter((part) => part.kind !== "INSERT" && matches(part, match))
-          .forEach((part) => runs.add({ ...transaction, change: part }));
-      }
+      const { change, shape } = transaction;
       // The shape decides, because only some transactions of a run may have changed the table.
       const mayMatch = shape.toLowerCase().includes(match) || matches(change, match);
       if (mayMatch || change.mayCascade) runs.add(transaction);
@@ -127,7 +115,7 @@ export async function findChanges(
   }
   const endsEarlier = period.to < (archivedUntil ? Date.parse(archivedUntil) : Infinity);
   return {
-    since: (isWhole ? formatExactTime : formatTime)(period.from),
+    since: formatExactTime(period.from),
     beginsLater,
     until: endsEarlier ? formatExactTime(period.to) : archivedUntil,
     archivedGtids: endsEarlier ? undefined : archivedGtids,

@@ -113,8 +113,7 @@ export const agentFlagDefinitions = {
   agentDirectory: definePathFlag(
     "agent-directory",
     at.agent,
-    "Mount point of the agent's private memory-backed volume. If the Pod has none, " +
-      "--run-directory is used.",
+    "Mount point of the agent's private memory-backed volume.",
   ),
   volumeDirectory: definePathFlag(
     "volume-directory",

@@ -18,7 +18,6 @@ import type { OpenSession } from "../../agent/context.ts";
 import { readOptionalFile, replaceFile } from "../../agent/init/files.ts";
 import { HostsFile } from "../../agent/init/hosts-file.ts";
 import {
-  agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
   caBundlePath,
   readPasswordFile,
@@ -104,8 +103,7 @@ export type AgentIo = {
 export function createAgentIo(
   { clock, config, identity, log, settings }: InstanceContext & { readonly log: Logger },
 ): AgentIo {
-  const { runDirectory, volumeDirectory } = config;
-  const agentDirectory = agentDirectoryOf(config);
+  const { agentDirectory, runDirectory, volumeDirectory } = config;
   const places = { volumeDirectory, dataDirectory: dataDirectoryPath(config) };
   const createAccount = (
     user: string,
@@ -222,7 +220,7 @@ function readCaBundle(config: AgentConfig): string | undefined {
   const mounted = findVerifyingCaFile(config);
   // Running Pods up to 0.6.0: a generated CA is in the bundle only once that task has run.
   return mounted &&
-    (readSmallFile(caBundlePath(agentDirectoryOf(config))) || readSmallFile(mounted));
+    (readSmallFile(caBundlePath(config.agentDirectory)) || readSmallFile(mounted));
 }
 
 type ServerFiles = Awaited<ReturnType<MyCnfFilesReader>>;
@@ -237,10 +235,7 @@ async function readServerFiles(
   // `by` is a hash of the mounted configuration files. The agent reports it to the operator, to
   // show which version of the configuration it has checked.
   const by = await readMountedConfigHash(config);
-  const written = {
-    text: await read("my.cnf"),
-    own: await read(BUILT_IN_SETTINGS_FILE).catch(() => undefined),
-  };
+  const written = { text: await read("my.cnf"), own: await read(BUILT_IN_SETTINGS_FILE) };
   if (last?.by === by) return { ...last, written };
   const myCnf = await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity));
   if (await readMountedConfigHash(config) !== by) throw new Error("the mounted files are changing");

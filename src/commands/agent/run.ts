@@ -15,7 +15,7 @@ import { decide } from "../../agent/decide/decide.ts";
 import { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
 import { isPrimary } from "../../agent/decide/facts.ts";
 import { assertNoFileCopy, markVolumeIdle, markVolumeInUse } from "../../agent/init/file-copy.ts";
-import { agentDirectoryOf, clientOptionFilePath } from "../../agent/init/init.ts";
+import { clientOptionFilePath } from "../../agent/init/init.ts";
 import { isServerRunning } from "../../agent/init/running-marker.ts";
 import { AgentLoop } from "../../agent/loop.ts";
 import { AgentMetrics } from "../../agent/publish/metrics.ts";
@@ -182,7 +182,7 @@ export function assembleAgent(parts: StartAgentOptions, io: AgentIo) {
     open,
     login: io.login,
   };
-  const agentDirectory = agentDirectoryOf(config);
+  const { agentDirectory } = config;
   const programs = {
     optionFile: clientOptionFilePath(agentDirectory),
     path: config.env.PATH ?? "/usr/local/bin:/usr/bin:/bin",

@@ -6,7 +6,7 @@ import type { SwitchoverAndShutdownHandler } from "../../agent/act/drain.ts";
 import type { SwitchoverWarnings } from "../../agent/act/switchover/warnings.ts";
 import type { ContextWithoutLeaseOrShell } from "../../agent/context.ts";
 import { replaceFile } from "../../agent/init/files.ts";
-import { agentDirectoryOf, caBundlePath } from "../../agent/init/init.ts";
+import { caBundlePath } from "../../agent/init/init.ts";
 import { dataDirectoryPath } from "../../agent/init/scripts.ts";
 import { issuedTlsDirectory, renewServerCertificate } from "../../agent/init/server-certificate.ts";
 import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
@@ -73,7 +73,7 @@ export function createTasks(components: Components, config: AgentConfig, io: Age
     pages: io.pages ?? new PageRecords(dataDirectoryPath(config)),
     slowLogFile: `${POD_PATHS.slowLog}/slow.log`,
     tlsDirectory: tls ? config.tlsDirectory : issuedTlsDirectory(config),
-    caFile: caBundlePath(agentDirectoryOf(config)),
+    caFile: caBundlePath(config.agentDirectory),
     shareCaBundle: async (bundle: string) => {
       const file = `${runDirectory}/${MEMBERS_CA_FILE}`;
       const text = findVerifyingCaFile(config) ? bundle : "";

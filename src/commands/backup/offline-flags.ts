@@ -167,15 +167,14 @@ export const searchFlagDefinitions = {
     name: "runs",
     type: "true|false",
     default: "false",
-    description:
-      "List a run of similar transactions as one entry. --match then also finds inserts and possible cascades.",
+    description: "Has no effect, because a run of similar transactions is always one entry.",
     schema: booleanFlagSchema,
   },
   all: {
     name: "all",
     type: "true|false",
     default: "false",
-    description: "Like --runs, but list every change, including small ones and inserts.",
+    description: "List every change, including small ones and inserts.",
     schema: booleanFlagSchema,
   },
   each: {

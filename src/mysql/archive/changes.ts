@@ -61,8 +61,6 @@ export type ChangeTransaction = Pick<GtidEvent, "gtid" | "committedAt"> & {
   /** Equal for similar transactions, however many rows their triggers and cascades have changed. */
   readonly shape: string;
   readonly change: LoggedChange;
-  /** Splits `change` by kind. Absent if it has only one. */
-  readonly parts?: readonly LoggedChange[];
 };
 
 export const ROW_CHANGES: readonly RowChange[] = ["DELETE", "UPDATE", "INSERT"];
@@ -109,7 +107,6 @@ class TransactionSummary {
   /** Every table that a statement could have changed is mapped, its own table first. */
   readonly #maps = new Map<number, { name: string; map: TableMap; isParent: boolean }>();
   readonly #totals = new RowTotals();
-  readonly #totalsByKind: Partial<Record<RowChange, RowTotals>> = {};
   origin: TransactionOrigin | undefined;
   #ddl: LoggedChange | undefined;
   readonly #marks: { isUndo?: true; needsCopy?: "SystemTable" | "XA" } = {};
@@ -148,9 +145,7 @@ class TransactionSummary {
       "\0",
     );
     const { committedAt, gtid } = this.start;
-    const totals = Object.values(this.#totalsByKind);
-    const split = totals.length > 1 && { parts: totals.flatMap((one) => one.change ?? []) };
-    return { gtid, committedAt, session: this.origin?.session, shape, change, ...split };
+    return { gtid, committedAt, session: this.origin?.session, shape, change };
   }
 
   #addRows(event: Buffer, kind: RowChange): void {
@@ -159,13 +154,11 @@ class TransactionSummary {
     if (isSystemDatabase(table.map.schema)) this.#marks.needsCopy = "SystemTable";
     if (INTERNAL_TABLE.test(table.name)) return;
     const rows = (event.length < MAX_EVENT_BYTES ? countRows : countRowsUpToCut)(event, table.map);
-    for (const totals of [this.#totals, this.#totalsByKind[kind] ??= new RowTotals()]) {
-      totals.add(
-        [{ table: table.name, kind, rows }],
-        readEventHeader(event).length,
-        kind !== "INSERT" && table.isParent && cascadesInInnodb(event),
-      );
-    }
+    this.#totals.add(
+      [{ table: table.name, kind, rows }],
+      readEventHeader(event).length,
+      kind !== "INSERT" && table.isParent && cascadesInInnodb(event),
+    );
   }
 }
 

@@ -38,8 +38,7 @@ export function parsePreemptiveCollection(value: unknown): boolean | undefined {
 }
 
 /**
- * Running Pods up to 0.3.0: the value is persisted, so that the member also rejoins under such an
- * agent.
+ * The value is persisted, because the sizes of the next start depend on it.
  * @throws SqlError, also while Group Replication runs
  */
 export async function persistPreemptiveCollection(session: Session, isOn: boolean): Promise<void> {

@@ -62,8 +62,6 @@ export type RenderedMyCnf = {
 
 type OptionLine = { readonly name: string; readonly value: string | undefined };
 
-export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
-
 /**
  * Defaults that differ from mysqld's, and that users may change. deploy/docs/configure.md lists
  * them.
@@ -79,7 +77,7 @@ export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   local_infile: "OFF",
   // Keep relay logs small to save disk space. The server cannot delete a relay log before the log
   // has reached this size, which is 1 GiB by default.
-  max_relay_log_size: String(MAX_RELAY_LOG_BYTES),
+  max_relay_log_size: String(64 * 2 ** 20),
   secure_file_priv: "NULL",
   // Give every new table a primary key. After a complete outage, MySQL Shell cannot reboot a group
   // that has a table without one.

@@ -7,6 +7,7 @@
 
 import { type Login, type Session, sqlErrno } from "../session.ts";
 import type { Endpoint } from "../shell/request.ts";
+import { ER_XAER_RMERR } from "../sql-error.ts";
 
 const MARK_CHANNEL = "mysql_operator_clone";
 export const HAS_CLONE_MARK_SQL =
@@ -16,8 +17,6 @@ export const HAS_CLONE_MARK_SQL =
 const CLONE_TIMEOUT_MS = 14 * 86_400_000;
 /** The MySQL error for a CLONE that finished, but could not restart the server by itself. */
 const ER_RESTART_SERVER_FAILED = 3707;
-/** XA RECOVER fails with this error if the account lacks the privilege. */
-const ER_XAER_RMERR = 1401;
 const ER_CLONE_DONOR = 3862;
 const ER_TOO_MANY_CONCURRENT_CLONES = 3634;
 

@@ -30,8 +30,7 @@ const answerSchema = z.object({
   /** The server's time before the checksums were read. */
   at: z.number(),
   checksums: z.array(z.tuple([z.string(), z.string()])),
-  /** Running Pods up to 0.4.0: those agents do not send these. */
-  details: z.array(z.tuple([z.string(), z.string()])).optional(),
+  details: z.array(z.tuple([z.string(), z.string()])),
 });
 
 export const isProgramKind = (kind: string): boolean => kind === "trigger" || kind === "event";
@@ -82,7 +81,7 @@ export async function requestProgramChecksums(
   if (answer?.format !== COMPLETE_SCOPE_FORMAT) return undefined;
   const checksums = new Map(answer.checksums);
   if (!options.needsHiddenDetails) return checksums;
-  return answer.details && withHiddenDetails(checksums, new Map(answer.details));
+  return withHiddenDetails(checksums, new Map(answer.details));
 }
 
 async function readTime(session: Session): Promise<number> {

@@ -7,7 +7,7 @@ import { describeDisabledFeature } from "../../api/disabled-features.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 
 type Search = {
-  /** Running Pods up to 0.5.0: their Jobs write no summary. */
+  /** Undefined if the Job's termination message cannot be read. */
   readonly summary: SearchSummary | undefined;
   readonly from: number;
   /** The primary's transactions when the search began, if they could be read. */

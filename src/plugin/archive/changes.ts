@@ -16,7 +16,6 @@ import {
   poll,
   readExecutedGtids,
   type UndoIo,
-  USAGE_EXIT_CODE,
 } from "./io.ts";
 
 export type SearchFlags = {
@@ -28,37 +27,27 @@ export type SearchFlags = {
   readonly match?: string | undefined;
 };
 
-const OLDER_IMAGE = "the Cluster's agent image is older than this plugin";
 const START_TIMEOUT_MS = 300_000;
 
-/**
- * Returns the Job's flags, and the period in UTC. Running Pods up to 0.4.0: `fallback` has the
- * flags for their image, if that can run the search.
- * @throws KubectlError
- */
+/** Returns the Job's flags, and the period in UTC. @throws KubectlError */
 export function planSearch(
   { all = false, each = false, match = "", output, since = "24h", until }: SearchFlags,
   now: number,
-): {
-  readonly args: readonly string[];
-  readonly fallback?: readonly string[];
-  readonly notice: string;
-  readonly from: number;
-} {
+): { readonly args: readonly string[]; readonly notice: string; readonly from: number } {
   const period = parseTypedPeriod(since, until, now);
   if ("problem" in period) throw new KubectlError(period.problem);
   const [from, to] = [formatExactTime(period.from), until ? formatExactTime(period.to) : ""];
-  const plain = [`--since=${from}`, `--match=${match}`];
   return {
     args: [
-      ...plain,
+      `--since=${from}`,
+      `--match=${match}`,
+      // Running Pods up to 0.6.0: without this flag, those Jobs list only single transactions.
       "--runs",
       `--until=${to}`,
       `--all=${all}`,
       `--each=${each}`,
       `--json=${output !== undefined}`,
     ],
-    ...!(until || all || each || output) && { fallback: plain },
     notice: `Searching from ${from} to ${to || "the end of the archive"}.`,
     from: period.from,
   };
@@ -70,21 +59,11 @@ export async function listChanges(
   cluster: Cluster,
   flags: SearchFlags,
 ): Promise<PluginCommandResult> {
-  const { args, fallback, from, notice } = planSearch(flags, io.clock.now());
+  const { args, from, notice } = planSearch(flags, io.clock.now());
   io.progress(notice);
   const executed = flags.until ? undefined : optional(() => readExecutedGtids(io, cluster));
-  let result = await runSearch(io, cluster, args);
-  let summary = searchSummarySchema.safeParse(parseJson(result?.message ?? "")).data;
-  if (result === undefined && fallback) {
-    io.progress(`Warning: ${OLDER_IMAGE}, so the list has only single transactions.`);
-    result = await runSearch(io, cluster, fallback);
-    summary = { canApply: false, needsCopy: true, beginsLater: false };
-  }
-  if (result === undefined) {
-    throw new KubectlError(
-      `${OLDER_IMAGE}: upgrade the operator${fallback ? "" : ", or use only --since and --match"}`,
-    );
-  }
+  const result = await runSearch(io, cluster, args);
+  const summary = searchSummarySchema.safeParse(parseJson(result.message ?? "")).data;
   const warnings = listArchiveWarnings(cluster, { executed, from, summary });
   if (flags.output) warnings.forEach((warning) => io.progress(warning));
   const footer = [...warnings, ...listUndoAdvice(cluster, summary)].map((line) => `${line}\n`);
@@ -100,12 +79,11 @@ function parseResult(log: string): unknown {
   );
 }
 
-/** Returns undefined if the Job's image does not know the flags. */
 async function runSearch(
   io: UndoIo,
   cluster: Cluster,
   args: readonly string[],
-): Promise<{ readonly log: string; readonly message: string | undefined } | undefined> {
+): Promise<{ readonly log: string; readonly message: string | undefined }> {
   const { clock, jobs, kubectl, progress } = io;
   const { name } = cluster.metadata;
   const rendered = jobs.renderSearchJob(cluster, kubectl.get("statefulset", name), args);
@@ -117,14 +95,13 @@ async function runSearch(
   io.onInterrupt(cleanUp);
   // Once its Pod has started, the Job's own deadline limits the wait.
   const deadline = clock.monotonic() + START_TIMEOUT_MS;
-  const { exitCode, failure, log, message, state } = await poll(io, () => {
+  const { failure, log, message, state } = await poll(io, () => {
     const seen = observeJob(io, job, -1);
     if (seen.obstacle) progress(`Job ${job.metadata.name} waits: ${seen.obstacle}`);
     const isBlocked = seen.obstacle && clock.monotonic() > deadline;
     return seen.state !== "running" || isBlocked ? seen : undefined;
   }).finally(cleanUp);
   if (state === "succeeded") return { log, message };
-  if (exitCode === USAGE_EXIT_CODE) return undefined;
   throw new KubectlError(
     state === "failed"
       ? `the search has failed: ${failure}`

@@ -174,12 +174,10 @@ export function readExecutedGtids(io: UndoIo, cluster: Cluster): GtidSet {
 const refusalLineSchema = z.object({ isBeyondArchive: z.boolean() });
 
 /** True if a Job's refusal may only mean that the target is newer than the last upload. */
-export function isBeyondArchive(log: string, failure = ""): boolean {
+export function isBeyondArchive(log: string): boolean {
   const refusal = log.split("\n").map((line) => refusalLineSchema.safeParse(parseJson(line)).data)
     .findLast(Boolean);
-  if (refusal !== undefined) return refusal.isBeyondArchive;
-  // Running Pods up to 0.5.0: those Jobs log no such field.
-  return /the archive (has no (such )?transaction|ends before that time\.)/.test(failure);
+  return refusal?.isBeyondArchive === true;
 }
 
 export async function waitForNextUpload(

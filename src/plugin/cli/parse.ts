@@ -18,7 +18,6 @@ export type Invocation = {
   readonly args: readonly string[];
   readonly flags: Readonly<Record<string, unknown>>;
   readonly kubectlFlags: readonly string[];
-  readonly warnings: string;
 };
 type Option = {
   readonly name: string;
@@ -28,11 +27,6 @@ type Option = {
 };
 type Tokens = { readonly positionals: string[]; readonly options: Option[] };
 type Scan = Tokens & { readonly name: string; readonly command: Command | undefined };
-
-/** Callers up to 0.4.0: these commands ignored these flags, so scripts may still pass them. */
-const TOLERANT_COMMANDS = /^(status|connect|top|verify|primary|plan approve|backup now|logs)$/;
-const TOLERATED_FLAGS =
-  /^(replica|yes|follow|schedule|database|rename|strict|allow-incomplete|allow-inexact|definer|load|since|match|into|in-place)$/;
 
 /** As in the output of `kubectl get -o name`. */
 const RESOURCE_PREFIX = /^(pods?|myc|(mysql)?clusters?(\.mysql\.oracle\.com)?)\//i;
@@ -63,14 +57,11 @@ export function parseCommandLine(
   };
   const accepted = new Map(Object.entries({ ...GLOBAL_FLAGS, ...command.flags }));
   const flags: Record<string, unknown> = {};
-  let warnings = "";
   for (const option of options) {
     const flag = accepted.get(option.name);
     if (flag !== undefined) {
       const value = parseValue(option, flag, refuse);
       flags[option.name] = flag.multiple ? [flags[option.name] ?? [], value].flat() : value;
-    } else if (TOLERANT_COMMANDS.test(name) && TOLERATED_FLAGS.test(option.name)) {
-      warnings += `Warning: ${name} ignores ${option.rawName}.\n`;
     } else {
       const known = [...accepted.keys()].map((one) => `--${one}`);
       refuse(`${name} does not take ${option.rawName}${suggest(option.rawName, known)}`);
@@ -91,7 +82,7 @@ export function parseCommandLine(
       refuse(`"${value}" is not a valid ${arg}`);
     }
   });
-  return { command, args, flags, kubectlFlags: kubectlFlagsOf(options), warnings };
+  return { command, args, flags, kubectlFlags: kubectlFlagsOf(options) };
 }
 
 /** Finds the command, which flags may precede, and refuses nothing. */

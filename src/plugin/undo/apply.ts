@@ -286,9 +286,7 @@ async function waitForReport(
       LOG_LINES,
     );
     const report = log.split("\n").map(parseUndoReport).findLast(Boolean);
-    if (ending && state === "failed") {
-      ending.isBeyondArchive = isBeyondArchive(log, report?.message ?? failure);
-    }
+    if (ending && state === "failed") ending.isBeyondArchive = isBeyondArchive(log);
     const isFinal = report?.outcome !== "Planned";
     // The Job still removes its hold on the backup after it has printed its result.
     if (report && isFinal && state !== "running") return { report };

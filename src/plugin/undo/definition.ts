@@ -73,8 +73,7 @@ export async function undo(
   flags: UndoFlags,
 ): Promise<PluginCommandResult> {
   if ([flags.apply, flags.into, flags["in-place"]].filter(Boolean).length > 1) {
-    // Callers up to 0.4.0: they expect the exit code 1 here.
-    throw new KubectlError("give only one of --apply, --into and --in-place");
+    throw new CommandLineError("give only one of --apply, --into and --in-place");
   }
   for (const [flag, needed] of PREREQUISITES) {
     if (flags[flag] !== undefined && !flags[needed]) {

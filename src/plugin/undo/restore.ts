@@ -172,7 +172,7 @@ class Refusal extends KubectlError {
 
   constructor(log: string, failure: string | undefined) {
     super(`The target cannot be restored: ${failure}.\nNothing was created.`);
-    this.isBeyondArchive = isBeyondArchive(log, failure);
+    this.isBeyondArchive = isBeyondArchive(log);
   }
 }
 

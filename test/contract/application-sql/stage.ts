@@ -119,7 +119,7 @@ export async function alignWorkersAsAgent(member: Mysqld): Promise<void> {
   const options = {
     local: { withSession: (work: (session: Session) => unknown) => work(session) },
     log: { warn: (_: string, { err }: { err: string }) => assert.fail(err) },
-    serverFiles: () => Promise.resolve({ written: { text: "" } }),
+    serverFiles: () => Promise.resolve({ written: { text: "", own: "" } }),
   };
   await alignWorkers({ type: "start-group-replication" }, facts(0, { peers: [] }), options as never)
     .finally(() => session.close());

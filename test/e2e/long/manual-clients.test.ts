@@ -139,7 +139,7 @@ await t.test("an Owner can dump its database", async (t) => {
     ?.[1];
   writeFileSync(join(cwd, "login"), `[client]\npassword=${first["password"]}`);
   const output = await type(
-    `kubectl exec -i main-0 -c agent -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login 2>&1`,
+    `kubectl exec -i main-0 -c mysql -- mysqldump --defaults-file=/dev/stdin -h main-primary -u shop ${flags} shop < login 2>&1`,
   );
   t.match(output, /TRIGGER .?fw_n.*Dump completed/s);
   t.notMatch(output, /mysqldump: Error/);

@@ -98,11 +98,11 @@ t.test("connect an application, and import data", async (t) => {
   await startOver();
   t.match(await follow("deploy/docs/connect.md#create-a-user"), /shop@%\s+main-\d/);
   await type("kubectl mysql connect main <<<'CREATE TABLE shop.orders (id INT PRIMARY KEY)'");
-  // The source is this Cluster, and mysqldump is the one in the agent's image.
+  // The source is this Cluster, and mysqldump is the one in the MySQL image.
   const login = "kubectl get secret main-root-password " +
     `-o go-template='[client]{{"\\n"}}password={{.data.password | base64decode}}{{"\\n"}}'`;
   const output = await follow("deploy/docs/import.md#load-a-dump", {
-    "mysqldump -h SOURCE -u USER -p": `${login} | kubectl exec -i main-0 -c agent -- ` +
+    "mysqldump -h SOURCE -u USER -p": `${login} | kubectl exec -i main-0 -c mysql -- ` +
       "mysqldump --defaults-file=/dev/stdin -h main-primary -u root",
     "dump.sql": join(home, "dump.sql"),
   });

@@ -1,10 +1,10 @@
-// Gaps that several agents record at once, also agents of earlier releases.
+// Gaps that several agents record at once, and those in archives of earlier releases.
 
 import t, { type Test } from "tap";
 import { readGaps, recordGap } from "../../../src/archive/gaps.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { listObjectKeys } from "../../../src/objectstore/object-store.ts";
-import { getObjectText, putJsonObject } from "../../../src/objectstore/records.ts";
+import { putJsonObject } from "../../../src/objectstore/records.ts";
 import { UUID } from "../backup/binlog-builder.ts";
 
 const signal = new AbortController().signal;
@@ -23,7 +23,6 @@ function start(t: Test) {
     read: () => readGaps(location, signal),
     put: (name: string, record: object) =>
       putJsonObject(store, { key: `e/${name}`, record }, signal),
-    get: async (name: string) => JSON.parse(await getObjectText(store, `e/${name}`, signal) ?? "0"),
   };
 }
 
@@ -42,32 +41,25 @@ t.test("no gap is lost if all writers read before any of them writes", async (t)
   t.strictSame(await read(), { gap: at(25, "1-10:15:25"), stops: [at(15, 15), at(25, 25)] });
 });
 
-t.test("agents of 0.5.0 share their gaps with newer ones, and cannot erase one", async (t) => {
-  const { get, put, read, record } = start(t);
+t.test("the gaps in an archive of 0.5.0 are merged with new ones", async (t) => {
+  const { put, read, record } = start(t);
   await put("gap", at(12, 12));
   await put("unreplayable", [at(12, 12)]);
   t.strictSame(await read(), { gap: at(12, 12), stops: [at(12, 12)] });
   await record(unreplayable(15));
-  const stops = [at(12, 12), at(15, 15)];
-  t.strictSame([await get("gap"), await get("unreplayable")], [at(15, "12:15"), stops]);
-  await put("gap", at(20, "1-10"));
-  t.strictSame(await read(), { gap: at(20, "1-10:12:15"), stops });
+  t.strictSame(await read(), { gap: at(15, "12:15"), stops: [at(12, 12), at(15, 15)] });
 });
 
-t.test("an interrupted writer completes the shared objects", async (t) => {
-  const { get, read, record, store } = start(t);
-  await record(unreplayable(15));
-  for (const key of ["e/gap", "e/unreplayable"]) await store.delete(key);
-  t.strictSame(await read(), { gap: at(15, 15), stops: [at(15, 15)] });
+t.test("a gap is one object, even if it is recorded again", async (t) => {
+  const { record, store } = start(t);
   t.equal(await record(unreplayable(15)), true);
-  t.strictSame([await get("gap"), await get("unreplayable")], [at(15, 15), [at(15, 15)]]);
   t.equal(await record(unreplayable(15)), false);
+  t.match((await listObjectKeys(store, "e/", signal)).join(), /^e\/gaps\/\w+$/);
 });
 
 t.test("many gaps take few objects, and the list of stops keeps the earliest time", async (t) => {
   const { read, record, store } = start(t);
   for (let number = 1; number <= 105; number++) await record(unreplayable(number));
-  for (const key of ["e/gap", "e/unreplayable"]) await store.delete(key);
   const { gap, stops } = await read();
   t.strictSame([gap, stops.length, stops[0]], [at(105, "1-105"), 100, at(1, 6)]);
   t.equal((await listObjectKeys(store, "e/gaps/", signal)).length, 5);

@@ -201,10 +201,10 @@ t.test("a Shell that is numbered by year is newer than 9.7", { skip }, (t) => {
   t.end();
 });
 
-t.test("mysqldump is copied, and the mysql client is not", { skip }, (t) => {
+t.test("mysqldump and the mysql client are not copied", { skip }, (t) => {
   const client = program("", LIBC);
   const { has } = collect(t, { "/usr/bin/mysql": client, "/usr/bin/mysqldump": client });
-  t.ok(has("/usr/bin/mysqldump"));
+  t.notOk(has("/usr/bin/mysqldump"));
   t.notOk(has("/usr/bin/mysql"));
   t.end();
 });

@@ -188,7 +188,7 @@ t.test("an impossible request creates nothing", async (t) => {
   await t.rejects(world.undo({}, `${UUID}:5:1000007`), /order of these GTIDs/);
   await t.rejects(world.undo({ into: "main" }), /already exists.*--into/);
   await t.rejects(world.undo({ ...APPLY, "in-place": true }), /only one of/);
-  await t.rejects(world.undo({ into: "a", "in-place": true }), { code: "KUBECTL" });
+  await t.rejects(world.undo({ into: "a", "in-place": true }), { code: "USAGE" });
   await t.rejects(world.undo(APPLY, IN_WINDOW), /needs GTIDs/);
   await t.rejects(world.undo(APPLY, `${UUID}:99-101`), /has not executed \S+:101/);
   t.strictSame(world.kinds, []);
@@ -424,7 +424,8 @@ t.test("a confirmed Job outlives the command, and only the same request joins it
 t.test("a fresh GTID is awaited, and a mistyped one is refused", async (t) => {
   const [fresh, mistyped] = [new World(), new World()];
   for (const { steps } of [fresh, mistyped]) {
-    steps.unshift({ exitCode: 3, message: "the archive has no transaction" });
+    const log = JSON.stringify({ isBeyondArchive: true });
+    steps.unshift({ exitCode: 3, message: "the archive has no transaction", log });
   }
   t.equal((await fresh.undo(APPLY)).code, 0);
   await t.rejects(mistyped.undo({}, `${UUID}:555`), /has no transaction/);

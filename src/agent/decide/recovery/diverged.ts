@@ -68,12 +68,10 @@ export function decideWhenDiverged(
   if (reachablePrimary(group) === undefined) return waitForPrimary();
   const message = describeDivergence(errant, local.data);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
-  const plan = planReclone(facts, local, errant);
-  // Running Pods up to 0.4.0: the user may have approved this member's own plan, which those agents
-  // offer instead.
-  if (failure !== undefined && errant === "" && !isPlanApproved(plan, cluster)) {
+  if (failure !== undefined && errant === "") {
     return decideAfterApplierError({ ...facts, cluster }, local, group, failure);
   }
+  const plan = planReclone(facts, local, errant);
   // spec.recovery.diverged can permit a clone without approval, but only to discard errant
   // transactions. If the member's rows differ from the group's (`conflict`), the user must always
   // approve, because the member's rows may be the correct ones.
@@ -113,20 +111,6 @@ function decideAfterApplierError(
   const details = { errant: "", conflict: failure.message, plan };
   const next = reclone(facts, local, withoutLaggingDonors(group, failure), details);
   return next.type === "wait" ? report(`Its clone waits: ${next.message}`) : next;
-}
-
-/**
- * Running Pods up to 0.3.0: continues an approved clone that such an agent began through MySQL
- * Shell, which resets the GTID set and leaves no mark. The server's transactions were saved before
- * that.
- */
-export function resumeReclone(
-  facts: Facts,
-  local: ServerWithData,
-  group: RunningGroup,
-): AgentAction | undefined {
-  const isInterrupted = local.data.executed === "" && owesClone(facts, local, group);
-  return isInterrupted ? reclone(facts, local, group, { errant: "", conflict: "" }) : undefined;
 }
 
 /** Whether this server has started a plan that clones it, and that plan is still approved. */

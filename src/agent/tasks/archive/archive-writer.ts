@@ -125,9 +125,8 @@ export class BinlogArchiveWriter {
     log.info(
       "some transactions are neither archived nor in this server's binary logs",
     );
-    // Round the time of the gap up to a whole second. Running Pods up to 0.2.0: those agents use
-    // only this time to decide whether a backup was taken after the gap. If the time were rounded
-    // down, they could accept a backup from just before the gap.
+    // Stored data up to 0.2.0: a backup's record has only a time. The gap's time is rounded up, so
+    // that such a backup from just before the gap does not count as later.
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
     await recordGap({ store, epochFolder: this.#epochFolder }, { until, gtids }, signal);

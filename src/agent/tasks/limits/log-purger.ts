@@ -14,7 +14,6 @@ import {
   acquireAgentTaskLock,
   findOldestNeededBinlog,
   purgeBinlogsBefore,
-  rotateRelayLog,
 } from "../../../mysql/binlog/binary-logs.ts";
 import {
   type BinlogConsumer,
@@ -24,7 +23,6 @@ import {
   isVolumeSpaceLow,
   totalBytes,
 } from "../../../mysql/binlog/retention.ts";
-import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { readExplicitVariables } from "../../../mysql/config/variables.ts";
 import {
@@ -54,10 +52,7 @@ import type { ServerView, Task, TaskDeclaration } from "../task.ts";
 type PurgerOptions = ApplicationReaderOptions & {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
   readonly resources: Pick<MemoryAndVolumeLimitsObserver, "current">;
-  readonly volume: Pick<
-    DataVolumeFiles,
-    "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog"
-  >;
+  readonly volume: Pick<DataVolumeFiles, "space" | "binaryLogs" | "removeBinaryLog">;
   readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
   readonly archiver: {
     /** True if the Cluster has an archive. */
@@ -97,10 +92,7 @@ export class BinaryLogPurger implements Task {
     name: "binary-log-purge",
     runsOn: "server",
     whilePaused: "observe",
-    writes: [
-      "old binary logs, on a full volume even those that a member or the archive needs",
-      "the rotation of the relay log",
-    ],
+    writes: ["old binary logs, on a full volume even those that a member or the archive needs"],
     intervalMs: IDLE_CHECK_INTERVAL_MS,
     activity: "purging binary logs",
     testedBy: "contract/limits.test.ts",
@@ -157,11 +149,6 @@ export class BinaryLogPurger implements Task {
     );
     const since = this.#retained?.since ?? clock.monotonic();
     this.#retained = findings.length === 0 ? undefined : { since, findings };
-    if (mayWrite) {
-      await this.#rotateRelayLog(local).catch((error: unknown) => {
-        log.warn("cannot rotate the relay log", { err: describeError(error) });
-      });
-    }
     const { bytes = 0, number } = this.#newest ?? {};
     const isBusy = number !== before?.number ||
       bytes - (before?.bytes ?? 0) > BUSY_GROWTH_THRESHOLD_BYTES;
@@ -290,21 +277,6 @@ export class BinaryLogPurger implements Task {
       throw error;
     });
     await purgeBinlogsBefore(root, number);
-  }
-
-  /**
-   * Rotates the relay log if it has grown too large. This is needed on a mysqld that was started
-   * without max_relay_log_size. The agent cannot just set that variable at runtime, because the
-   * Group Replication applier channel ignores the change.
-   */
-  async #rotateRelayLog({ member }: RunningServer): Promise<void> {
-    const { local, readMyCnf, volume } = this.#options;
-    if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
-    await local.withSession(async (session) => {
-      await acquireAgentTaskLock(session, "relay-log");
-      const set = await readExplicitVariables(session, await readMyCnf(), AGENT_USER);
-      if (!set.has("max_relay_log_size")) await rotateRelayLog(session);
-    });
   }
 }
 

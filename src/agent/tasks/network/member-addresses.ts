@@ -53,12 +53,12 @@ export class MemberAddressWriter implements Task {
   #resyncedAt = -Infinity;
   #change = { key: "", at: -Infinity };
 
-  /** Enables the previous agent's entries at once. */
   constructor(options: Options) {
     this.#options = options;
     const { base = "", entries } = options.hosts?.read() ?? {};
     this.#base = parseAddresses(base);
     this.#entries = new Map(entries);
+    // Running Pods up to 0.6.0: this enables the entries that such an agent has left as comments.
     options.hosts?.write(this.#entries);
   }
 
@@ -96,13 +96,9 @@ export class MemberAddressWriter implements Task {
     return now - this.#change.at < SLOW_DOWN_AFTER_MS ? FAST_INTERVAL_MS : SLOW_INTERVAL_MS;
   }
 
-  /**
-   * Running Pods up to 0.5.0: after a downgrade, such an agent takes over and never updates the
-   * entries. So they are disabled, and the members use DNS until a newer agent starts.
-   */
+  /** The entries stay, because mysqld keeps running and must not depend on DNS. */
   close(): void {
     this.#closing.abort();
-    this.#options.hosts?.write(this.#entries, "disabled");
   }
 
   // A switchover connects through the primary Service. The headless Service has the same IP family.

@@ -12,9 +12,9 @@ export type MyCnfFile = {
   readonly text: string;
   /**
    * The operator's built-in mysqld settings, without the user's, as they were when `text` was
-   * generated. Running Pods up to 0.1.0: undefined, because they were not recorded.
+   * generated.
    */
-  readonly own?: string | undefined;
+  readonly own: string;
 };
 /**
  * Returns two versions of my.cnf. `written` is the file that the server runs with.
@@ -103,8 +103,8 @@ export function changedSettingNames(written: MyCnfFile, wanted: MyCnfFile): stri
   if (written.text === wanted.text) return [];
   const before = settingsOf(written.text);
   const after = settingsOf(wanted.text);
-  const builtInBefore = settingsOf(written.own ?? "");
-  const builtInAfter = settingsOf(wanted.own ?? "");
+  const builtInBefore = settingsOf(written.own);
+  const builtInAfter = settingsOf(wanted.own);
   const isBuiltIn = (name: string) =>
     before.get(name) === builtInBefore.get(name) && after.get(name) === builtInAfter.get(name);
   const names = new Set([...before.keys(), ...after.keys()]);

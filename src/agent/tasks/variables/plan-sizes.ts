@@ -54,8 +54,6 @@ export type PodSizingFacts = {
 export type ServerSizingFacts = PodSizingFacts & {
   readonly variables: ReadonlyMap<string, GlobalVariable>;
   readonly freeBytes: number;
-  /** Running Pods up to 0.2.0: false until the Pod is resized. Only the caches are sized. */
-  readonly isEnabled: boolean;
   /** The values of max_connections that the agent has recently chosen. */
   readonly ownConnections: readonly number[];
 };
@@ -97,7 +95,7 @@ export function planStartOptions(facts: PodSizingFacts): Map<string, number> {
 }
 
 export function planSizes(facts: ServerSizingFacts): SizingPlan {
-  const { freeBytes, isEnabled, memory, options, variables, volumeBytes } = facts;
+  const { freeBytes, memory, options, variables, volumeBytes } = facts;
   const current = (name: string): number => Number(variables.get(name)?.value ?? 0);
   const isUsers = (name: string): boolean =>
     isSetByOptions(name, options) || variables.get(name)?.isSetBySql === true;
@@ -113,9 +111,7 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
   // While the memory is unknown, the large sizes stay as they are and the caches are the smallest.
   const kept = memory === undefined
     ? Object.fromEntries(Object.keys(MYSQL_DEFAULT_SIZES).map((name) => [name, current(name)]))
-    : isEnabled
-    ? {}
-    : MYSQL_DEFAULT_SIZES;
+    : {};
   const input: SizingInput = { ...facts, memory: memory ?? { limit: 0 }, fixed, layout };
   const decided = decideServerSizes({ ...input, fixed: { ...kept, ...fixed } });
   const { file, reserve } = computeBinlogSpaceLimits(volumeBytes);
@@ -138,13 +134,8 @@ export function planSizes(facts: ServerSizingFacts): SizingPlan {
     name !== REDO_LOG && Number(variables.get(name)?.persisted) < current(name)
   );
   const overcommit = overcommitWarnings(decided, input, lowered);
-  const findings = memory === undefined ? [] : [
-    ...overcommit,
-    ...isEnabled
-      ? startOptionWarnings(facts, memory)
-      : pendingSizingWarnings(decided, decideServerSizes(input)),
-  ];
-  const needsRestart = isEnabled && memory !== undefined &&
+  const findings = memory ? [...overcommit, ...startOptionWarnings(facts, memory)] : [];
+  const needsRestart = memory !== undefined &&
     (decided[POOL] - ideal[POOL] >= MYSQL_DEFAULT_SIZES[POOL] ||
       overcommit.length > 0 && lowered.length > 0);
   return { sizes, changes: new Map(changes), needsRestart, findings };
@@ -209,22 +200,6 @@ function overcommitWarnings(
     `or more, but its memory limit is ${mebibytes(memoryBytes(input.memory))} MiB. ` +
     `${remedy}, or raise spec.resources.server.limits.memory`;
   return [{ reason: "MemoryOvercommitted", message }];
-}
-
-function pendingSizingWarnings(now: ServerSizes, later: ServerSizes): Finding[] {
-  const when = "when the Pod is next restarted or its memory is resized";
-  if (later[CONNECTIONS] < now[CONNECTIONS]) {
-    const message =
-      `automatic sizing will lower ${CONNECTIONS} to ${later[CONNECTIONS]} ${when}, ` +
-      "because more busy connections do not fit the memory limit. To keep " +
-      `${now[CONNECTIONS]}, set spec.mysqld.${CONNECTIONS} or raise the limit`;
-    return [{ reason: "SizingPending", message }];
-  }
-  const names = ([POOL, REDO_LOG, CONNECTIONS] as const).filter((name) => later[name] > now[name]);
-  if (names.length === 0) return [];
-  const message = `automatic sizing will raise ${names.join(", ")} ${when}. ` +
-    "To start now, request a rolling restart";
-  return [{ reason: "SizingPending", message }];
 }
 
 /** Warns if mysqld started with the buffers for another memory limit than it has now. */

@@ -58,7 +58,6 @@ export type VariableFacts = {
   /** Undefined while the spec is unknown. */
   readonly slowLog: {
     readonly file: string;
-    readonly hasVolume: boolean;
     readonly thresholdSeconds: number | undefined;
   } | undefined;
   /** The automatic sizes that may be set now. */
@@ -178,12 +177,12 @@ export function groupRestartWarnings(
 
 function planSlowLog({ options, slowLog, variables }: VariableFacts): VariablePlan {
   if (slowLog === undefined) return NOTHING;
-  const { file, hasVolume, thresholdSeconds } = slowLog;
+  const { file, thresholdSeconds } = slowLog;
   const writesFiles = variables.get("log_output")?.value.startsWith("FILE");
   const conflicts = writesFiles
     ? SLOW_LOG_VARIABLES.filter((name) => options.has(name))
     : ["log_output"];
-  if (thresholdSeconds !== undefined && hasVolume && conflicts.length === 0) {
+  if (thresholdSeconds !== undefined && conflicts.length === 0) {
     const values = {
       slow_query_log_file: file,
       long_query_time: thresholdSeconds,
@@ -193,10 +192,8 @@ function planSlowLog({ options, slowLog, variables }: VariableFacts): VariablePl
   }
   const isOwn = variables.get("slow_query_log_file")?.value === file;
   const reset = SLOW_LOG_VARIABLES.filter((name) => isOwn && !options.has(name));
-  const obstacle = hasVolume
-    ? `you have set ${conflicts.join(", ")}. Remove that setting`
-    : "an older operator created this Pod without the log's volume. Request a rolling restart";
-  const message = `spec.logs.slowQueries has no effect, because ${obstacle}`;
+  const message = "spec.logs.slowQueries has no effect, because you have set " +
+    `${conflicts.join(", ")}. Remove that setting`;
   return {
     changes: targetsOf("spec.logs", reset.map((name) => [name, undefined])),
     findings: thresholdSeconds === undefined ? [] : [{ reason: "SlowLogUnavailable", message }],

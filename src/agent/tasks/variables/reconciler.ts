@@ -1,8 +1,6 @@
 // Owns the local server's variables, except those for fencing, elections and the event scheduler. It
 // reads them once, lets plan-variables.ts decide, sets those that differ, and reads them again.
 
-import { existsSync } from "node:fs";
-import { dirname } from "node:path";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { hashLiveGroupSettings } from "../../../api/agent/group-settings.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
@@ -239,11 +237,7 @@ export class VariableReconciler implements Task {
       ...this.#writeLimit(view),
       isPaused: !view.mayWrite,
       slowLog: view.spec &&
-        {
-          file,
-          hasVolume: existsSync(dirname(file)),
-          thresholdSeconds: view.spec.logs?.slowQueries?.thresholdSeconds,
-        },
+        { file, thresholdSeconds: view.spec.logs?.slowQueries?.thresholdSeconds },
       sizes,
     });
     this.#findings = findings;

@@ -43,8 +43,6 @@ const SLOW_RESIZE_WARNING: Finding = {
 export class ServerSizer {
   readonly #options: ServerSizerOptions;
   readonly #files: StartOptionFiles;
-  /** The memory that the Pod had when this agent first read it. */
-  #firstMemory: number | undefined;
   #firstPollAt: number | undefined;
   #resizingSince: number | undefined;
   sizing: SizingReport | undefined;
@@ -57,7 +55,7 @@ export class ServerSizer {
 
   /** True in a new Pod, until the options for mysqld's first start are written. */
   get isUnprepared(): boolean {
-    return this.#files.read()?.size === 0;
+    return this.#files.read().size === 0;
   }
 
   /** The sizes that the variables should have. */
@@ -81,21 +79,13 @@ export class ServerSizer {
         variables.filter(({ name }) => SIZING_VARIABLES.includes(name))
           .map((one) => [one.name, classifyVariable(one, AGENT_USER)]),
       ),
-      isEnabled: this.#isEnabled(pod),
       ownConnections: this.#files.readOwnConnections(),
     };
   }
 
-  /** Running Pods up to 0.2.0: automatic sizing begins with the first resize. */
-  #isEnabled({ memory }: PodSizingFacts): boolean {
-    const bytes = memory && memoryBytes(memory);
-    this.#firstMemory ??= bytes;
-    return this.#files.read() !== undefined || bytes !== this.#firstMemory;
-  }
-
   async writeStartOptions(facts: PodSizingFacts & MemoryAndVolumeLimits): Promise<void> {
     this.#files.setDroppingPageCache(facts.isShrinking === true);
-    if (facts.memory === undefined || !this.#isEnabled(facts)) return;
+    if (facts.memory === undefined) return;
     await this.#files.write(planStartOptions(facts));
   }
 

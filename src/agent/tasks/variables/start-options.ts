@@ -1,6 +1,6 @@
 // The sizing's files on the Pod's memory-backed volume. Two of them are read by mysqld.sh.
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { z } from "zod";
 import { replaceFile } from "../../init/files.ts";
 import { StateFile } from "../../init/state-file.ts";
@@ -20,25 +20,21 @@ export class StartOptionFiles {
     );
   }
 
-  /**
-   * The options for mysqld's next start. `agent init` writes an empty list. Undefined in a Pod that
-   * an operator without automatic sizing created.
-   */
-  read(): Map<string, number> | undefined {
-    if (!existsSync(this.#file)) return undefined;
+  /** The options for mysqld's next start. `agent init` writes an empty list. */
+  read(): Map<string, number> {
     const lines = readFileSync(this.#file, "utf8").matchAll(/^(\w+) (\d+)$/gm);
     return new Map([...lines].map(([, name = "", value]) => [name, Number(value)]));
   }
 
   async write(options: ReadonlyMap<string, number>): Promise<void> {
     const text = [...options].map(([name, value]) => `${name} ${value}\n`).join("");
-    if (existsSync(this.#file) && readFileSync(this.#file, "utf8") === text) return;
+    if (readFileSync(this.#file, "utf8") === text) return;
     await replaceFile(this.#file, text, 0o644);
   }
 
   /** The values of max_connections that the agent may have given to the running server. */
   readOwnConnections(): number[] {
-    const atStart = this.read()?.get("max_connections") ?? [];
+    const atStart = this.read().get("max_connections") ?? [];
     return [atStart, this.#connections.readSync() ?? []].flat();
   }
 

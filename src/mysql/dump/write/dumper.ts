@@ -80,7 +80,6 @@ export async function openDump(request: DumpRequest): Promise<OpenDump> {
     return `${name} = ${typeof value === "number" ? value : quoteSql(String(value))}`;
   });
   // With mysqldump's first and last line, other tools recognise the format.
-  // Running Pods up to 0.3.0: so do those Jobs.
   const header =
     `-- MySQL dump 10.13  Distrib mysql-operator, from MySQL ${
       String(server.version).replace(/\s/g, " ")

@@ -23,7 +23,7 @@ function agent(ordinal: number) {
   };
   const options = {
     prepareForGroupAction,
-    serverFiles: async () => ({ written: { text: "" } }),
+    serverFiles: async () => ({ written: { text: "", own: "" } }),
     identity: a.identity(ordinal),
     log,
     local: { withSession: (use: (one: object) => unknown) => use(session) },

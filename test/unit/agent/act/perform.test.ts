@@ -17,7 +17,7 @@ import { out } from "../decide/case-builders.ts";
 const STARTING = {
   prepareForGroupAction,
   log: silentLogger,
-  serverFiles: () => Promise.resolve({ written: { text: "" } }),
+  serverFiles: () => Promise.resolve({ written: { text: "", own: "" } }),
 };
 
 /** Runs leave-group on a server that answers STOP with `stopped`, and returns the statements. */

@@ -228,13 +228,8 @@ export const REPAIR: readonly Row[] = [
     expect: CLONE,
   },
   {
-    name: "a clone that was interrupted after the GTID reset continues",
+    name: "databases without GTIDs are not overwritten under a plan",
     facts: started(left(errant(2), RESET), 2),
-    expect: { ...CLONE, errant: "", conflict: "" },
-  },
-  {
-    name: "databases without GTIDs are not overwritten under another member's plan",
-    facts: started(left(errant(2), RESET), 1),
     expect: wait("ForeignData"),
   },
   {

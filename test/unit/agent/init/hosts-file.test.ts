@@ -34,15 +34,14 @@ t.test("random entries survive rendering, and the length depends only on the nam
     const names = Array.from({ length: below(10) }, (_, n) => `main-${n}.other`);
     const base = KUBELET.slice(0, below(KUBELET.length + 1));
     const [one, other] = [0, 1].map(() => new Map(names.map((name) => [name, draw()])));
-    const enabled = renderHosts({ base, entries: one! }, "enabled");
-    const disabled = renderHosts({ base, entries: other! }, "disabled");
-    const isRight = enabled.length === disabled.length && parseHosts(enabled).base === base &&
+    const text = renderHosts({ base, entries: one! });
+    const isRight = text.length === renderHosts({ base, entries: other! }).length &&
+      parseHosts(text).base === base &&
       names.every((name) =>
-        parseAddresses(enabled).get(name) === one?.get(name) &&
-        !parseAddresses(disabled).has(name) &&
-        parseHosts(disabled).entries.get(name) === other?.get(name)
+        parseAddresses(text).get(name) === one?.get(name) &&
+        parseHosts(text).entries.get(name) === one?.get(name)
       );
-    if (!isRight) wrong.push(enabled);
+    if (!isRight) wrong.push(text);
   }
   t.strictSame(wrong, []);
 });

@@ -28,6 +28,7 @@ function options(root: string, settings: object = {}): AgentInitOptions {
     identity: instanceIdentityOf(POD),
     settings: parseAgentSettings(JSON.stringify({ leaseName: "main-agent", ...settings })),
     runDirectory: join(root, "run"),
+    agentDirectory: join(root, "own"),
     volumeDirectory: "/var/lib/mysql",
     temporaryDirectory: "/tmp",
     userConfigFiles: [join(root, "user.cnf"), join(root, "missing.cnf")],
@@ -49,7 +50,6 @@ t.test("writeMysqldStartupFiles() writes the instance's files, and is idempotent
   await writeMysqldStartupFiles(options(root));
   const read = (name: string): string => readFileSync(join(root, "run", name), "utf8");
   const names = [
-    "client.cnf",
     "first-start.sql",
     "init.sql",
     "restored.sql",
@@ -61,37 +61,30 @@ t.test("writeMysqldStartupFiles() writes the instance's files, and is idempotent
     "own.cnf",
     "sizes",
   ];
-  t.same(readdirSync(join(root, "run")).sort(), [...names, "shell"].sort());
+  t.same(readdirSync(join(root, "run")).sort(), names.toSorted());
   t.match(read("my.cnf"), /^server_id = 1002$/m);
   t.match(read("my.cnf"), /^report_host = main-2\.main\.db\.svc\.cluster\.local$/m);
   t.match(read("my.cnf"), /^sort_buffer_size = 1M$/m);
   t.match(read("my.cnf"), /^super_read_only = ON$/m);
   t.notMatch(read("initialize.cnf"), /super_read_only|plugin_load_add|loose_/);
-  t.match(read("client.cnf"), /^password="agent-pw"$/m);
+  t.match(read("../own/client.cnf"), /^password="agent-pw"$/m);
+  t.equal(statSync(join(root, "own/client.cnf")).mode & 0o777, 0o600);
   const [, hash = ""] = /'root'@'%' IDENTIFIED .* AS '(.*?)'/.exec(read("init.sql")) ?? [];
   t.ok(
     passwordMatchesHash(SHA2_PLUGIN, hash, "root-pw"),
     "without the line break at the end",
   );
-  const secret = names.filter((name) => /root-pw|agent-pw/.test(read(name)));
-  t.same(
-    secret,
-    ["client.cnf"],
-    "passwords are nowhere else",
-  );
-  for (const name of secret) t.equal(statSync(join(root, "run", name)).mode & 0o777, 0o600, name);
   const before = names.map(read);
   await writeMysqldStartupFiles(options(root));
   t.same(names.map(read), before);
 });
 
-t.test("with a separate agent volume, mysqld can read no password", async (t) => {
+t.test("mysqld can read no password", async (t) => {
   const root = t.testdir({ ...FILES, run: {}, own: {}, tls: { "ca.crt": "authority\n" } });
-  const places = { agentDirectory: join(root, "own"), tlsDirectory: join(root, "tls") };
-  const given = { ...options(root, { tls: true }), ...places };
+  const given = { ...options(root, { tls: true }), tlsDirectory: join(root, "tls") };
   await writeMysqldStartupFiles(given);
   t.same(readdirSync(join(root, "own")).sort(), ["authorities.crt", "client.cnf", "shell"]);
-  const shared = () => readdirSync(join(root, "run")).filter((name) => name !== "shell");
+  const shared = () => readdirSync(join(root, "run"));
   for (const name of shared()) {
     t.notMatch(readFileSync(join(root, "run", name), "utf8"), /root-pw|agent-pw/, name);
   }
@@ -105,8 +98,8 @@ t.test("writeMysqldStartupFiles() configures the server and the client for TLS",
   const tlsDirectory = join(root, "tls");
   await writeMysqldStartupFiles({ ...options(root, { tls: true }), tlsDirectory });
   t.match(readFileSync(join(root, "run/my.cnf"), "utf8"), `\nssl_cert = ${tlsDirectory}/tls.crt\n`);
-  t.equal(readFileSync(join(root, "run/authorities.crt"), "utf8"), "authority\n");
-  t.match(readFileSync(join(root, "run/client.cnf"), "utf8"), /ssl-mode=VERIFY_CA/);
+  t.equal(readFileSync(join(root, "own/authorities.crt"), "utf8"), "authority\n");
+  t.match(readFileSync(join(root, "own/client.cnf"), "utf8"), /ssl-mode=VERIFY_CA/);
 });
 
 t.test("writeMysqldStartupFiles() reports an empty or missing password file", async (t) => {

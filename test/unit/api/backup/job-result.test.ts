@@ -5,15 +5,14 @@ import {
   renderRecoveryPoint,
 } from "../../../../src/api/backup/recovery-point.ts";
 
-t.test("the facts decide, and the wording only for the Jobs of earlier releases", async (t) => {
+t.test("the facts decide, whatever the wording", async (t) => {
   const error = "Duplicate entry 'nothing was loaded'";
   t.strictSame(parseJobResult(renderJobResult({ data: "changed" }, error)), {
     data: "changed",
     lines: [error],
   });
   t.equal(parseJobResult(renderJobResult({ data: "untouched" }, "no key")).data, "untouched");
-  t.equal(parseJobResult("nothing was loaded from x").data, "untouched");
-  t.equal(parseJobResult("the previous data was deleted\nfull").data, "deleted");
+  t.strictSame(parseJobResult(error), { lines: [error] });
   t.strictSame(parseJobResult(undefined), { lines: [] });
 });
 

@@ -87,7 +87,12 @@ t.test("planRestore() gives the reason and message for each stage of loading a d
       "the Job refuses the dump before it loads anything",
       snapshot({
         jobs: [aJob("back-load", "failed")],
-        pods: [aTry("load", 1, [1, "the dump is damaged, so nothing was loaded."])],
+        pods: [
+          aTry("load", 1, [
+            1,
+            renderJobResult({ data: "untouched" }, "the dump is damaged, so nothing was loaded."),
+          ]),
+        ],
       }),
       "JobFailed",
       /has failed: the dump is damaged, so nothing was loaded\. Fix the cause/,

@@ -1,7 +1,7 @@
 // An in-place Restore keeps the previous data until a server has run on the backup, and reports the state of both.
 
 import t from "tap";
-import { PREVIOUS_DATA_DELETED_MESSAGE } from "../../../../src/api/backup/job-result.ts";
+import { renderJobResult } from "../../../../src/api/backup/job-result.ts";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
@@ -56,7 +56,7 @@ function unpacked(state: object): Pod {
 t.test("a failed Restore reports whether the previous data still exists", async (t) => {
   const kept = unpacked({ terminated: { exitCode: 0, message: "" } });
   const deleted = unpacked({
-    terminated: { exitCode: 137, message: `${PREVIOUS_DATA_DELETED_MESSAGE}\n` },
+    terminated: { exitCode: 137, message: renderJobResult({ data: "deleted" }, "") },
   });
   const lost = unpacked({ terminated: { exitCode: 137, reason: "ContainerStatusUnknown" } });
   const rows: [name: string, previousData: string, pods: Pod[], tries: number, said: RegExp][] = [

@@ -19,7 +19,6 @@ const NOW = Date.parse("2027-01-09T12:00:00Z");
 
 t.test("the Job gets the period in UTC", async (t) => {
   t.hasStrict(planSearch({ since: "1h30m" }, NOW), {
-    fallback: ["--since=2027-01-09T10:30:00Z", "--match="],
     notice: "Searching from 2027-01-09T10:30:00Z to the end of the archive.",
   });
   const { all, each, json, match, runs, since, until } = backupFlagDefinitions;
@@ -44,7 +43,7 @@ class World extends Kubectl {
   created = 0;
   output = "";
   outages = 0;
-  stateOf = (_args: readonly string[]): object => ({ terminated: { exitCode: 0 } });
+  stateOf = (): object => ({ terminated: { exitCode: 0 } });
 
   override run([verb, target = "", ...flags]: readonly string[], input = ""): string {
     if (verb === "create") {
@@ -57,7 +56,7 @@ class World extends Kubectl {
       return flags.includes("--tail=-1") ? 'a warning\n{"since":"x","changes":[]}\n' : "";
     }
     if (target === "pods" && this.outages-- > 0) throw new KubectlError("connection refused");
-    const state = this.stateOf(this.job?.spec.template.spec?.containers[0]?.args ?? []);
+    const state = this.stateOf();
     const pod = {
       metadata: { name: "p" },
       status: { containerStatuses: [{ name: "search", state }] },
@@ -130,17 +129,4 @@ t.test("a failed or blocked Job is reported and deleted", async (t) => {
   await t.rejects(world.list({}), /still blocked/);
   t.match(world.output, /Job j waits: .*ErrImagePull/);
   t.strictSame([world.created, world.job], [2, undefined]);
-});
-
-t.test("the image of release 0.4.0 runs a plain search, and no other", async (t) => {
-  const world = new World([]);
-  world.stateOf = (args) => ({
-    terminated: { exitCode: args.some((arg) => /^--(runs|all|each|json)/.test(arg)) ? 2 : 0 },
-  });
-  t.match(
-    (await world.list({ match: "orders" })).text,
-    /\nFor a copy .* undo main GTIDS --follow\n$/,
-  );
-  t.match(world.output, /only single transactions/);
-  await t.rejects(world.list({ until: "1h" }), /older than this plugin.*only --since and --match/);
 });

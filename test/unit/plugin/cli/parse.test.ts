@@ -44,19 +44,13 @@ t.test("a flag takes a value in all commands or in none, as it may precede the c
   t.equal(takesValue.get("n"), true);
 });
 
-t.test("command lines of release 0.4 and kubectl's spellings are accepted", async (t) => {
+t.test("flags in any position, and kubectl's spellings, are accepted", async (t) => {
   const rows = {
     "-n db --member main-1 connect main": {
       flags: { member: "main-1" },
       kubectlFlags: ["--namespace=db"],
     },
     "plan -y approve main abc": { args: ["main", "abc"], flags: { yes: true } },
-    "primary main-1 --yes": { warnings: "Warning: primary ignores --yes.\n" },
-    "verify main --load 5 --follow": {
-      flags: { load: "5" },
-      warnings: "Warning: verify ignores --follow.\n",
-    },
-    "backup now main --database x -f": { args: ["main"] },
     "export main - --database a --database=b": {
       args: ["main", "-"],
       flags: { database: ["a", "b"] },
@@ -97,6 +91,7 @@ t.test("an error names the mistake", async (t) => {
     "--namepsace db status a": /^unknown flag --namepsace. Did you mean --namespace\?/,
     "status a -o wide": /^-o must be json or yaml/,
     "status a -n --watch": /^-n needs a value/,
+    "primary main-1 --yes": /^primary does not take --yes/,
     "export a b --replica": /^export does not take --replica/,
     "stop a --dry-run": /^stop does not take --dry-run/,
     "stop a --yes=no": /^--yes takes true, false or no value/,

@@ -111,10 +111,6 @@ const TABLE: Record<string, [Facts, Expected]> = {
     ...server(true, { applierError: { ...ERROR, transaction: `${GTID}0` } }),
   }, OFFER],
   "an approval does not cover a reused GTID": [approved(twice(), { restarts: [REBOOT] }), OFFER],
-  "an approval of an older agent's plan stays valid": [
-    twice({ cluster: approved(out(server(false, { conflict: "x" }))).cluster }),
-    CLONE,
-  ],
   "unattended: the member is cloned": [unattended(), CLONE],
   "unattended: not with errant transactions": [
     unattended({}, { relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` } }),

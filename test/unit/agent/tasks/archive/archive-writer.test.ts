@@ -7,6 +7,7 @@ import {
 } from "../../../../../fixtures/objectstore/synthetic-archive.ts";
 import { BinlogArchiveWriter } from "../../../../../src/agent/tasks/archive/archive-writer.ts";
 import { binlogChunkName } from "../../../../../src/api/backup/log-archive.ts";
+import { readGaps } from "../../../../../src/archive/gaps.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
 import type { Session } from "../../../../../src/mysql/session.ts";
 import { UUID } from "../../../backup/binlog-builder.ts";
@@ -44,7 +45,8 @@ async function prepare(t: Test, archive: Archive, previous: string) {
     number: 1,
     position,
   });
-  return { end, s3, sampleAt, session, statements, store, writer };
+  const readGap = async () => (await readGaps({ store, epochFolder: "c/logs/e" }, signal)).gap;
+  return { end, readGap, s3, sampleAt, session, statements, store, writer };
 }
 
 for (
@@ -57,28 +59,32 @@ for (
 ) {
   t.test(`a new primary lists no chunks of ${JSON.stringify(archive)}`, async (t) => {
     const previous = gtidsAfter(archive.logs);
-    const { s3, session, writer } = await prepare(t, archive, previous);
+    const { readGap, s3, session, writer } = await prepare(t, archive, previous);
     await writer.start(session);
-    t.strictSame([writer.gtidsBeforeCurrentLog, s3.read("c/logs/e/gap")], [previous, undefined]);
     const { listedBytes, requests } = s3.takeUsage();
+    t.strictSame([writer.gtidsBeforeCurrentLog, await readGap()], [previous, undefined]);
     t.ok(requests <= 8, `${requests} requests`);
     t.ok(listedBytes < 10_000, `${listedBytes} bytes of listings`);
   });
 }
 
 t.test("a new primary that lacks transactions after the archive's end records a gap", async (t) => {
-  const { s3, session, writer } = await prepare(t, { logs: 3, chunksPerLog: 2 }, gtidsAfter(4));
+  const { readGap, session, writer } = await prepare(
+    t,
+    { logs: 3, chunksPerLog: 2 },
+    gtidsAfter(4),
+  );
   await writer.start(session);
-  t.match(JSON.parse(String(s3.read("c/logs/e/gap"))), { gtids: gtidsAfter(4) });
+  t.match(await readGap(), { gtids: gtidsAfter(4) });
 });
 
 t.test("an old closed log counts even if a later open log starts before its end", async (t) => {
   const archive = { logs: 3, chunksPerLog: 2, idleMs: 86_400_000, isOpen: false };
-  const { s3, session, writer } = await prepare(t, archive, gtidsAfter(3));
+  const { readGap, s3, session, writer } = await prepare(t, archive, gtidsAfter(3));
   const begin = Buffer.from(JSON.stringify({ format: 1, previous: gtidsAfter(1) }));
   s3.load([["c/logs/e/29990101000000-cccccccc.000001/begin.json", begin]]);
   await writer.start(session);
-  t.strictSame([writer.gtidsBeforeCurrentLog, s3.read("c/logs/e/gap")], [gtidsAfter(3), undefined]);
+  t.strictSame([writer.gtidsBeforeCurrentLog, await readGap()], [gtidsAfter(3), undefined]);
 });
 
 t.test("an old log resumes after its last chunk, with a listing from the checkpoint on", async (t) => {

@@ -2,6 +2,7 @@
 
 import t, { type Test } from "tap";
 import { BinlogInspector } from "../../../../../src/agent/tasks/archive/log-inspector.ts";
+import { readGaps } from "../../../../../src/archive/gaps.ts";
 import { silentLogger as log } from "../../../../../src/base/log.ts";
 import { type Session, SqlError } from "../../../../../src/mysql/session.ts";
 import { FolderStore } from "../../../../../src/objectstore/folder.ts";
@@ -26,8 +27,7 @@ function start(t: Test, last: number, isBad: (number: number) => boolean, damage
       { clock: new FakeClock(), log, signal, onGap() {}, openRootSession: () => Promise.reject() },
       { store, epochFolder: "e", path: `${folder}/log`, previous: `${UUID}:1-10`, inspected },
     );
-  const read = async (name: string) =>
-    JSON.parse(String(await store.get(`e/${name}`, signal) ?? "null"));
+  const read = () => readGaps({ store, epochFolder: "e" }, signal);
   return { endOf, inspector, read, store };
 }
 
@@ -35,12 +35,12 @@ t.test("a transaction is recorded once, however the log is split and resumed", a
   const { endOf, inspector, read } = start(t, 30, (number) => number === 15 || number === 25);
   const first = inspector();
   for (let until = 7; until < endOf(15); until += 37) await first.inspect(until);
-  t.equal(await read("gap"), null);
+  t.equal((await read()).gap, undefined);
   await first.inspect(endOf(20));
   await inspector(endOf(20)).inspect(endOf(30));
   await inspector().inspect(endOf(30));
-  t.match(await read("gap"), { gtids: `${UUID}:1-10:15:25`, cause: /:25 replaces a table/ });
-  t.strictSame(await read("unreplayable"), [
+  t.match((await read()).gap, { gtids: `${UUID}:1-10:15:25`, cause: /:25 replaces a table/ });
+  t.strictSame((await read()).stops, [
     { until: iso(15), gtids: `${UUID}:15` },
     { until: iso(25), gtids: `${UUID}:25` },
   ]);
@@ -56,7 +56,7 @@ t.test("a statement on views is a gap if the views cannot be listed in time", as
       { clock: new FakeClock(), log, signal, onGap() {}, openRootSession },
       { store, epochFolder: "e", path: `${folder}/log`, previous: "", inspected: 0 },
     ).inspect(bytes.length);
-    return (await store.get("e/gap", signal))?.toString();
+    return (await readGaps({ store, epochFolder: "e" }, signal)).gap?.cause;
   };
   t.equal(await gapAfter(async () => []), undefined);
   t.match(await gapAfter(() => Promise.reject(new SqlError("", { timedOut: true }))), /timed out/);
@@ -70,14 +70,14 @@ t.test("a failed write is repeated", async (t) => {
   await t.rejects(one.inspect(endOf(20)), { message: "503" });
   store.put = put;
   await one.inspect(endOf(20));
-  t.match(await read("gap"), { gtids: /:15$/ });
+  t.match((await read()).gap, { gtids: /:15$/ });
 });
 
 t.test("the list is bounded, and keeps the earliest time", async (t) => {
   const { endOf, inspector, read } = start(t, 115, () => true);
   const one = inspector();
   for (let number = 11; number <= 115; number++) await one.inspect(endOf(number));
-  const stops = await read("unreplayable");
+  const { stops } = await read();
   t.strictSame([stops.length, stops[0]], [100, { until: iso(11), gtids: `${UUID}:16` }]);
 });
 
@@ -86,9 +86,9 @@ t.test("a damaged log is a gap up to its end, and does not stop the upload", asy
   const one = inspector();
   await one.inspect(endOf(20));
   await one.noteUploaded(`${UUID}:1-20`);
-  t.equal(await read("gap"), null);
+  t.equal((await read()).gap, undefined);
   await one.inspect(endOf(30));
   await one.noteUploaded(`${UUID}:1-30`);
-  t.match(await read("gap"), { gtids: `${UUID}:1-30`, cause: /damaged/ });
-  t.match(await read("unreplayable"), [{ until: iso(20) }]);
+  t.match((await read()).gap, { gtids: `${UUID}:1-30`, cause: /damaged/ });
+  t.match((await read()).stops, [{ until: iso(20) }]);
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
@@ -21,8 +21,9 @@ const pod = (podIP: string, more = {}, cluster = "main") => ({
 function setUp(t: Test, own = "10.0.0.10") {
   const folder = mkdtempSync(join(tmpdir(), "hosts-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, "hosts"), `${own}\t${a.hostOf(0)}\tmain-0\n`);
-  const hosts = HostsFile.openIfMounted(join(folder, "hosts"))!;
+  const path = join(folder, "hosts");
+  writeFileSync(path, `${own}\t${a.hostOf(0)}\tmain-0\n`);
+  const hosts = HostsFile.openIfMounted(path)!;
   const clock = new FakeClock();
   const world = {
     objects: { "main-1": pod("10.0.0.11"), "main-2": pod("10.0.0.12") } as Record<string, unknown>,
@@ -45,7 +46,7 @@ function setUp(t: Test, own = "10.0.0.10") {
     await settleTask(task);
   };
   const addresses = () => [1, 2, 3].map((ordinal) => hosts.lookUp(a.hostOf(ordinal)));
-  return { addresses, hosts, run, start, world };
+  return { addresses, hosts, path, run, start, world };
 }
 
 t.test("a name has its Pod's address, or one that fails at once", async (t) => {
@@ -92,19 +93,27 @@ t.test("a Pod that cannot be read has DNS's address, or else its last one", asyn
   }
 });
 
-t.test("a stopped agent leaves no entry in effect, and the next one needs no lookup", async (t) => {
+t.test("the entries stay after the agent's stop, and the next one needs no lookup", async (t) => {
   const { addresses, run, start, world } = setUp(t);
   const task = start();
   await run(task);
   start();
   t.strictSame(addresses(), ["10.0.0.11", "10.0.0.12", NONE], "after a kill");
   task.close();
-  await run(task);
-  t.strictSame(addresses(), [undefined, undefined, undefined]);
+  t.strictSame(addresses(), ["10.0.0.11", "10.0.0.12", NONE], "after a stop");
   world.apiError = new Error("timeout");
   const next = start();
   t.strictSame(addresses(), ["10.0.0.11", "10.0.0.12", NONE]);
   await run(next);
+  t.strictSame(addresses(), ["10.0.0.11", "10.0.0.12", NONE]);
+});
+
+t.test("the entries that an agent of 0.6.0 has disabled take effect at the start", async (t) => {
+  const { addresses, path, run, start } = setUp(t);
+  await run(start());
+  writeFileSync(path, readFileSync(path, "utf8").replace(/^(\S+) {2}/gm, "#$1 "));
+  t.strictSame(addresses(), [undefined, undefined, undefined]);
+  start();
   t.strictSame(addresses(), ["10.0.0.11", "10.0.0.12", NONE]);
 });
 

@@ -6,9 +6,9 @@ import {
 import { FakeClock, settle } from "../../../base/fake-clock.ts";
 import { pollTask } from "../../poll-task.ts";
 
-const file = (text: string, own?: string) => ({
+const file = (text: string, own = "") => ({
   text: `[mysqld]\n${text}\n`,
-  own: own === undefined ? undefined : `[mysqld]\n${own}\n`,
+  own: `[mysqld]\n${own}\n`,
 });
 
 t.test("changedSettingNames() names what differs, whatever the order", (t) => {
@@ -28,33 +28,22 @@ t.test("changedSettingNames() names what differs, whatever the order", (t) => {
 
 t.test("a default that differs between operator versions is not a pending change", (t) => {
   const own = { v1: "a = 1\nold = 1", v2: "a = 2\nnew = 1" };
-  const cases: [why: string, written: string, wanted: string, names: string[], early?: boolean][] =
+  const cases: [why: string, written: string, wanted: string, names: string[]][] = [
+    ["the user sets nothing", own.v1, own.v2, []],
+    ["the user sets a value", "a = 7\nold = 1", "a = 7\nnew = 1", []],
+    ["and changes it", "a = 7\nold = 1", "a = 8\nnew = 1", ["a"]],
+    ["and removes it", "a = 7\nold = 1", own.v2, ["a"]],
+    ["and sets one for the first time", own.v1, "a = 7\nnew = 1", ["a"]],
+    ["the agent's prefix of init_connect", "", "init_connect = CLOSED_BY_THE_AGENT;", []],
     [
-      ["the user sets nothing", own.v1, own.v2, []],
-      ["the user sets a value", "a = 7\nold = 1", "a = 7\nnew = 1", []],
-      ["and changes it", "a = 7\nold = 1", "a = 8\nnew = 1", ["a"]],
-      ["and removes it", "a = 7\nold = 1", own.v2, ["a"]],
-      ["and sets one for the first time", own.v1, "a = 7\nnew = 1", ["a"]],
-      [
-        "a Pod that does not record its defaults: a new default",
-        "b = 1",
-        "b = 1\nnew = 1",
-        [],
-        true,
-      ],
-      ["the same, and a change", "b = 1", "b = 2\nnew = 1", ["b"], true],
-      ["the agent's prefix of init_connect", "", "init_connect = CLOSED_BY_THE_AGENT;", []],
-      [
-        "the same prefix before the user's value",
-        "init_connect = SET @a = 1",
-        "init_connect = CLOSED_BY_THE_AGENT;SET @a = 1",
-        [],
-        true,
-      ],
-    ];
-  for (const [why, written, wanted, names, early] of cases) {
-    const before = early ? file(written) : file(written, own.v1);
-    t.strictSame(changedSettingNames(before, file(wanted, own.v2)), names, why);
+      "the same prefix before the user's value",
+      `${own.v1}\ninit_connect = SET @a = 1`,
+      `${own.v2}\ninit_connect = CLOSED_BY_THE_AGENT;SET @a = 1`,
+      [],
+    ],
+  ];
+  for (const [why, written, wanted, names] of cases) {
+    t.strictSame(changedSettingNames(file(written, own.v1), file(wanted, own.v2)), names, why);
   }
   t.end();
 });

@@ -13,7 +13,6 @@ import {
   type ContainerMemory,
   decideServerSizes,
   estimateLeastMemory,
-  MYSQL_DEFAULT_SIZES,
   type ServerSizes,
 } from "../../../../../src/mysql/config/sizing.ts";
 
@@ -205,28 +204,6 @@ const rows: Row[] = [
     expected: [none, none, 151],
   },
   {
-    name: "a Pod of an older operator",
-    isEnabled: false,
-    has: MYSQL_DEFAULT_SIZES,
-    expected: [none, none, none],
-    reason: "SizingPending",
-  },
-  {
-    name: "a Pod of an older operator keeps its connections, and warns",
-    isEnabled: false,
-    memory: { limit: GIB },
-    has: MYSQL_DEFAULT_SIZES,
-    expected: [none, none, none],
-    reason: "SizingPending",
-  },
-  {
-    name: "a small Pod of an older operator",
-    isEnabled: false,
-    memory: { request: 640 * MIB },
-    has: MYSQL_DEFAULT_SIZES,
-    expected: [none, none, none],
-  },
-  {
     name: "the user's buffer pool cannot fit",
     options: options({ [POOL]: "2G" }),
     has: { [POOL]: 2 * GIB },
@@ -281,7 +258,6 @@ for (
       volumeBytes: 64 * GIB,
       freeBytes: 50 * GIB,
       options: options(),
-      isEnabled: true,
       ownConnections: [],
       variables,
       ...facts,
