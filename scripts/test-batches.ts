@@ -41,9 +41,11 @@ export function withOverrides(batches: readonly Batch[]): readonly Batch[] {
   return [...batches.filter((batch) => !replaced.includes(batch)), named];
 }
 
-export async function runBatch({ images = [], needs, steps, suite }: Batch): Promise<Count> {
+export async function runBatch(batch: Batch): Promise<Count> {
+  const { images = [], needs, steps, suite } = batch;
   if (needs === undefined) return await runSteps(steps, {});
-  const kubernetes = { KUBERNETES_FROM: process.env["KUBERNETES_FROM"] || kubernetesFor(suite) };
+  const from = process.env["KUBERNETES_FROM"] || batch.kubernetes || kubernetesFor(suite);
+  const kubernetes = { KUBERNETES_FROM: from };
   if (needs === "servers") {
     for (const script of ["fixtures/kubernetes/root.sh", "scripts/get-kubernetes.sh"]) {
       const { code } = await run(["sh", "-c", `${script} >/dev/null`], { env: kubernetes });

@@ -1,6 +1,6 @@
 // Pure: the end-to-end files that cannot run on the cluster of E2E_KUBECONFIG, by what they need.
 
-import { e2e } from "./test-plan.ts";
+import { e2e } from "./test-steps.ts";
 
 export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
   "node, disk or network faults": e2e(

@@ -4,14 +4,17 @@
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { runBatch, withOverrides } from "./test-batches.ts";
+import { changedBatches } from "./test-changed.ts";
 import { add, type Count, failures, flaky, times } from "./test-files.ts";
 import { BATCHES, WITH_REAL_SHELL } from "./test-plan.ts";
-import { selectBatches } from "./test-selection.ts";
+import { nameOf, selectBatches } from "./test-selection.ts";
 import { closingLines } from "./test-summary.ts";
 import { type Time, timesText } from "./test-times.ts";
 
 const all = process.env["REAL_MYSQLSH"] ? [...BATCHES, WITH_REAL_SHELL] : BATCHES;
-const selection = selectBatches(all, process.argv.slice(2));
+const args = process.argv.slice(2);
+const isChanged = args.join() === "changed";
+const selection = isChanged ? { batches: changedBatches(all) } : selectBatches(all, args);
 if ("error" in selection) {
   process.stderr.write(`${selection.error}\n`);
   process.exit(2);
@@ -24,7 +27,7 @@ process.env["GOGC"] ??= "400";
 const total: Count = { passed: 0, failed: 0 };
 const levels: Time[] = [];
 for (const batch of withOverrides(selection.batches)) {
-  const name = batch.part === undefined ? batch.level : `${batch.level} (${batch.part})`;
+  const name = nameOf(batch);
   const start = performance.now();
   process.stdout.write(`\n== ${name}\n`);
   const count = await runBatch(batch);

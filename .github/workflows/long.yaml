@@ -15,10 +15,10 @@ jobs:
       matrix:
         # One job for each batch, because GitHub stops a job after six hours.
         suite:
-          - long --shard 1/4
-          - long --shard 2/4
-          - long --shard 3/4
-          - long --shard 4/4
+          - long:servers
+          - long:seeds
+          - long:faults
+          - long:manual
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

@@ -33,18 +33,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        # Together, these run the default suite and all of `full`, which a release requires.
         suite:
           - default
-          - full --shard 1/8
-          - full --shard 2/8
-          - full --shard 3/8
-          - full --shard 4/8
-          - full --shard 5/8
-          - full --shard 6/8
-          - full --shard 7/8
-          - full --shard 8/8
+          - oldest model simulation crds runtimes operator
+          - contract
+          - integration
+          - e2e:features
+          - e2e:faults
+          - e2e:commands
+          - e2e:installation
+          - e2e:upgrades
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:

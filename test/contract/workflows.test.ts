@@ -78,12 +78,12 @@ t.test("run-suite.sh unloads a loaded profile, and runs the suite in a container
     const options = { ...OPTIONS, env: { PATH: `${folder}:${process.env["PATH"]}` } };
     const { status, stdout } = spawnSync(
       ".github/run-suite.sh",
-      ["full", "--shard", "2/5"],
+      ["crds", "e2e:faults"],
       options,
     );
     const calls = stdout.trim().split("\n");
     t.match(calls.splice(-3, 1)[0], `--volume ${folder}/micromamba:/usr/local/bin/micromamba:ro`);
-    const inside = ["git config --system --add safe.directory *", "test.sh 3 full --shard 2/5"];
+    const inside = ["git config --system --add safe.directory *", "test.sh 2 crds e2e:faults"];
     t.strictSame({ calls, status }, { calls: [...expected, ...inside], status: 3 }, name);
   }
 });

@@ -1,8 +1,9 @@
-// Every test file runs in some level, and the shards of `full` add up to the whole suite.
+// Every test file runs in some level, and the workflows run every batch.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import t from "tap";
+import { parse } from "yaml";
 import { LOCAL_CLUSTER_ONLY } from "../../../scripts/test-local-only.ts";
 import { BATCHES } from "../../../scripts/test-plan.ts";
 import { filesOf, selectBatches } from "../../../scripts/test-selection.ts";
@@ -51,34 +52,20 @@ t.test("each glob of the plan matches a file", async (t) => {
   t.strictSame(alternatives.filter((glob) => filesOf({ files: [glob] }).length === 0), []);
 });
 
-t.test("the shards run each batch of full exactly once", async (t) => {
-  const full = select("full");
-  for (let count = 1; count <= full.length; count++) {
-    const shards = Array.from(
-      { length: count },
-      (_, index) => select("full", "--shard", `${index + 1}/${count}`),
-    );
-    const positions = shards.flat().map((batch) => full.indexOf(batch)).sort((a, b) => a - b);
-    t.strictSame(positions, [...full.keys()], `${count} shards`);
-    t.ok(shards.every((shard) => shard.length > 0), "no shard is empty");
-  }
-  t.strictSame(select("--shard=2/3", "full"), select("full", "--shard", "2/3"));
-});
+/** The batches of each job in a workflow's matrix. */
+function jobsOf(workflow: string) {
+  const { jobs } = parse(readFileSync(join(ROOT, `.github/workflows/${workflow}.yaml`), "utf8"));
+  const lines: string[] = jobs.suite.strategy.matrix.suite;
+  return lines.map((line) => select(...line.split(" ")));
+}
 
-t.test("the workflow has a job for each shard of .ci/run", async (t) => {
-  const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
-  const count = Number(/^SHARDS=(\d+)$/m.exec(read(".ci/run"))?.[1]);
-  const shards = read(".github/workflows/test.yaml").match(/(?<=full --shard )\d+\/\d+/g);
-  t.strictSame(shards, Array.from({ length: count }, (_, index) => `${index + 1}/${count}`));
+t.test("the workflow that gates a release runs the default suite and all of full", async (t) => {
+  const run = jobsOf("test").flat();
+  t.strictSame(select("default", "full").filter((batch) => !run.includes(batch)), []);
 });
 
 t.test("the weekly workflow has a job for each batch of long", async (t) => {
-  const workflow = readFileSync(join(ROOT, ".github/workflows/long.yaml"), "utf8");
-  const jobs = workflow.match(/long --shard \d+\/\d+/g)?.map((line) => select(...line.split(" ")));
-  t.strictSame(
-    jobs?.map((batches) => batches.map(({ part }) => part).join()).sort(),
-    select("long").map(({ part }) => part).sort(),
-  );
+  t.strictSame(jobsOf("long"), select("long").map((batch) => [batch]));
 });
 
 t.test("a level name selects its batches in every suite", async (t) => {
@@ -94,12 +81,7 @@ t.test("a level name selects its batches in every suite", async (t) => {
 t.test("invalid arguments are refused with their cause", async (t) => {
   const rows: [string, RegExp][] = [
     ["units", /no such suite or level: units; choose .*unit/],
-    ["--shard 1/2", /only with the suite full/],
-    ["e2e full --shard 1/2", /only with the suite full/],
-    ["full long --shard 1/2", /only with the suite full or the suite long/],
-    ...["", " 0/2", " 3/2", " 1", " a/b", " 1/99"].map((
-      value,
-    ): [string, RegExp] => [`full --shard${value}`, /needs N\/M/]),
+    ["e2e:fault", /no such suite or level: e2e:fault; choose .*e2e:faults/],
   ];
   for (const [line, error] of rows) {
     t.match(selectBatches(BATCHES, line.split(" ")), { error }, line);
