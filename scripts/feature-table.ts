@@ -9,7 +9,7 @@ import packageJson from "../package.json" with { type: "json" };
 import { countCode } from "./budgets.ts";
 import { type Permission, PERMISSIONS, permissionsFor } from "./permissions.ts";
 
-export const AUDIT_GUIDE = "deploy/docs/audit.md";
+export const AUDIT_GUIDE = "src/AUDIT.md";
 
 const ROOT = `${import.meta.dirname}/..`;
 const PARTS: readonly Part[] = ["core", ...FEATURE_NAMES, "undo", "shared"];

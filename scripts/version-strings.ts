@@ -15,6 +15,7 @@ const YAML_FIELD = after("^ *(?:version|appVersion|newTag): ");
 export function versionedFiles(root: string): string[] {
   return globSync([
     "README.md",
+    "scripts/README.md",
     "deploy/{Dockerfile,values.yaml,operator/deployment.yaml}",
     "deploy/**/{Chart,kustomization}.yaml",
     "deploy/docs/**/*.md",

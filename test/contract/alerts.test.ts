@@ -96,10 +96,8 @@ t.test("each alert has a section in the manual", (t) => {
 });
 
 t.test("the alerts and the dashboard query only documented metrics", (t) => {
-  const known = new Set(
-    [...read("deploy/docs/reference/metrics.md").matchAll(/`(\w+)`(?=,| \|)/g)]
-      .map(([, name]) => name),
-  );
+  const pages = read("deploy/docs/reference/metrics.md") + read("src/runtime/README.md");
+  const known = new Set([...pages.matchAll(/`(\w+)`(?=,| \|)/g)].map(([, name]) => name));
   const asked =
     [...rules.map(({ expr }) => expr).join(), ...[read("deploy/monitoring/dashboard.json")]]
       .join("").match(/\b(?:mysql|controller_runtime|workqueue|leader_election)_\w+/g) ?? [];

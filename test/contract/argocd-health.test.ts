@@ -1,14 +1,12 @@
-// The Argo CD health check in deploy/docs/gitops.md, run by the Lua version that Argo CD implements.
+// The Argo CD health check in deploy/examples, run by the Lua version that Argo CD implements.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { parse } from "yaml";
 
-const [, block = ""] = /```yaml\n(.*?)```/s.exec(readFileSync("deploy/docs/gitops.md", "utf8")) ??
-  [];
-const script =
-  parse(parse(block).data["resource.customizations"])["mysql.oracle.com/*"]["health.lua"];
+const configMap = parse(readFileSync("deploy/examples/argocd/argocd-cm.yaml", "utf8"));
+const script = parse(configMap.data["resource.customizations"])["mysql.oracle.com/*"]["health.lua"];
 const lua = `${String(execFileSync("fixtures/get-package.sh", ["lua", "5.1.5"])).trim()}/bin/lua`;
 
 /** Each condition is `TYPE STATUS REASON`. */

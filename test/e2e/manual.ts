@@ -44,9 +44,9 @@ export function parseBlocks(page: string, markdown: string): Block[] {
   return blocks;
 }
 
-/** The blocks of the README and the task pages. The benchmarks page lists methods, not tasks. */
+/** The blocks of the READMEs and the task pages. The benchmarks page lists methods, not tasks. */
 export function manualBlocks(): Block[] {
-  return globSync(["README.md", "deploy/docs/*.md"], { cwd: ROOT })
+  return globSync(["README.md", "scripts/README.md", "deploy/docs/*.md"], { cwd: ROOT })
     .filter((page) => basename(page) !== "benchmarks.md")
     .flatMap((page) => parseBlocks(page, readFileSync(join(ROOT, page), "utf8")));
 }

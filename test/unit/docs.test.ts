@@ -4,6 +4,7 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import t from "tap";
+import { countWords } from "../../scripts/budgets.ts";
 import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
 import { operatorFlags } from "../../src/commands/config.ts";
@@ -55,6 +56,11 @@ t.test("every relative link leads to an existing file and heading", async (t) =>
     const links = captures(withoutCodeBlocks(read(page)), /\]\(([^):]+)\)/g);
     t.strictSame(links.filter((link) => isBroken(page, link)), [], page);
   }
+});
+
+t.test("the count of the manual's words leaves out only the generated tables", async (t) => {
+  const table = (name: string): string => `<!-- ${name} -->\n| a | b |\n<!-- /${name} -->`;
+  t.equal(countWords(`# Title\n\n${table("spec")}\n\n| kept |\n\n${table("wait-reasons")}\n`), 5);
 });
 
 /** The numbers of earlier releases, and phrases for them. MySQL's release series do not count. */
@@ -115,7 +121,7 @@ t.test("flags.md lists every flag of the operator and no other", async (t) => {
   t.strictSame(firstColumn(page, "Operator flags").sort(), names.sort());
 });
 
-t.test("metrics.md lists every metric and no other", async (t) => {
+t.test("the manual and src/runtime/README.md list every metric and no other", async (t) => {
   const page = read("deploy/docs/reference/metrics.md");
   const pod = { podName: "main-0", podNamespace: "db", podUid: "u", clusterName: "main" };
   const identity = instanceIdentityOf({ ...pod, clusterDomain: "cluster.local", port: 3306 });
@@ -127,5 +133,7 @@ t.test("metrics.md lists every metric and no other", async (t) => {
   // src/mysql registers none, but names a replication channel with such a prefix.
   const files = SOURCES.filter(({ path }) => !path.startsWith("src/mysql/"));
   const operators = new Set(files.flatMap(({ text }) => captures(text, literal)));
-  t.strictSame(firstColumn(page, "Operator metrics").sort(), [...operators].sort());
+  const ofRuntime = firstColumn(read("src/runtime/README.md"), "Metrics");
+  const listed = [...firstColumn(page, "Operator metrics"), ...ofRuntime];
+  t.strictSame(listed.sort(), [...operators].sort());
 });

@@ -29,7 +29,7 @@ await t.test("the operator in the cluster", LIMIT, async (t) => {
 });
 
 await t.test("the operator as a process", LIMIT, async (t) => {
-  await type(scriptOf("deploy/docs/kind.md#the-operator-as-a-process"), {
+  await type(scriptOf("scripts/README.md#the-operator-as-a-process"), {
     until: "controller started",
     meanwhile: async () => void t.match(await follow("deploy/docs/kind.md#a-cluster"), ALL_ONLINE),
   });

@@ -211,7 +211,12 @@ t.test("back up to S3, and restore", async (t) => {
   await follow("deploy/docs/backup-restore.md#schedule-backups", s3);
   await restoresBetween(
     "later",
-    (time) => follow("deploy/docs/archive.md#restore-to-a-point-in-time", { [EXAMPLE_TIME]: time }),
+    (time) =>
+      follow("deploy/docs/restore.md#restore-in-place", {
+        [EXAMPLE_TIME]: time,
+        "backup: { name: before-release }": "",
+        undo: "by-time",
+      }),
   );
   t.match(await follow("deploy/docs/backup-restore.md#encryption"), /created/);
   await type("kubectl delete mysqlbackupschedules,mysqlclusters --all");
@@ -244,7 +249,7 @@ t.test("alerts and the dashboard", async (t) => {
 
 t.test("uninstall", async (t) => {
   await follow("deploy/docs/install.md#uninstall");
-  await follow("deploy/docs/install-variants.md#remove-an-installation-made-from-deploy");
+  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
   t.notMatch(await type("kubectl get crds"), /mysqlclusters/);
   t.notMatch(await type("kubectl get pvc"), /^data-/m);
 });

@@ -55,7 +55,7 @@ async function uninstall(): Promise<void> {
 
 async function uninstallFromDeploy(): Promise<void> {
   await follow("deploy/docs/install.md#uninstall");
-  await follow("deploy/docs/install-variants.md#remove-an-installation-made-from-deploy");
+  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
 }
 
 t.before(async () => {
@@ -162,7 +162,7 @@ t.test("the demo on that cluster", async (t) => {
 t.test("installation and upgrade with Helm", async (t) => {
   t.match(await follow("deploy/docs/install-variants.md#install-with-helm"), /successfully/);
   t.match(await follow("deploy/docs/upgrade.md#upgrade-with-helm"), /REVISION: 2.*successfully/s);
-  await follow("deploy/docs/install-variants.md#remove-a-helm-installation");
+  await follow("deploy/docs/install.md#remove-a-helm-installation");
   t.notMatch(await kubectl(["get", "crds"]), /mysql/);
   await type("kubectl delete namespace mysql-cluster-operator");
 });
@@ -177,7 +177,7 @@ t.test("installation for selected namespaces", async (t) => {
 
 t.test("the core installation, and the switch to all features", async (t) => {
   t.match(await follow("deploy/docs/install-variants.md#install-only-the-core"), /condition met/);
-  await follow("deploy/docs/install-variants.md#remove-the-core-installation");
+  await follow("deploy/docs/install.md#remove-the-core-installation");
   t.notMatch(await kubectl(["get", "crds"]), /mysql/);
   await type(`./scripts/install.sh --core databases ${REGISTRY}`);
   t.match(await follow("deploy/docs/install-variants.md#switch-to-or-from-the-core"), /is running/);

@@ -45,7 +45,7 @@ t.test("every task that writes runs in the simulation or names its test", async 
   }
 });
 
-t.test("only the exceptions in deploy/docs/operations.md write during a pause", async (t) => {
+t.test("only the exceptions in src/agent/tasks/README.md write during a pause", async (t) => {
   const names = declarations.filter(({ whilePaused, writes }) =>
     whilePaused === "run" && writes.length > 0
   ).map(({ name }) => name);
