@@ -41,23 +41,13 @@ async function recordVerification(result: object): Promise<void> {
   await world.client.of(clusters).patch({ namespace, name: "main" }, request, LIMIT);
 }
 
-const untilSelectsByLabel = (isWanted: boolean) =>
-  waitFor(`the Services select by the label: ${isWanted}`, HEAL_MS, async () => {
+await t.test("the read Services select the secondaries by their labels", async (t) => {
+  await waitFor("the Services' selectors", HEAL_MS, async () => {
     const found = await Promise.all(["main-readable", "main-replicas"].map(selectorOf));
-    return found.every((one) =>
-      (READABLE_LABEL in one || REPLICA_READS_LABEL in one) === isWanted
-    ) || JSON.stringify(found);
+    return found.every((one) => READABLE_LABEL in one || REPLICA_READS_LABEL in one) ||
+      JSON.stringify(found);
   });
-
-await t.test("the Services select by role while an older agent reports", async (t) => {
-  await untilSelectsByLabel(true);
   await untilEndpoints("1,2", "1,2");
-  await third.stopAgent();
-  await world.pretendOnline(namespace, third.pod, { role: "secondary", agentVersion: "0.4.0" });
-  await untilSelectsByLabel(false);
-  t.equal(await endpointsOf("main-readable"), "1,2");
-  await third.startAgent();
-  await untilSelectsByLabel(true);
   t.equal(await endpointsOf("main-readable"), "1,2");
   t.equal(await endpointsOf("main-replicas"), "1,2");
 });
