@@ -41,6 +41,17 @@ refuse_other_installations() {
   done <<<"$found"
 }
 
+# The operator would only report such a Cluster (src/controllers/older-release.ts).
+refuse_older_clusters() {
+  local scope=--all-namespaces label=v1alpha1\\.mysql\\.oracle\\.com sets pods older
+  [ -z "$watched" ] || scope=--namespace=$watched
+  sets=$(get statefulsets "$scope" -l "${label//\\/}/cluster" -o "jsonpath={range .items[?(@.status.replicas>0)]}{.metadata.namespace}/{.metadata.name} {.metadata.labels.$label/version}{'\n'}{end}")
+  pods=$(get pods "$scope" -l "${label//\\/}/cluster,statefulset.kubernetes.io/pod-name" -o "jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.labels.$label/cluster} {.spec.containers[?(@.name=='mysql')].volumeMounts[*].mountPath}{'\n'}{end}")
+  older=$({ awk '$2 ~ /^0\.[0-5]\./ { print $1 }' <<<"$sets"; awk 'NF > 1 && !/ \/etc\/hosts\/*( |$)/ { print $1 }' <<<"$pods"; } | sort -u | xargs)
+  [ -z "$older" ] ||
+    die "a release before 0.6.0 created the Pods of these Clusters: $older. Nothing was changed: see deploy/docs/upgrade.md#clusters-of-earlier-releases"
+}
+
 render() {
   copy_deploy "$work"
   cat >"$work/kustomization.yaml" <<END
@@ -100,6 +111,7 @@ if [ -n "$watched" ]; then
   [ -z "$found" ] ||
     die "an earlier installation still grants the operator permissions in all namespaces. Nothing was changed: see $MANUAL#switch-to-or-from-the-core"
 fi
+refuse_older_clusters
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 render >"$work/operator.yaml"

@@ -136,6 +136,7 @@ const OPERATOR_REASONS = {
   InvalidSpec: act("the spec is invalid, so changes wait; failover and recovery continue"),
   ChangeRefused: act("a running Cluster cannot take this change"),
   ResourceExists: act("an unrelated object has a name that the Cluster needs"),
+  ReleaseTooOld: act("a release before 0.6.0 created the Pods, so the operator changes nothing"),
   ReferenceMissing: act("a referenced Secret, ConfigMap or key does not exist"),
   InvalidConfig: act("mysqld would not start with the my.cnf in spec.config"),
   SettingIgnored: act("a server setting in the spec or my.cnf is ignored"),

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
+import { CLUSTER_LABEL, OPERATOR_VERSION_LABEL } from "../../src/api/labels.ts";
 import {
   helm,
   installVariant,
@@ -95,6 +96,48 @@ t.test("it installs both images, and succeeds only once the operator is ready", 
   refuses(/namespace mysql-cluster-operator has an operator that this script did not install/);
   run("delete", ...DEPLOYMENT);
   refuses(/permissions in all namespaces/, ROOT, "--core=databases");
+});
+
+t.test("it refuses while a Cluster has Pods of a release before 0.6.0", async (t) => {
+  const { install, refuses, run } = await startCluster(t);
+  const create = (object: object) =>
+    run("create", "-f", t.testdir({ "object.json": JSON.stringify(object) }));
+  const labels = { [CLUSTER_LABEL]: "main" };
+  const server = { name: "mysql", image: "mysql" };
+  const createPod = (mountPath: string) =>
+    create({
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: {
+        name: "main-0",
+        labels: { ...labels, "statefulset.kubernetes.io/pod-name": "a" },
+      },
+      spec: {
+        containers: [{ ...server, volumeMounts: [{ name: "a", mountPath }] }],
+        volumes: [{ name: "a", emptyDir: {} }],
+      },
+    });
+  const isAccepted = () => t.match(install(), { stderr: /not become ready/ });
+  const refusal = /before 0\.6\.0 created the Pods of these Clusters: default\/main\. Nothing/;
+  run("create", "serviceaccount", "default");
+  createPod("/var/lib/mysql");
+  refuses(refusal);
+  run("delete", "pod", "main-0");
+  createPod("/etc/hosts");
+  create({
+    apiVersion: "apps/v1",
+    kind: "StatefulSet",
+    metadata: { name: "main", labels: { ...labels, [OPERATOR_VERSION_LABEL]: "0.5.0" } },
+    spec: {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [server] } },
+    },
+  });
+  isAccepted();
+  run("patch", "sts/main", "--subresource=status", "--type=merge", '-p={"status":{"replicas":1}}');
+  refuses(refusal);
+  run("label", "--overwrite", "sts/main", `${OPERATOR_VERSION_LABEL}=0.6.0`);
+  isAccepted();
 });
 
 t.test("--core installs an operator that manages one namespace", async (t) => {

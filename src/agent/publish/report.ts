@@ -44,8 +44,6 @@ export type InstanceReportTaskFields = {
   readonly neededVolumeBytes?: number | undefined;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: RebootAndUpgradeObstacles;
-  readonly setsReadable?: boolean;
-  readonly answersReadiness?: boolean;
   readonly unreachable?: InstanceReport["unreachable"];
   readonly schemasEqual?: boolean;
   readonly generatedColumnsSafe?: boolean;
@@ -113,7 +111,6 @@ export function buildInstanceReport(input: InstanceReportInput): InstanceReport 
     ...(input.schemasEqual && { schemasEqual: true }),
     ...(input.switchover && { switchover: input.switchover }),
     ...(input.gtidNumbering && { gtidNumbering: input.gtidNumbering }),
-    ...(input.setsReadable && { setsReadable: true }),
     ...networkFields(input),
     ...findingsField(input),
     ...(input.archive ? { archive: input.archive } : {}),
@@ -145,7 +142,6 @@ function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> 
 
 function networkFields(input: InstanceReportInput): Partial<InstanceReport> {
   const fields: Partial<InstanceReport> = {};
-  if (input.answersReadiness) fields.answersReadiness = true;
   if (input.unreachable?.length) fields.unreachable = input.unreachable;
   if (input.isUnrouted) fields.isUnrouted = true;
   return fields;

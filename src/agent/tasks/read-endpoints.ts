@@ -33,7 +33,6 @@ import {
 } from "../decide/reads.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { isApiRefusal, isOwnPod, readMemberPod } from "../observe/pods.ts";
-import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { RoleLabelWriter } from "../publish/roles.ts";
 import type { Task, TaskDeclaration, TaskView } from "./task.ts";
 
@@ -76,7 +75,6 @@ export class ReadEndpointTask implements Task {
     },
     testedBy: "integration/agent-reads.test.ts",
   };
-  readonly report: InstanceReportTaskFields = { setsReadable: true };
   readonly #options: Options;
   readonly #startedAt: number;
   #cluster: ClusterFacts | undefined;

@@ -49,10 +49,7 @@ const wantedUserSchema = z.object({
   ...entry,
   name: accountNameSchema,
   grants: z.array(databaseGrantSchema),
-  /**
-   * The access level Monitor.
-   * Running Pods up to 0.3.0: among the grants, it would make those agents reject the whole list.
-   */
+  /** The access level Monitor. */
   monitor: z.boolean().optional(),
   /** The access level ChangeCapture without a database. */
   changeCapture: z.boolean().optional(),
@@ -131,7 +128,7 @@ export const applicationsReportSchema = z.object({
     ]),
     message: z.string(),
   })),
-  /** Remarks that leave an entry Ready. Running Pods up to 0.3.0: absent, like `origins`. */
+  /** Remarks that leave an entry Ready. */
   notes: z.array(
     z.object({
       uids: z.array(z.string()),
@@ -139,8 +136,6 @@ export const applicationsReportSchema = z.object({
       message: z.string(),
     }),
   ).optional(),
-  /** Running Pods up to 0.4.0: absent, and those agents ignore `xaRecover`. */
-  knowsXaRecover: z.boolean().optional(),
   /** Running Pods up to 0.6.0: absent, and those agents ignore `changeCapture`. */
   knowsChangeCapture: z.boolean().optional(),
   /** By UID, the origins that differ from the entry's. */

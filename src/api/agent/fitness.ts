@@ -75,10 +75,7 @@ export type TrustEvidence = {
   readonly primary?: string | undefined;
 };
 
-/**
- * What a member's agent knows.
- * Running Pods up to 0.3.0: those agents report no GTID numbering, which counts as passed.
- */
+/** What a member's agent knows. Without a report of its GTID numbering, that counts as passed. */
 export type MemberEvidence = Pick<InstanceReport, "gtidNumbering"> & {
   readonly findings?: readonly { readonly reason: string }[] | undefined;
   /** What the member's server shows now. It overrules the status, which may be out of date. */

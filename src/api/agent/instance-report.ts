@@ -65,12 +65,11 @@ const memberSchema = z.object({
 
 const instanceReportSchema = z.object({
   observedAt: z.string(), // when the report last changed, in RFC 3339 format
-  podUid: z.string().optional(), // Running Pods up to 0.5.0: absent.
-  agentVersion: z.string().optional(), // Running Pods up to 0.3.0: absent.
+  podUid: z.string().optional(),
+  agentVersion: z.string().optional(),
   serverUuid: z.string().optional(),
   serverVersion: z.string().optional(), // @@version, which has no update number
-  // The fourth number of @@version_with_update. Running Pods up to 0.5.0: absent.
-  serverUpdate: z.number().optional(),
+  serverUpdate: z.number().optional(), // the fourth number of @@version_with_update
   state: z.enum(INSTANCE_STATES),
   role: z.enum(["primary", "secondary"]).optional(),
   readOnly: z.boolean().optional(), // true if this ONLINE primary has super_read_only ON
@@ -95,7 +94,6 @@ const instanceReportSchema = z.object({
   // to detect that `pending` is out of date; see hashConfigTexts().
   pendingBy: z.string().optional(),
   // Whether the agent can apply all `pending` settings without a restart.
-  // Running Pods up to 0.2.0: those agents cannot, and leave this field out.
   liveSettings: z.enum(["unchecked", "possible", "impossible"]).optional(),
   needRestart: z.array(z.string()).optional(), // the `pending` settings that make it "impossible"
   groupSettingsBy: z.string().optional(), // hashLiveGroupSettings() of the values that mysqld has
@@ -127,9 +125,6 @@ const instanceReportSchema = z.object({
   // Whether this member gives each transaction the same GTID as its peers. "unchecked" lasts from a
   // join or an agent's start until the first conclusive check, and "failed" until a clone.
   gtidNumbering: z.enum(["unchecked", "passed", "failed"]).optional(),
-  // True if the agent maintains READABLE_LABEL. Running Pods up to 0.4.0: absent.
-  setsReadable: z.boolean().optional(),
-  answersReadiness: z.boolean().optional(), // see report-age.ts. Running Pods up to 0.5.0: absent.
   unreachable: z.array(peerFaultSchema).optional(), // running peers that the agent cannot connect to
   isUnrouted: z.boolean().optional(), // true if this primary cannot point its Service to itself
   // Set only in the Cluster's status.refusedReports: why this Pod could not be updated.

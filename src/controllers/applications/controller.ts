@@ -57,10 +57,9 @@ const REPORT_GRACE_MS = 30_000;
 const clusterKeyOf = ({ metadata, spec }: ApplicationObject): string[] =>
   spec === undefined ? [] : [`${metadata.namespace}/${spec.cluster.name}`];
 
-/** Running Pods up to 0.2.0: the watches are optional, as those CRDs and Roles lack these kinds. */
 export function kindsWatchedForApplications(namespaces: readonly string[]): WatchedKind[] {
   const indexes = { [APPLICATIONS_BY_CLUSTER]: clusterKeyOf };
-  return [databases, users].map((type) => ({ namespaces, isOptional: true, type, indexes }));
+  return [databases, users].map((type) => ({ namespaces, type, indexes }));
 }
 
 /** By name, the hash of the ca.crt in the connection Secret of each of the Cluster's Users. */

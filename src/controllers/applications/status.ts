@@ -15,6 +15,7 @@ import {
   DROPPED_AT_ANNOTATION,
   SECRET_WRITTEN_ANNOTATION,
 } from "../../api/labels.ts";
+import { isHeldAsOlder } from "../older-release.ts";
 import type { EventContent } from "../write/recorder.ts";
 import {
   type ApplicationObject,
@@ -67,6 +68,8 @@ export function classifyCluster(
     ? "does not exist in this namespace"
     : cluster.spec?.paused
     ? "is paused"
+    : isHeldAsOlder(cluster)
+    ? "is of an older release; see its conditions"
     // Only the first status tells whether the connection Secrets need a CA certificate.
     : (cluster.status?.observedGeneration ?? -1) < 0 && "has not been reconciled yet";
   if (!state) return undefined;
@@ -166,15 +169,6 @@ function classifyByReport(
     const message = `No writable primary of the Cluster ${clusterName} has verified this object. ` +
       "See the Cluster's conditions";
     return { reason: "ClusterNotReady", message };
-  }
-  if (report.notes === undefined && !entry?.drop && (entry?.monitor || entry?.schemaMigrations)) {
-    return {
-      reason: "Pending",
-      message: "Monitor and schemaMigrations wait for the upgrade of the primary's agent",
-    };
-  }
-  if (entry?.xaRecover && !entry.drop && !report.knowsXaRecover) {
-    return { reason: "Pending", message: "xaRecover waits for the upgrade of the primary's agent" };
   }
   if (entry?.changeCapture && !entry.drop && !report.knowsChangeCapture) {
     const message = "ChangeCapture waits for the upgrade of the primary's agent";

@@ -29,10 +29,7 @@ import { deriveBackupStatus, planBackup } from "./plan.ts";
 import { storedLocationOf } from "./stored-data.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
-/**
- * The watches of the Backup controller. They are optional: the operator starts even if they fail.
- * Running Pods up to 0.1.0: they fail while those CRDs or RBAC rules are installed.
- */
+/** The watch is optional, because the Backup CRD is missing beside Oracle's operator. */
 export function kindsWatchedForBackups(
   namespaces: readonly string[],
   served: Promise<void>,

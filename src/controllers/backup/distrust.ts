@@ -38,7 +38,6 @@ export function classifyNewBackup(
 ): BackupVerdict | undefined {
   const evidence = trustEvidenceOf(cluster?.status);
   // The list of unfit members may have grown since the Job began.
-  // Running Pods up to 0.3.0: those Jobs ignore the list.
   // A Job fails at a bad page, so later damage says nothing about its copy.
   const intact = { isDamaged: false };
   const member = { ...reports?.get(instance), ...intact };

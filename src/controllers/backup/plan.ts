@@ -17,7 +17,7 @@ import {
   type BackupStatus,
   parseBackupResult,
 } from "../../api/backup/backup.ts";
-import { FULL_BECAUSE_ANNOTATION, proposedBaseOf } from "../../api/backup/base.ts";
+import { FULL_BECAUSE_ANNOTATION } from "../../api/backup/base.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
@@ -84,20 +84,6 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
           `It is doubtful, because ${distrust.cause}. Create another Backup after the repair`,
         );
       }
-      if (!result.donorChecked) {
-        warnings.push(
-          `An older image took it without checking the GTIDs of ${result.instance}, so a ` +
-            "restore cannot rule out errant or skipped transactions. Upgrade the agents' image, " +
-            "and create another Backup",
-        );
-      }
-      if (result.lossyColumns !== undefined) {
-        warnings.push(
-          `ENUM or SET columns such as ${result.lossyColumns.join(", ")} are dumped with "?" in ` +
-            "their definition. If that stands for an emoji or another four-byte character, a " +
-            "Restore loses those values: take a physical Backup instead",
-        );
-      }
       warnings.push(...(result.warnings ?? []).map((one) => one.replace(/\.$/, "")));
       const { base, full } = deriveKind(snapshot.backup, result);
       const message = [
@@ -106,13 +92,7 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
         full && `It is a full backup, because ${full.because}`,
         ...warnings,
       ].filter(Boolean).join(". ");
-      const hasWarning = [
-        distrust,
-        !result.donorChecked,
-        result.leftOut,
-        result.lossyColumns,
-        result.warnings,
-      ].some(Boolean);
+      const hasWarning = [distrust, result.leftOut, result.warnings].some(Boolean);
       return { reason: "Stored", message, result, distrust, hasWarning };
     }
   }
@@ -125,8 +105,6 @@ function deriveKind(
 ): Pick<BackupStatus, "base" | "full"> {
   if (base !== undefined) return { base };
   if (full !== undefined) return { full };
-  // Running Pods up to 0.5.0: those images ignore the base.
-  if (proposedBaseOf(backup)) return { full: { because: "the agents' image is older than 0.6.0" } };
   const because = backup.metadata.annotations?.[FULL_BECAUSE_ANNOTATION];
   return because === undefined ? {} : { full: { because } };
 }

@@ -61,8 +61,6 @@ export function renderBackupJob(
   const unfitMembers = [...findUnfitMembers(cluster, reports).keys()];
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
-    // Running Pods up to 0.3.0: those images reject this flag. Without it, they would store the
-    // dump unencrypted.
     const encrypt = spec.encryptionKeySecret ? ["--encrypt", "true"] : [];
     return withoutRetryOfPermanentFailure(renderSingleContainerJob(metadata, template, {
       name: BACKUP_CONTAINER,

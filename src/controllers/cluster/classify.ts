@@ -3,6 +3,7 @@
 //
 //   deleting: only the volume handling in operations/delete-volumes.ts. Garbage collection removes
 //     the other objects.
+//   blocked: none. A release before 0.6.0 created the Pods (../older-release.ts).
 //   invalid: those in healing.ts. The name or the spec is invalid (an older CRD may have accepted it).
 //   paused: none. `spec.paused` is set.
 //   blocked: none. An object that the Cluster does not own has a name that the Cluster needs,
@@ -22,6 +23,7 @@ import { CLUSTER_LABEL, GROUP_ANNOTATION } from "../../api/labels.ts";
 import { caSecretName, PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues, type SpecIssue } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
+import { describeOlderRelease } from "../older-release.ts";
 import { hasCertificateAuthority } from "./model/certificate-authority.ts";
 import { describeWaitsForFeatures } from "./model/disabled-features.ts";
 import { describeIgnoredMysqldSettings } from "./model/server-settings.ts";
@@ -35,6 +37,8 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterClassificatio
   if (cluster.metadata.deletionTimestamp !== undefined) {
     return { state: "deleting", reason: "Deleting", message: "The Cluster is being deleted" };
   }
+  const older = describeOlderRelease(snapshot, ownedStatefulSet(snapshot));
+  if (older !== undefined) return { state: "blocked", reason: "ReleaseTooOld", message: older };
   const issues = [
     ...clusterNameIssues(cluster.metadata.name),
     ...checkNameAndNamespace(snapshot),

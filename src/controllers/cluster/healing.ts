@@ -95,6 +95,6 @@ function planRepairs(
     ...planStuckPodEviction(findStuckOutdatedPods(snapshot)),
     ...planDisablingPublishNotReadyAddresses(snapshot, context.spec.multiPrimary),
     ...planVolumeClaimExpansion(snapshot, context.spec),
-    ...planApplyIfDifferent(snapshot, renderReadableService(context, snapshot.pods)),
+    ...planApplyIfDifferent(snapshot, renderReadableService(context)),
   ];
 }

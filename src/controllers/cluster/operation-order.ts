@@ -18,7 +18,6 @@ import {
   planVolumeClaimExpansion,
 } from "./operations/in-place/expand-volumes.ts";
 import { planLiveSettings } from "./operations/in-place/apply-settings.ts";
-import { planMissingPodSpecHashPatches } from "./operations/in-place/backfill-hashes.ts";
 import {
   pendingVolumeModifications,
   planVolumeModification,
@@ -56,11 +55,6 @@ type OperationInput = {
   readonly instances: readonly Instance[];
   /** The API requests that create or update the objects needed by the Pods, such as Secrets. */
   readonly prerequisites: readonly KubeWrite[];
-  /**
-   * Running Pods up to 0.2.0: patches that add the spec hash annotations that those Pods lack. The
-   * operator compares those hashes to find the Pods that need a restart.
-   */
-  readonly hashBackfill: readonly KubeWrite[];
   readonly preflightActions: readonly KubeWrite[];
   readonly outdated: readonly OutdatedPod[];
   readonly rollout: Rollout | undefined;
@@ -111,10 +105,6 @@ const OPERATIONS: readonly Operation[] = [
     plan: ({ snapshot }) => ({ actions: planMemberCreation(snapshot) }),
   },
   {
-    name: "add the spec hash annotation to Pods that lack it",
-    plan: ({ hashBackfill }) => ({ actions: hashBackfill }),
-  },
-  {
     name: "clear a finished switchover request",
     plan: ({ snapshot, instances }) => ({
       actions: planSwitchoverRequestRemoval(snapshot, instances),
@@ -159,11 +149,9 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "rolling restart",
     isDisruptive: true,
-    plan: ({ rollout, hashBackfill, snapshot }) => ({
+    plan: ({ rollout, snapshot }) => ({
       actions: planNextMemberRestart(rollout, snapshot.platformRefusals?.preflight),
-      // The rolling restart also counts as in progress while a Pod lacks the Pod spec hash
-      // annotation. Without that hash, the operator cannot tell whether the Pod needs a restart.
-      isInProgress: isRestart(rollout) || hashBackfill.length > 0,
+      isInProgress: isRestart(rollout),
     }),
   },
   {
@@ -223,10 +211,7 @@ const OPERATIONS: readonly Operation[] = [
     // No Pod depends on this Service, so a quota that refuses it must hold up nothing else.
     name: "apply the read Service",
     plan: ({ snapshot, effective }) => ({
-      actions: planApplyIfDifferent(
-        snapshot,
-        renderReadableService(effective.context, snapshot.pods),
-      ),
+      actions: planApplyIfDifferent(snapshot, renderReadableService(effective.context)),
     }),
   },
 ];
@@ -280,7 +265,6 @@ export function planClusterOperations(
     effective,
     instances,
     prerequisites,
-    hashBackfill: planMissingPodSpecHashPatches(snapshot, effective.statefulSet),
     preflightActions,
     outdated,
     rollout,

@@ -37,6 +37,7 @@ import { withJobResources } from "./job-resources.ts";
 import { planRecording } from "./recording.ts";
 import { progressOf } from "./storage-job.ts";
 import { withoutStoredValues } from "../../mysql/error-text.ts";
+import { isOlderStatefulSet } from "../older-release.ts";
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
@@ -307,6 +308,10 @@ export function checkClusterReadyForJob(
   if (cluster === undefined) return `Cluster ${name} does not exist`;
   if (statefulSet === undefined || (cluster.status?.onlineMembers ?? 0) === 0) {
     return `Cluster ${name} has no ONLINE member; see its conditions`;
+  }
+  // A Job runs the image of the StatefulSet's agents.
+  if (isOlderStatefulSet(statefulSet)) {
+    return `Cluster ${name} is of an older release; see its conditions`;
   }
   return { cluster, statefulSet };
 }

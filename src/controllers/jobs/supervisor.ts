@@ -29,11 +29,9 @@ import {
 const POLL_INTERVAL_MS = 5_000;
 const CONFLICT_DELAY_MS = 200;
 
-/** Running Pods up to 0.1.0: the watch is optional, because that release's Role forbids it. */
 export function kindsWatchedForJobs(namespaces: readonly string[]): WatchedKind[] {
   return [{
     namespaces,
-    isOptional: true,
     type: jobs,
     labelSelector: CLUSTER_LABEL,
     deferred: true,
@@ -116,10 +114,7 @@ async function observe(
   };
 }
 
-/**
- * Returns "" if the container has just ended or its node is down.
- * Running Pods up to 0.3.0: also if that release's Role, which forbids this, is still installed.
- */
+/** Returns "" if the container has just ended or its node is down. */
 async function readLogEnd(
   client: KubeClient,
   { container, pod }: { readonly pod: Pod; readonly container: string },

@@ -37,12 +37,8 @@ import { planCompletionRecord } from "./repeats.ts";
 
 const RECORD_CHECK_INTERVAL_MS = 3_600_000;
 
-/**
- * The Restore controller watches Restores. The watch is optional: the operator starts even if it
- * fails. Running Pods up to 0.1.0: it fails while those CRDs or RBAC rules are installed.
- */
 export function kindsWatchedForRestores(namespaces: readonly string[]): WatchedKind[] {
-  return [{ namespaces, isOptional: true, type: restores }];
+  return [{ namespaces, type: restores }];
 }
 
 export function createRestoreController(options: ControllerOptions): Controller {

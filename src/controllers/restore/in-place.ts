@@ -46,6 +46,7 @@ import {
   type RestoreReconcileInput,
   RETRY_RESTORE_ADVICE,
 } from "./snapshot.ts";
+import { isHeldAsOlder } from "../older-release.ts";
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
 
@@ -236,6 +237,7 @@ export function planPhysicalRestoreStart(
   if (cluster === undefined) return wait("does not exist");
   if (cluster.metadata.deletionTimestamp !== undefined) return wait("is being deleted");
   if (cluster.spec?.paused) return wait("is paused, so its members cannot be stopped");
+  if (isHeldAsOlder(cluster)) return wait("is of an older release; see its conditions");
   if (!parseClusterSpec(cluster.spec).ok) return wait("has an invalid spec. Correct it");
   if (runningRecloneOf(cluster.status)) return wait("is being recloned; see its conditions");
   if (statefulSet === undefined) return wait("has no StatefulSet yet; see its conditions");

@@ -54,7 +54,7 @@ const MAX_REQUEUE_DELAY_MS = 30_000;
 const CACHE_SYNC_POLL_INTERVAL_MS = 500;
 
 export function kindsWatchedForSchedules(namespaces: readonly string[]): WatchedKind[] {
-  return [{ namespaces, isOptional: true, type: backupSchedules }];
+  return [{ namespaces, type: backupSchedules }];
 }
 
 export function createScheduleController(options: ControllerOptions): Controller {

@@ -27,7 +27,7 @@ export function deriveRecloneOffer(
   const cause = report && classifyDamage(report, status);
   if (report === undefined || cause === undefined) return undefined;
   if (effective.context.hasEphemeralData) return { message: WITHOUT_VOLUMES };
-  // Running Pods up to 0.3.0: those agents name the errant transactions only in their message.
+  // A divergence without errant transactions is described only by its message.
   const errant = cause === "ReplicaDiverged" ? report.errant ?? report.message : "";
   const { bootstrap, reclone: last } = status;
   // The previous plan's hash makes a retry need a new approval.

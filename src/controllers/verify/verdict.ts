@@ -41,7 +41,7 @@ function mayOutvoteWrongly({ status }: Cluster, { report, scope }: Verification)
   return (hasUnsafeColumns || scope === "cascades") && report?.different.includes(primary) === true;
 }
 
-/** Running Pods up to 0.4.0: those Jobs report no ties, and blame the side without the primary. */
+/** Stored data up to 0.4.0: those reports name no ties, and blame the side without the primary. */
 function reportsTie({ differences, isTied }: VerificationReport, members: number): boolean {
   return isTied ??
     differences.some(({ differFrom, server }) =>

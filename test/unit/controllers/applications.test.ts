@@ -240,11 +240,7 @@ t.test("an object is Ready only while the primary's report covers it", async (t)
     ["False StatementFailed", ready, { report: report({ problems }) }],
     ["False Pending", ready, {}, rotated],
     ["Unknown ClusterNotReady", ready, { report: undefined }],
-    ["False Pending", aUser("a", { schemaMigrations: true }), {
-      report: report({ notes: undefined }),
-    }],
-    ["False Pending", aUser("a", { xaRecover: true }), {}],
-    ["True Applied", aUser("a", { xaRecover: true }), { report: report({ knowsXaRecover: true }) }],
+    ["True Applied", aUser("a", { xaRecover: true }), {}],
     ["False Pending", aUser("a", { grants: [{ access: "ChangeCapture" }] }), {}],
     ["True Applied", aUser("a", { grants: [{ access: "ChangeCapture" }] }), {
       report: report({ knowsChangeCapture: true }),

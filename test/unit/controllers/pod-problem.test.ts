@@ -8,9 +8,8 @@ import {
   fetchPodWarningEvents,
   latestWarningEventByObject,
 } from "../../../src/controllers/cluster/observe/pod-warnings.ts";
-import { ApiError } from "../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
-import { aCluster, aPod, aSnapshot, liveObjects, NOW } from "./cluster/builders.ts";
+import { aPod, aSnapshot, NOW } from "./cluster/builders.ts";
 
 const UNKNOWN =
   `2026-12-22T09:30:14.1Z 0 [System] [MY-013169] [Server] initializing of server in progress
@@ -91,20 +90,6 @@ t.test("the last warning about each object is quoted", async (t) => {
     'FailedMount: secret "tls" not found; ProvisioningFailed: class "x" not found',
     "its Pod does not exist: FailedCreate: exceeded quota: small",
   ]);
-});
-
-t.test("without permission to list Events, no warning is quoted and no error is thrown", async (t) => {
-  const [statefulSet] = liveObjects(aCluster()).filter(({ kind }) => kind === "StatefulSet");
-  const list = () => Promise.reject(new ApiError("list events", 403, { status: {} }));
-  const client = { of: () => ({ list }) } as unknown as KubeClient;
-  const made = { ...statefulSet?.metadata, creationTimestamp: "2026-01-01T00:00:00Z" };
-  const seen = {
-    pods: [],
-    statefulSet: { ...statefulSet, metadata: made } as StatefulSet,
-    now: NOW,
-  };
-  const signal = new AbortController().signal;
-  t.equal((await fetchPodWarningEvents(client, seen, signal)).size, 0);
 });
 
 t.test("an old failure to create a Pod is not quoted for a member that was stopped", async (t) => {

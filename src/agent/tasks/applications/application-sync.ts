@@ -150,7 +150,6 @@ export function buildReport(
     notes: groupByMessage(
       notes.toSorted(([, a], [, b]) => b.reason.localeCompare(a.reason)).slice(0, MAX_NOTES),
     ),
-    knowsXaRecover: true,
     knowsChangeCapture: true,
     origins: Object.fromEntries(origins),
     repairs: [...older, ...repairs].slice(-MAX_REPAIRS),

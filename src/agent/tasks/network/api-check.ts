@@ -9,7 +9,6 @@ import type { ContextFields } from "../../context.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { NO_API_LOCK } from "../../observe/reachability.ts";
 import type { InstanceReportPublisher } from "../../publish/publish.ts";
-import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import type { Task, TaskDeclaration, TaskView } from "../task.ts";
 
 type Options = ContextFields<"client" | "identity"> & {
@@ -27,7 +26,6 @@ export class ApiAccessChecker implements Task {
     retryMs: 3_000,
     activity: "reading the agent's own Pod",
   };
-  readonly report: InstanceReportTaskFields = { answersReadiness: true };
   readonly #options: Options;
   readonly #closing = new AbortController();
   readonly #lockSession = new KeptSession();

@@ -4,10 +4,7 @@
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 
 const COPY_ACTIONS = ["clone", "catch-up", "reclone-instance"];
-/**
- * The last two apply relay logs after an outage.
- * Running Pods up to 0.3.0: those agents clone within the first two.
- */
+/** All of these can apply a long backlog. */
 const OTHER_LONG_ACTIONS = ["add-instance", "rejoin-instance", "apply-received", "reboot-cluster"];
 
 /** True while the agent clones or catches up. mysqld restarts meanwhile, so any state is normal. */

@@ -60,13 +60,9 @@ function isOracleImage(image: string | undefined): boolean {
   return /\/community-server[:@][^/]*$/.test(image ?? "");
 }
 
-/** The images as the template named them. Running Pods up to 0.2.0: they do not record that. */
+/** The images as the template named them. */
 export function listServerImagesOfPods(pods: readonly Pod[]): string[] {
-  return pods.flatMap(({ metadata, spec }) =>
-    metadata.annotations?.[SERVER_IMAGE_ANNOTATION] ?? spec.containers.find(({ name }) =>
-      name === "mysql"
-    )?.image ?? []
-  );
+  return pods.flatMap(({ metadata }) => metadata.annotations?.[SERVER_IMAGE_ANNOTATION] ?? []);
 }
 
 /** Returns the image's tag, ignoring a registry port and a digest. */

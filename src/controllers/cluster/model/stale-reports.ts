@@ -6,6 +6,7 @@ import { findUnansweredChange } from "../../../api/agent/report-age.ts";
 import type { InstanceStatus } from "../../../api/cluster/status.ts";
 import type { Pod } from "../../../api/kinds.ts";
 import { parseTime } from "../../../base/clock.ts";
+import { isOlderAgent } from "../../older-release.ts";
 import { containerStatusOf, isNodeSilent, podReadyCondition } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
@@ -18,8 +19,8 @@ function findOwedSince(pod: Pod, report: InstanceReport | undefined): number | u
   if (running === undefined || pod.metadata.deletionTimestamp !== undefined) return undefined;
   if (isNodeSilent(pod)) return undefined;
   if (report === undefined) return parseTime(running.startedAt);
-  // Running Pods up to 0.5.0: those agents do not answer.
-  return report.answersReadiness ? findUnansweredChange(pod, report) : undefined;
+  // The agents of a Cluster that is held as too old may not answer.
+  return isOlderAgent(report) ? undefined : findUnansweredChange(pod, report);
 }
 
 export function isReportOverdue(

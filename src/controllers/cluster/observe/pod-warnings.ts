@@ -4,7 +4,6 @@
 
 import { type Event, events, type Pod, type StatefulSet } from "../../../api/kinds.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
@@ -34,25 +33,19 @@ export async function fetchPodWarningEvents(
   if (!isOverdue) return new Map();
   const { namespace } = statefulSet.metadata;
   const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_LISTED_EVENTS };
-  try {
-    const { items } = await client.of(events).list(selection, signal);
-    const names = unstarted.flatMap(claimNamesOf)
-      .filter((name) => items.some(({ involvedObject }) => involvedObject.name === name));
-    const claims = await fetchNamedClaims(client, { namespace, names }, signal);
-    // A failure to provision a volume is over once the claim is bound.
-    const unbound = claims.filter(({ status }) => status?.phase !== "Bound");
-    // A failure to create a Pod is over once the StatefulSet has all that it wants.
-    const lacksPods = pods.length < (statefulSet.spec.replicas ?? 0);
-    const current = [...unstarted, ...unbound, ...lacksPods ? [statefulSet] : []];
-    const uids = new Set(current.map(({ metadata }) => metadata.uid));
-    return latestWarningEventByObject(
-      items.filter(({ involvedObject }) => uids.has(involvedObject.uid)),
-    );
-  } catch (error) {
-    // Running Pods up to 0.1.0: that release's Role does not allow listing Events.
-    if (isForbidden(error)) return new Map();
-    throw error;
-  }
+  const { items } = await client.of(events).list(selection, signal);
+  const names = unstarted.flatMap(claimNamesOf)
+    .filter((name) => items.some(({ involvedObject }) => involvedObject.name === name));
+  const claims = await fetchNamedClaims(client, { namespace, names }, signal);
+  // A failure to provision a volume is over once the claim is bound.
+  const unbound = claims.filter(({ status }) => status?.phase !== "Bound");
+  // A failure to create a Pod is over once the StatefulSet has all that it wants.
+  const lacksPods = pods.length < (statefulSet.spec.replicas ?? 0);
+  const current = [...unstarted, ...unbound, ...lacksPods ? [statefulSet] : []];
+  const uids = new Set(current.map(({ metadata }) => metadata.uid));
+  return latestWarningEventByObject(
+    items.filter(({ involvedObject }) => uids.has(involvedObject.uid)),
+  );
 }
 
 /** Keeps the most recent warning for each object. */

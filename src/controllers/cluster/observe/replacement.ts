@@ -3,12 +3,7 @@
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION } from "../../../api/labels.ts";
-import {
-  ApiError,
-  isAlreadyExists,
-  isForbidden,
-  isTooManyRequests,
-} from "../../../kube/api-error.ts";
+import { ApiError, isAlreadyExists, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { ResourceType } from "../../../kube/resource.ts";
@@ -159,13 +154,7 @@ async function listQuotas(
   { metadata: { namespace } }: Pod,
   signal: AbortSignal,
 ): Promise<ResourceQuota[]> {
-  try {
-    return (await client.of(resourceQuotas).list({ namespace }, signal)).items;
-  } catch (error) {
-    // Running Pods up to 0.5.0: that release's Role does not allow listing ResourceQuotas.
-    if (isForbidden(error)) return [];
-    throw error;
-  }
+  return (await client.of(resourceQuotas).list({ namespace }, signal)).items;
 }
 
 export function renderReplacement({ old, statefulSet }: Subject): Pod {

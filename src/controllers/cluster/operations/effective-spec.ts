@@ -27,7 +27,6 @@ import {
 } from "../model/certificate-authority.ts";
 import { hasDeletedClaim, hasEphemeralData } from "../model/claims.ts";
 import { decideMaintenanceGate, type MaintenanceGate } from "../model/maintenance.ts";
-import { selectsByReadLabel } from "../model/read-label.ts";
 import { chooseServerImageRepository } from "../model/repository.ts";
 import { mustStartOnlyFirstMember } from "./restore-hold.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
@@ -118,7 +117,6 @@ export function computeEffectiveSpec(
     requiresTls: decideRequiredTls(snapshot),
     unverifiedSource: decideUnverifiedSource(snapshot, spec),
     holdsEvents: decideHeldEvents(snapshot, spec),
-    hasReadLabel: selectsByReadLabel(snapshot),
     hasAuthority,
     certificateSources: describeCertificateSources(snapshot.pods, { hasAuthority, spec }),
     usesEmptyDir: createsEmptyDirs(running),

@@ -11,12 +11,11 @@
 
 import { isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
-import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
+import { AGENT_IMAGE_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { describeFirstDifference } from "../../write/difference.ts";
 import { containerStatusOf, describePodProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
-import { SLOW_LOG_MOUNT } from "../render/volumes.ts";
 import { classifyPodChange } from "./in-place/pod-change.ts";
 
 export type OutdatedPod = {
@@ -120,8 +119,7 @@ export function isFromOldStatefulSetRevision(
  * True if a running Pod differs from the StatefulSet's template in a way that needs a restart.
  *
  * Admission control may rewrite a Pod's images and resources. For those fields, this function
- * compares the annotations that record the original values. Running Pods up to 0.2.0: it compares
- * only labels and annotations, which is enough to detect a user's change.
+ * compares the annotations that record the original values.
  */
 export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownedStatefulSet(snapshot)?.spec.template;
@@ -132,36 +130,21 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
   }
   const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
   const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
-  if (pod.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] === undefined) {
-    delete annotations[SERVER_IMAGE_ANNOTATION];
-    return describeFirstDifference({ metadata: { annotations, labels } }, pod) !== undefined;
-  }
   const comparableSpec = {
     containers: spec.containers.map(comparablePart),
     initContainers: sidecarsOf(spec).map(comparablePart),
     securityContext: spec.securityContext,
-    volumes: spec.volumes?.filter(isRequiredVolume),
+    volumes: spec.volumes,
   };
-  return describeFirstDifference(
-    { metadata: { annotations, labels }, spec: comparableSpec },
-    pod,
-  ) !==
-    undefined;
+  const wanted = { metadata: { annotations, labels }, spec: comparableSpec };
+  return describeFirstDifference(wanted, pod) !== undefined;
 }
 
 function comparablePart(container: Container): Container {
   const { image: _image, imagePullPolicy: _pull, resources: _resources, ...rest } = container;
   // A new release may change these probes, which is no reason to restart a running member.
   const { startupProbe: _startup, livenessProbe: _liveness, ...same } = rest;
-  return { ...same, volumeMounts: same.volumeMounts?.filter(isRequiredVolume) ?? [] };
-}
-
-/**
- * Running Pods up to 0.2.0: they lack the slow query log's volume. Their agents report that if the
- * log is wanted.
- */
-function isRequiredVolume({ name }: { readonly name: string }): boolean {
-  return name !== SLOW_LOG_MOUNT.name;
+  return same;
 }
 
 function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {

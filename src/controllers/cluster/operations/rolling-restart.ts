@@ -131,8 +131,7 @@ export function planRollingRestart(
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
   // Wait for the agent's switchover check only if the restart causes a switchover.
-  // Running Pods up to 0.2.0: those agents never report such a check, so do not wait for them.
-  if (!switchesOver || first.report.switchover === undefined) return { members };
+  if (!switchesOver) return { members };
   const checking = first.name;
   if (first.report.switchover === "clear") return { members, checking };
   const blocked = first.report.findings?.find(({ reason }) => reason === "SwitchoverBlocked");

@@ -53,7 +53,7 @@ export function planAgentUpgrade(
   const { image, named } = wanted;
   const target = { named, image: snapshot.admittedAgentImage ?? image };
   const members = instances.filter((one): one is Member => one.pod !== undefined);
-  const old = members.filter(({ pod }) => isOutdated(pod, { named, image }));
+  const old = members.filter(({ pod }) => isOutdated(pod, named));
   if (old.length === 0) return [];
   const unchanged = old.filter(({ pod }) => agentOf(pod.spec)?.image === target.image);
   if (unchanged.length > 0) return unchanged.map(({ pod }) => recordAgentImage(pod, target));
@@ -99,7 +99,7 @@ export function hasOutdatedAgents(
   instances: readonly Instance[],
 ): boolean {
   const target = findTargetImage(snapshot, instances);
-  return target !== undefined && instances.some(({ pod }) => pod && isOutdated(pod, target));
+  return target !== undefined && instances.some(({ pod }) => pod && isOutdated(pod, target.named));
 }
 
 /**
@@ -109,25 +109,15 @@ export function hasOutdatedAgents(
  *   current     the report comes from a container of this image
  */
 export function classifyAgent(pod: Pod, report: InstanceReport, named: string): AgentUpgradeState {
-  if (isOutdated(pod, { named, image: named })) return "outdated";
+  if (isOutdated(pod, named)) return "outdated";
   const startedAt = containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state?.running?.startedAt;
   const hasReported = (parseTime(report.observedAt) ?? 0) >= (parseTime(startedAt) ?? Infinity);
   return hasReported && !isAgentRestarting(pod) ? "current" : "changing";
 }
 
-/**
- * True if the Pod's agent does not run the target image. The agent's image name is read from a Pod
- * annotation, which holds the name before admission control rewrote it. Running Pods up to 0.2.0:
- * that annotation is missing or out of date, so the name is read from the container spec.
- */
-function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
-  const agent = agentOf(pod.spec);
-  if (agent === undefined) return false;
-  const { annotations = {} } = pod.metadata;
-  const isKnown = annotations[AGENT_IMAGE_ANNOTATION] !== undefined &&
-    annotations[REPLACED_AGENT_ID_ANNOTATION] ===
-      annotations[AGENT_BEFORE_UPGRADE_ANNOTATION]?.split(" ")[0];
-  return isKnown ? annotations[AGENT_IMAGE_ANNOTATION] !== named : agent.image !== image;
+/** The annotation holds the name of the agent's image before admission control rewrote it. */
+function isOutdated(pod: Pod, named: string): boolean {
+  return pod.metadata.annotations?.[AGENT_IMAGE_ANNOTATION] !== named;
 }
 
 /** Records the agent image in the Pod's annotations. Changing annotations restarts no container. */
@@ -160,10 +150,7 @@ function agentContainerIdAndImage(pod: Pod): string {
   }`;
 }
 
-/**
- * Requests a switchover to the member `name`. That member's agent performs the switchover, because
- * the primary's agent may be too old to support it.
- */
+/** Requests a switchover to the member `name`, whose agent performs it. */
 function requestSwitchover(name: string, { cluster }: ClusterSnapshot): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
   if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[UPGRADE_SWITCHOVER_ANNOTATION]) return [];
@@ -196,10 +183,6 @@ function hasReplacedAgent(pod: Pod): boolean {
   return id !== undefined && id === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;
 }
 
-/**
- * Finds the agent container among the Pod's native sidecars. An agent that is not a native sidecar
- * cannot be upgraded in place.
- */
 function agentOf(spec: PodSpec): Container | undefined {
   return sidecarsOf(spec).find(({ name }) => name === AGENT_CONTAINER_NAME);
 }

@@ -24,15 +24,11 @@ const NATIVE_PASSWORD_OBSTACLE_PREFIX = "accounts that log in with mysql_native_
 
 /** The distinct server versions in the reports, oldest first. */
 export function reportedServerVersions(reports: Iterable<InstanceReport>): string[] {
-  const all = [...reports];
-  return sortVersions(all.flatMap(({ serverUpdate, serverVersion }) => {
-    if (serverVersion === undefined) return [];
-    // Running Pods up to 0.5.0: their agents report no update number, which is no sign of a mix.
-    const update = serverUpdate ??
-      all.find((one) => one.serverVersion === serverVersion && one.serverUpdate !== undefined)
-        ?.serverUpdate;
-    return withUpdateNumber(serverVersion, update);
-  }));
+  return sortVersions(
+    [...reports].flatMap(({ serverUpdate, serverVersion }) =>
+      serverVersion === undefined ? [] : withUpdateNumber(serverVersion, serverUpdate)
+    ),
+  );
 }
 
 /** The distinct versions, oldest first. */

@@ -46,8 +46,6 @@ export type RenderContext = {
   readonly requiresTls?: boolean;
   /** True if event_scheduler is OFF by default (operations/held-events.ts). */
   readonly holdsEvents?: boolean;
-  /** True if the agents choose the members of the read Services (model/read-label.ts). */
-  readonly hasReadLabel?: boolean;
   /** True if new Pods get no volume, because the StatefulSet has no claim template for the data. */
   readonly usesEmptyDir?: boolean;
   /** True if that is so, or if a Pod still lacks a volume. */

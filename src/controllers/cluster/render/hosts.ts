@@ -1,8 +1,8 @@
 // Renders the volume and mounts with which the members resolve each other without DNS
 // (agent/init/hosts-file.ts). The kubelet does not manage /etc/hosts in a container that mounts it.
 //
-// The container `initialize` creates the file as a copy of the kubelet's. So the file exists and is
-// correct even if the agents' image is too old to add to it.
+// The container `initialize` creates the file as a copy of the kubelet's. So the file exists
+// before a container mounts it.
 
 import { HOSTS_FILE, HOSTS_VOLUME_NAME, POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import type { Container, Volume } from "../../../api/kinds.ts";

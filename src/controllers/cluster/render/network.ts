@@ -2,13 +2,7 @@
 
 import { toCidrBlock } from "../../../api/address-block.ts";
 import { restrictsClients } from "../../../api/cluster/network-fields.ts";
-import {
-  networkPolicies,
-  type NetworkPolicy,
-  type Pod,
-  type Service,
-  services,
-} from "../../../api/kinds.ts";
+import { networkPolicies, type NetworkPolicy, type Service, services } from "../../../api/kinds.ts";
 import {
   ALLOWED_CLIENT_LABEL,
   READABLE_LABEL,
@@ -24,7 +18,6 @@ import {
   replicasServiceName,
 } from "../../../api/names.ts";
 import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
-import { isServingPod } from "../../../api/cluster/sidecars.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { METRICS_EXPORTER_NAME } from "./exporter.ts";
 
@@ -84,26 +77,17 @@ export function renderReplicasService(context: RenderContext): Service {
   const { cluster, spec } = context;
   const name = replicasServiceName(cluster.metadata.name);
   const byRole = selectorForRole(context, spec.multiPrimary ? "primary" : "secondary");
-  const selector = { selector: { ...byRole, ...(context.hasReadLabel && REPLICA_READS) } };
+  const selector = { selector: { ...byRole, ...REPLICA_READS } };
   return clientService(context, { name, options: spec.services.replicas, selector });
 }
 
-/**
- * The Service `<cluster>-readable` selects the members that the agents have labelled.
- * Running Pods up to 0.4.0: it selects the secondaries, or all members while none is ready.
- */
-export function renderReadableService(context: RenderContext, pods: readonly Pod[]): Service {
+/** The Service `<cluster>-readable` selects the members that the agents have labelled. */
+export function renderReadableService(context: RenderContext): Service {
   const { name } = context.cluster.metadata;
-  const hasSecondary = pods.some((pod) =>
-    pod.metadata.labels?.[ROLE_LABEL] === "secondary" &&
-    isServingPod(pod)
-  );
-  const byRole = hasSecondary ? selectorForRole(context, "secondary") : selectorLabels(name);
-  const selector = context.hasReadLabel ? { ...selectorLabels(name), ...READABLE } : byRole;
   return clientService(context, {
     name: readableServiceName(name),
     options: { type: "ClusterIP", ...context.spec.services.readable },
-    selector: { selector },
+    selector: { selector: { ...selectorLabels(name), ...READABLE } },
   });
 }
 

@@ -20,19 +20,16 @@ type AgentVersionInput = {
   readonly instances: readonly Instance[];
 };
 
-/** The version of an agent whose report names none. */
-const UNREPORTED_VERSION = "0.3.0 or older";
-
 /** Returns the message of the warning AgentVersionDiffers, or nothing if all versions are equal. */
 export function describeAgentVersions(input: AgentVersionInput): string[] {
   const { instances, now, plan, stored } = input;
-  if (plan.effective === undefined) return [];
+  if (plan.effective === undefined || plan.verdict.state === "blocked") return [];
   const stuck = instances.find(({ pod }) => pod && isAgentRestartOverdue(pod, now));
   if (stuck !== undefined) return [describeIgnoredImage(stuck)];
   const { agentImage, operatorVersion } = plan.effective.context.settings;
   const differing = instances.flatMap(({ pod, report }) => {
     if (pod === undefined || report === undefined) return [];
-    const version = report.agentVersion ?? UNREPORTED_VERSION;
+    const version = report.agentVersion ?? "unknown";
     return version === operatorVersion
       ? []
       : [{ version, state: classifyAgent(pod, report, agentImage) }];

@@ -106,18 +106,10 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
 /**
  * Keeps a stored ArchiveLate condition until an agent reports a new recovery window. An archiving
  * failure thus stays visible across restarts and failovers.
- *
- * Running Pods up to 0.2.0: those agents never report a recovery window. So if the status has no
- * window, the failure is cleared as soon as a primary is ONLINE and reports no archiving error.
  */
-function unresolvedFailure(
-  { cluster, primaries }: ArchivingConditionInput,
-): ConditionState | undefined {
+function unresolvedFailure({ cluster }: ArchivingConditionInput): ConditionState | undefined {
   const before = findCondition(cluster.status?.conditions, "Archiving");
-  const expectsReport = primaries.length === 0 || deriveRecoveryWindow(cluster, []) !== undefined;
-  return before?.reason === "ArchiveLate" && expectsReport
-    ? no("ArchiveLate", before.message)
-    : undefined;
+  return before?.reason === "ArchiveLate" ? no("ArchiveLate", before.message) : undefined;
 }
 
 function unconfirmedCondition(

@@ -192,9 +192,7 @@ export function mostSevereAgentWaitReason(
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   if (instances.some(hasRefusedItsVolume)) waits.add("ForeignData");
   const severe = among.find((reason) => waits.has(reason));
-  // Prefer the cause to the symptom.
-  // Running Pods up to 0.3.0: missing InnoDB Cluster metadata (MetadataDamaged) also makes those
-  // agents report ForeignData, so return MetadataDamaged if both are reported.
+  // Prefer the cause to the symptom: a joining member takes a group without metadata for foreign.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }

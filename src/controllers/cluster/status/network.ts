@@ -7,7 +7,6 @@ import type { Instance } from "../model/instances.ts";
 import type { Problem } from "../model/problem.ts";
 import { isReportOverdue } from "../model/stale-reports.ts";
 import { isNamedByPeer, listMembersOnSilentNodes } from "../model/stranded.ts";
-import { isEtcHostsMount } from "../render/hosts.ts";
 
 /** The agent of `from` reports a fault on the way to `to`. */
 type Fault = { from: Instance; to: Instance; step: string; detail: string };
@@ -146,18 +145,4 @@ function findOddMember(
     faults.every(({ from, to }) => from === one || to === one)
   );
   return common.length === 1 && running.length > 2 ? common[0] : undefined;
-}
-
-/** Running Pods up to 0.5.0: they lack the hosts file, and an operator upgrade restarts no Pod. */
-export function describeMembersThatNeedDns(instances: readonly Instance[]): string[] {
-  const names = instances.filter(({ pod }) => {
-    const server = pod?.spec.containers.find(({ name }) => name === "mysql");
-    const mounts = server?.volumeMounts;
-    return mounts !== undefined && !mounts.some(isEtcHostsMount);
-  }).map(({ name }) => name);
-  if (instances.length < 2 || names.length === 0) return [];
-  return [
-    `The Pods ${names.join(", ")} find the other members through DNS, so slow DNS can turn a ` +
-    "crash into an outage. Request a rolling restart with kubectl mysql restart",
-  ];
 }

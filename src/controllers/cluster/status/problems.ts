@@ -21,7 +21,7 @@ import type { Problem } from "../model/problem.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { describeMissingUpdates } from "../operations/version-in-use.ts";
 import { describeAgentVersions } from "./agent-versions.ts";
-import { describeMembersThatNeedDns, findNetworkProblems } from "./network.ts";
+import { findNetworkProblems } from "./network.ts";
 import { describeSharedFailureDomains } from "./spread.ts";
 
 type ProblemInput = {
@@ -98,7 +98,6 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
     ...describeSharedFailureDomains(observed).map((message) =>
       warning("MembersNotSpread", message)
     ),
-    ...describeMembersThatNeedDns(instances).map((message) => warning("RestartNeeded", message)),
   ];
   return problems.toSorted((a, b) =>
     EFFECTS_BY_SEVERITY.indexOf(a.effect) - EFFECTS_BY_SEVERITY.indexOf(b.effect)

@@ -129,7 +129,7 @@ export function describeSupersededSettings(
   }).map(({ metadata }) => `Waiting for the changed ConfigMap to reach ${metadata.name}`);
 }
 
-/** Running Pods up to 0.3.0: those agents do not report what they have applied. */
+/** An agent reports what it has applied only after its first pass. */
 export function describePendingGroupSettings(
   { parsed, reports }: Pick<ClusterSnapshot, "parsed" | "reports">,
 ): string[] {

@@ -147,14 +147,12 @@ function describeResult(point: RecoveryPoint | undefined, advice: string | undef
   return advice ? `${result}. ${advice}` : result;
 }
 
-/**
- * True if the Job was created for this Cluster and its current spec.
- * Running Pods up to 0.2.0: such a Job has no hash annotation, and is assumed to match the spec.
- */
+/** True if the Job was created for this Cluster and its current spec. */
 function isForThisSpec(job: Job, cluster: Cluster, source: InitialDataSource): boolean {
   const { annotations, ownerReferences = [] } = job.metadata;
   if (ownerReferences.some(({ uid }) => uid !== cluster.metadata.uid)) return false;
   const inputs = annotations?.[INPUTS_HASH_ANNOTATION];
+  // Stored data up to 0.2.0: such a Job has no hash annotation, and is assumed to match the spec.
   return inputs === undefined || inputs === source.inputs;
 }
 

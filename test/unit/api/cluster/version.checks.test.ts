@@ -125,7 +125,6 @@ t.test("the status shows the update number", async (t) => {
     ["9.7.4-2", [0, 0], "9.7.4-2", "9.7.4-2"],
     ["8.4.2", [undefined, undefined], "8.4.2", "8.4.2"],
     ["8.4.13", [1, 0], "mixed", "8.4.13.1"],
-    ["26.10.0", [undefined, 1], "26.10.0.1", "26.10.0"],
   ];
   for (const [serverVersion, updates, shown, first] of rows) {
     const pods = updates.map((serverUpdate, ordinal) =>

@@ -103,13 +103,6 @@ t.test("planBackup() gives the reason, message and Job for each situation", asyn
       { reason: "Stored", message: /without the views a\.v, whose/ },
     ],
     [
-      "a dump that may lose ENUM values",
-      ran("complete", [
-        aTry("backup", 2, [0, renderBackupResult({ ...result, lossyColumns: ["a.t.c"] })]),
-      ]),
-      { reason: "Stored", message: /such as a\.t\.c .* take a physical Backup/ },
-    ],
-    [
       "a dump is not exact",
       ran("complete", [
         aTry("backup", 2, [
@@ -371,11 +364,6 @@ t.test("a Backup reports doubts about the data that its Job has copied", async (
     reason: "Stored",
     message: /this standby differs from its source/,
     distrust: { level: "doubtful" },
-    hasWarning: true,
-  });
-  t.match(planAfter({ donorChecked: undefined }), {
-    reason: "Stored",
-    message: /An older image took it without checking the GTIDs of main-1/,
     hasWarning: true,
   });
 });

@@ -40,7 +40,7 @@ export const SETTINGS = {
   agentImage: "registry.example/mysql-operator:1",
   imagePullPolicy: "IfNotPresent",
   clusterDomain: "cluster.local",
-  operatorVersion: "0.1.0",
+  operatorVersion: "0.7.0",
 };
 export const OPTIONS: ClusterPlanOptions = {
   settings: SETTINGS,
@@ -139,7 +139,8 @@ export function liveObjects(cluster: Cluster): KubeObject[] {
 
 /** The Pod with its data in an emptyDir, as 0.6.0 created it without spec.volumeClaimTemplate. */
 export function onEmptyDir(pod: Pod): Pod {
-  const volumeMounts = [{ name: "data", mountPath: POD_PATHS.volume }];
+  const hosts = { name: "operator-hosts", mountPath: "/etc/hosts" };
+  const volumeMounts = [{ name: "data", mountPath: POD_PATHS.volume }, hosts];
   const [containers, volumes] = [[{ name: "mysql", volumeMounts }], [{
     name: "data",
     emptyDir: {},

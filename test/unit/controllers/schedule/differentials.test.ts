@@ -139,7 +139,6 @@ t.test("the Job gets the base, and the status says what it has stored", async (t
       /a differential of .*p-08-1$/,
     ],
     [requested, FULL, { base: undefined, ...FULL }, /full backup, because the key has changed$/],
-    [requested, {}, { full: { because: /image is older/ } }, /image is older/],
     [due, {}, { full: { because: "it is due" } }, /because it is due$/],
   ];
   for (const [backup, kind, status, message] of rows) {

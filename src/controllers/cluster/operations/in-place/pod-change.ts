@@ -8,7 +8,6 @@ import { canBeResizedInPlace } from "./resize-resources.ts";
 /** "settings" still needs a restart if the agent finds a variable that is not dynamic. */
 export type PodChange = "none" | "settings" | "resize" | "restart";
 
-/** Running Pods up to 0.1.0: such a Pod counts as up to date until backfill-hashes.ts marks it. */
 export function classifyPodChange(pod: Pod, template: PodTemplateSpec | undefined): PodChange {
   const [own, wanted] = [pod, template].map((one) =>
     one?.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION]

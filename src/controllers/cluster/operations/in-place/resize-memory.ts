@@ -23,9 +23,8 @@ export function desiredMemoryBytes(template: Template): number {
 
 export function decideShrinkStep(pod: Pod, { report }: Instance, template: Template): ShrinkStep {
   const desired = desiredMemoryBytes(template);
-  // Running Pods up to 0.2.0: those agents neither size mysqld nor report `liveSettings`.
-  const isSized = report?.liveSettings !== undefined;
-  if (!isSized || desired >= memoryBytes(grantedServerMemory(pod))) return "proceed";
+  const isShrinking = desired < memoryBytes(grantedServerMemory(pod));
+  if (report === undefined || !isShrinking) return "proceed";
   if (pod.metadata.annotations?.[MEMORY_TARGET_ANNOTATION] !== String(desired)) return "announce";
   if (report.state === "Down") return "proceed";
   if (report.sizing?.memory !== desired || report.sizing.state === "Resizing") return "wait";

@@ -165,7 +165,6 @@ t.test("mysqld shrinks before its container does, and grows after it", (t) => {
   t.equal(shrinking({}), "", "the agent has just started");
   t.match(shrinking(sized(2)), /^main-2 is resized in place/);
   t.match(shrinking({ state: "Down" }), /^main-2 is resized in place/);
-  t.match(shrinking({ liveSettings: undefined }, {}), /^main-2 is resized/, "an older agent");
   t.match(shrinking(sized(2, "NeedsRestart")), /cannot shrink enough: the Pod will be restarted/);
   t.match(next(large, [...all(large, {}).slice(0, 2), podOf(2, large, {}, target)]), [
     /no longer being lowered/,

@@ -244,7 +244,9 @@ t.test("a change of root's Secret never waits", async (t) => {
   t.equal(status.maintenance, undefined);
   const pending = reconcile({ spec, pods: group({ pending: ["back_log"] }) }).status;
   t.match(explainCondition(pending, "Applied"), "new password takes effect when");
-  const pods = group().map((pod, at) => at === 0 ? pod : made(anOnlinePod(at), spec));
+  const pods = group({ switchover: "clear" }).map((pod, at) =>
+    at === 0 ? pod : made(anOnlinePod(at), spec)
+  );
   t.match(reconcile({ spec, pods }).writes, /main-0 is restarted/, "nor for the last member");
   const withUpgrade = reconcile({ spec: { ...spec, ...UPGRADE }, applied: spec });
   t.match(withUpgrade.status.maintenance?.waiting, ["the change to MySQL 9.7.5"]);

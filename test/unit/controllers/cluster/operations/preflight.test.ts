@@ -6,6 +6,7 @@ import { parseClusterSpec } from "../../../../../src/api/cluster/cluster.ts";
 import type { PreflightStatus } from "../../../../../src/api/cluster/status.ts";
 import type { Pod, StatefulSet } from "../../../../../src/api/kinds.ts";
 import {
+  AGENT_IMAGE_ANNOTATION,
   HASH_WITHOUT_MYSQLD_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
@@ -53,6 +54,7 @@ function pass(
     const pod = anOnlinePod(ordinal);
     const annotations = {
       ...pod.metadata.annotations,
+      [AGENT_IMAGE_ANNOTATION]: OPTIONS.settings.agentImage,
       ...{ [POD_SPEC_HASH_ANNOTATION]: made, [HASH_WITHOUT_RESOURCES_ANNOTATION]: made },
       [HASH_WITHOUT_MYSQLD_ANNOTATION]: made,
     };

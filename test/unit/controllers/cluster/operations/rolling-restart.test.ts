@@ -53,7 +53,7 @@ function made(pod: Pod, spec: Spec = DATA_VOLUME, notes: Record<string, string> 
 }
 
 const online = (ordinal: number, report: Partial<InstanceReport> = {}) =>
-  anOnlinePod(ordinal, 3, report);
+  anOnlinePod(ordinal, 3, { switchover: "clear", ...report });
 const three = [0, 1, 2].map((ordinal) => made(online(ordinal)));
 const waiting = (reason: "ServerDown" | "Recovering"): Partial<InstanceReport> => ({
   state: reason === "ServerDown" ? "Down" : "Recovering",
@@ -104,7 +104,6 @@ const LARGER: Spec = { ...DATA_VOLUME, resources: { server: { requests: { memory
 
 const found = (reason: string) => ({ findings: [{ reason, message: "text" }] });
 const SWITCHOVERS: [string, Partial<InstanceReport>, Partial<Row>][] = [
-  ["its agent is too old to check", {}, { next: /^main-0 / }],
   ["it has not checked yet", { switchover: "unchecked" }, {
     hold: /to check that/,
     asks: "main-0",
@@ -153,6 +152,7 @@ const rows: Row[] = [
     spec: LARGER,
     pods: [made(online(0)), made(online(1), LARGER), made(online(2), LARGER)],
     next: /^main-0 /,
+    asks: "main-0",
   },
   {
     name: "the user has requested a restart",
@@ -179,6 +179,7 @@ const rows: Row[] = [
     name: "one member has the changed my.cnf, and another's agent reports no configuration hash",
     pods: saying(CHANGED, {}, { pendingBy: "new" }),
     next: /^main-0 /,
+    asks: "main-0",
   },
   {
     name: "waits until the restarted member is ONLINE",
@@ -315,21 +316,6 @@ for (const { name, asks, next, hold, ...row } of rows) {
     t.equal(JSON.stringify(plan.actions).match(/restart-next":"([^"]+)/)?.[1], asks);
   });
 }
-
-t.test("Pods of earlier versions get the current spec hash, and are not restarted", async (t) => {
-  const cluster = aCluster(DATA_VOLUME, bootstrapped());
-  const pods = [online(0), online(1), made(online(2))];
-  const plan = planCluster(aSnapshot({ cluster, live: liveObjects(cluster), pods }), OPTIONS);
-  t.match(plan.actions, [
-    {
-      type: "patch",
-      object: { metadata: { name: "main-0" } },
-      reason: "the Pod was created by an older operator version and lacks the spec hash annotation",
-    },
-    { type: "patch", object: { metadata: { name: "main-1" } } },
-  ]);
-  t.equal(plan.actions.length, 2);
-});
 
 t.test("a request above the node's capacity is refused, unless the member is to move", async (t) => {
   const resources = { server: { requests: { memory: "9Ti" } } };

@@ -33,7 +33,7 @@ const NEW = SETTINGS.agentImage;
 function withAgent(
   pod: Pod,
   image: string,
-  { runs = "c1", exchanged = "", named = "", from = "" } = {},
+  { runs = "c1", exchanged = "", named = image, from = "" } = {},
 ): Pod {
   const parsed = aSnapshot({ cluster: aCluster(DATA_VOLUME) }).parsed;
   if (!parsed.ok) throw new Error("not valid");
@@ -43,7 +43,7 @@ function withAgent(
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed.spec, "resources"),
     [HASH_WITHOUT_MYSQLD_ANNOTATION]: podSpecHash(parsed.spec, "mysqld"),
     ...(exchanged && { [REPLACED_AGENT_ID_ANNOTATION]: exchanged }),
-    ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
+    [AGENT_IMAGE_ANNOTATION]: named,
     ...(from && { [AGENT_BEFORE_UPGRADE_ANNOTATION]: from }),
   };
   const initContainers = [
@@ -126,15 +126,6 @@ const rows: Row[] = [
       online(2, "pinned", { named: NEW, exchanged: "c1", from: "c1 pinned" }),
     ],
     next: /^main-1's agent /,
-  },
-  {
-    name: "an earlier operator has put its agent back and left the annotation",
-    pods: [
-      online(0, NEW),
-      online(1, NEW),
-      online(2, OLD, { named: NEW, runs: "c3", exchanged: "c2", from: `c1 ${OLD}` }),
-    ],
-    next: /^main-2's agent /,
   },
   {
     name: "waits while a member is not ONLINE",

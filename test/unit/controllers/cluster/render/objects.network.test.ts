@@ -2,9 +2,7 @@
 
 import t from "tap";
 import type { NetworkPolicy, Service } from "../../../../../src/api/kinds.ts";
-import { ROLE_LABEL } from "../../../../../src/api/labels.ts";
 import { planCluster } from "../../../../../src/controllers/cluster/plan.ts";
-import { renderReadableService } from "../../../../../src/controllers/cluster/render/network.ts";
 import { aCluster, aSnapshot, liveObjects, OPTIONS } from "../builders.ts";
 
 const LISTED = { ipAllowlist: ["10.1.2.3", "10.2.3.4/16", "2001:db8::1"] };
@@ -71,22 +69,4 @@ t.test("allowedClients alone creates the NetworkPolicy", async (t) => {
     live: liveObjects(aCluster()),
   });
   t.strictSame((write?.object as NetworkPolicy).spec?.ingress?.[0]?.from?.slice(2), [peer]);
-});
-
-t.test("the read Service selects only secondaries while one of them is ready", async (t) => {
-  const roleFor = (role: string, status: string, metadata = {}) => {
-    const pod = {
-      metadata: { labels: { [ROLE_LABEL]: role }, ...metadata },
-      status: { conditions: [{ type: "Ready", status }] },
-    };
-    return renderReadableService(
-      { cluster: aCluster(), spec: { services: {} }, ...OPTIONS } as never,
-      [pod as never],
-    ).spec
-      .selector?.[ROLE_LABEL];
-  };
-  t.equal(roleFor("secondary", "True"), "secondary");
-  t.equal(roleFor("primary", "True"), undefined);
-  t.equal(roleFor("secondary", "False"), undefined);
-  t.equal(roleFor("secondary", "True", { deletionTimestamp: "now" }), undefined);
 });

@@ -3,6 +3,7 @@
 import t from "tap";
 import type { Pod } from "../../../../../src/api/kinds.ts";
 import {
+  AGENT_IMAGE_ANNOTATION,
   AGENT_REPLACED_AT_ANNOTATION,
   REPLACED_AGENT_ID_ANNOTATION,
 } from "../../../../../src/api/labels.ts";
@@ -28,17 +29,18 @@ type Agent = {
   readonly replaced?: string;
 };
 
-const OLD: Agent = { image: "registry.example/mysql-operator:0" };
+const OLD: Agent = { image: "registry.example/mysql-operator:0", version: "0.6.0" };
 const NEW: Agent = { image: SETTINGS.agentImage, version: SETTINGS.operatorVersion };
 const WRONG: Agent = { ...NEW, version: "9.0.0" };
-const STOPPING: Agent = { image: NEW.image, replaced: "running" };
-const STARTED: Agent = { image: NEW.image, replaced: "gone", startedAt: "2026-01-01T13:00:00Z" };
+const STOPPING: Agent = { ...OLD, image: NEW.image, replaced: "running" };
+const STARTED: Agent = { ...STOPPING, replaced: "gone", startedAt: "2026-01-01T13:00:00Z" };
 
 function podsWith(agents: readonly Agent[], replacedAgoMs = 299_000): Pod[] {
   return agents.map(({ image, replaced, startedAt = "2026-01-01T11:00:00Z", version }, ordinal) => {
     const pod = anOnlinePod(ordinal, agents.length, { agentVersion: version });
     const annotations = {
       ...pod.metadata.annotations,
+      [AGENT_IMAGE_ANNOTATION]: image,
       [AGENT_REPLACED_AT_ANNOTATION]: formatTime(NOW - replacedAgoMs),
       ...(replaced && { [REPLACED_AGENT_ID_ANNOTATION]: replaced }),
     };
@@ -58,11 +60,11 @@ const messagesOf = ({ warnings = [] }: OperatorOwnedStatus): string[] =>
 
 const rows: [string, Agent[], RegExp?][] = [
   ["all agents have the operator's version", [NEW, NEW, NEW]],
-  ["an agent reports no version", [OLD, NEW, NEW], /0\.3\.0 or older are .* one at a time/],
+  ["an agent is not replaced yet", [OLD, NEW, NEW], /0\.6\.0 are .* one at a time/],
   [
     "the operator was downgraded",
     [{ ...OLD, version: "9.0.0" }, OLD, NEW],
-    /version 0\.3\.0 or older and 9\.0\.0 are running/,
+    /version 0\.6\.0 and 9\.0\.0 are running/,
   ],
   ["a single member keeps its agent", [OLD], /single member .* rolling restart/],
   [
@@ -70,7 +72,7 @@ const rows: [string, Agent[], RegExp?][] = [
     [OLD, OLD, WRONG],
     /image registry\.example\/mysql-operator:1 has version 9\.0\.0\. Set --mysql-agent-image/,
   ],
-  ["the image's tag was reused", [{ image: NEW.image }], /has version 0\.3\.0 or older\. Set/],
+  ["the image's tag was reused", [{ ...OLD, image: NEW.image }], /has version 0\.6\.0\. Set/],
   ["the replaced agent still runs", [NEW, NEW, STOPPING]],
   ["the new agent has not reported yet", [NEW, NEW, STARTED]],
 ];

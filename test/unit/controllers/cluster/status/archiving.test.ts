@@ -182,8 +182,6 @@ t.test("an archive failure stays reported through an agent restart, until the ne
     t.strictSame([archiving, events], [condition, expected]);
     cluster = next;
   }
-  const { next } = reconcile(fresh, group({ archive: "503" }));
-  t.equal(reconcile(next, group({})).degraded, "False AsExpected", "an older agent has recovered");
 });
 
 t.test("status.restoredTo is not sent, and causes no status write", async (t) => {

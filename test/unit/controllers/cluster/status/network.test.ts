@@ -70,7 +70,7 @@ t.test("a member that is not known to run is not blamed on the network", async (
 
 t.test("an agent that has stopped reporting is named", async (t) => {
   const named = /^False NoReport .* The agent of main-2 cannot reach the API server/;
-  const report = { answersReadiness: true, role: "secondary" as const };
+  const report = { role: "secondary" as const };
   const rows: [string, Parameters<typeof aPod>[1], boolean][] = [
     ["its Pod turned unready", { report, readySince: ago(40) }, true],
     ["its Pod is Ready again", { report, ready: true, readySince: ago(40) }, true],
@@ -78,7 +78,7 @@ t.test("an agent that has stopped reporting is named", async (t) => {
     ["it still has time", { report, readySince: ago(30) }, false],
     ["it has answered", { report: { ...report, observedAt: ago(39) }, readySince: ago(40) }, false],
     ["its node is lost", { report, readySince: ago(40), containers: { ready: true } }, false],
-    ["it is too old to answer", { report: {}, ready: true, readySince: ago(40) }, false],
+    ["it is too old to answer", { report: { agentVersion: "0.5.0" }, readySince: ago(40) }, false],
   ];
   for (const [name, options, isNamed] of rows) {
     t.equal(named.test(summarise(online.with(2, aPod(2, options)))), isNamed, name);
@@ -94,7 +94,7 @@ t.test("an agent that has stopped reporting is named", async (t) => {
 });
 
 t.test("a hung agent is named instead of the network", async (t) => {
-  const report = { answersReadiness: true, role: "secondary" as const };
+  const report = { role: "secondary" as const };
   const hung = aPod(2, { report, readySince: ago(40) });
   const withProbe = (livenessProbe: object): Pod => ({
     ...hung,
@@ -121,15 +121,6 @@ t.test("a report in the Cluster's status replaces an older one of the same Pod",
   t.match(withRefused("new", ago(1), { isUnrouted: true }), /^False NoPrimary . False NoPrimary/);
   t.equal(withRefused("old", ago(1)), summarise(pods));
   t.equal(withRefused("new", "2026-01-01T11:00:00Z"), summarise(pods));
-});
-
-t.test("a warning names the Pods that lack the hosts file", async (t) => {
-  const mounting = (pod: Pod, mountPath: string): Pod => ({
-    ...pod,
-    spec: { containers: [{ name: "mysql", volumeMounts: [{ name: "v", mountPath }] }] },
-  });
-  const pods = online.map((pod, ordinal) => mounting(pod, ordinal === 1 ? "/etc/hosts" : "/tmp"));
-  t.match(summarise(pods), /^True .*False RestartNeeded . The Pods main-0, main-2 find .* DNS/);
 });
 
 t.test("a member that works on a silent node is named", async (t) => {

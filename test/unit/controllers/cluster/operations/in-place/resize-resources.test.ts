@@ -5,6 +5,7 @@ import type { Cluster } from "../../../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../../../src/api/kinds.ts";
 import {
   HASH_WITHOUT_RESOURCES_ANNOTATION,
+  MEMORY_TARGET_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
 } from "../../../../../../src/api/labels.ts";
 import { formatTime } from "../../../../../../src/base/clock.ts";
@@ -55,6 +56,17 @@ function made(ordinal: number, spec: Spec, given: Spec = spec, condition = ""): 
   };
 }
 
+/** The Pod once its mysqld has shrunk to the memory of BEFORE. */
+function shrunk(pod: Pod): Pod {
+  const sizing = { memory: 700 * 2 ** 20, state: "Done" as const, values: {} };
+  const annotations = {
+    ...pod.metadata.annotations,
+    ...anOnlinePod(2, 3, { sizing }).metadata.annotations,
+    [MEMORY_TARGET_ANNOTATION]: String(sizing.memory),
+  };
+  return { ...pod, metadata: { ...pod.metadata, annotations } };
+}
+
 const without = (pod: Pod, name: string): Pod => {
   const { [name]: _, ...annotations } = pod.metadata.annotations ?? {};
   return { ...pod, metadata: { ...pod.metadata, annotations } };
@@ -101,7 +113,11 @@ const rows: Row[] = [
   {
     name: "reverting an infeasible resize restores the Pod's resources",
     spec: BEFORE,
-    pods: [made(0, BEFORE), made(1, BEFORE), made(2, BEFORE, AFTER, "PodResizePending Infeasible")],
+    pods: [
+      made(0, BEFORE),
+      made(1, BEFORE),
+      shrunk(made(2, BEFORE, AFTER, "PodResizePending Infeasible")),
+    ],
     next: "patch main-2 resize",
   },
   {
@@ -215,7 +231,8 @@ t.test("a resize is not done before the kubelet has seen it", async (t) => {
 
 t.test("the finished init container is resized only where it would hold resources", async (t) => {
   const memoryAfter = (from: Spec, to: Spec) => {
-    const [action] = planFor(to, [0, 1, 2].map((n) => made(n, from))).actions;
+    const last = to === BEFORE ? shrunk(made(2, from)) : made(2, from);
+    const [action] = planFor(to, [made(0, from), made(1, from), last]).actions;
     const { initContainers = [] } = action?.body?.spec as Pod["spec"];
     return initContainers.find(({ name }) => name === "initialize")?.resources?.requests
       ?.["memory"];
