@@ -9,7 +9,7 @@ export const LOCAL_CLUSTER_ONLY: Readonly<Record<string, readonly string[]>> = {
   "the nodes' container runtime, to kill containers": e2e(
     "{backup,changes,creation,hung-agent,operators}",
   ),
-  "the local image builds": e2e("{image,minimal-image,upgrade*}"),
+  "the local image builds": e2e("{image,minimal-image,upgrade,foreign-keys}"),
   "the nodes' processes or network": e2e("{memory,pools}"),
   "the API server's audit log": e2e("{core,rbac}"),
 };

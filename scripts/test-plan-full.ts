@@ -277,8 +277,12 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     needs: "cluster",
     steps: [{
       ...SERIAL_E2E,
-      files: e2e("upgrade*"),
-      trigger: on(26, "src/{api/agent,controllers/cluster/render}/**", "deploy/docs/upgrade.md"),
+      files: e2e("upgrade"),
+      trigger: on(24, "src/{api/agent,controllers/cluster/render}/**", "deploy/docs/upgrade.md"),
+    }, {
+      ...SERIAL_E2E,
+      files: e2e("foreign-keys"),
+      trigger: on(5, "src/**/*foreign-keys*"),
     }],
   },
 ];

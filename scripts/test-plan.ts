@@ -33,6 +33,7 @@ const LONG_E2E = {
     API_DOWN_SECONDS: "600",
     MEMORY_LIMITS: "1 2 2:50000000 4",
     MEMORY_SECONDS: "600",
+    OLDER_FOREIGN_KEYS: "1",
     VERIFY_RUNS: "20",
   },
 };
@@ -128,7 +129,7 @@ const LONG_SUITE: readonly Omit<Batch, "suite" | "level">[] = [
       { ...LONG_E2E, jobs: 3, files: e2e("history", "creation", "disk") },
       {
         ...LONG_E2E,
-        files: e2e("api-down", "changes", "long/*", "memory", "verify"),
+        files: e2e("api-down", "changes", "foreign-keys", "long/*", "memory", "verify"),
         except: [OWN_KUBERNETES],
       },
       { command: ["scripts/chaos.sh", "1", "20m"] },

@@ -12,9 +12,9 @@ import { scriptOf, shell } from "./manual.ts";
 import { TODAY } from "./versions.ts";
 
 export const FULL_IMAGE = `localhost/mysql-operator:${OPERATOR_VERSION}`;
-export const MINIMAL_IMAGE = `localhost/mysql-operator-minimal:${OPERATOR_VERSION}`;
+const MINIMAL_IMAGE = `localhost/mysql-operator-minimal:${OPERATOR_VERSION}`;
 
-/** Copies deploy/, and returns a function that runs a section of upgrade.md in that copy. */
+/** Copies deploy/, and returns a function that runs a section of the manual in that copy. */
 export async function newCheckout(t: Test, { namespace }: Database) {
   const cwd = mkdtempSync(join(tmpdir(), "upgrade-"));
   t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
@@ -26,8 +26,9 @@ export async function newCheckout(t: Test, { namespace }: Database) {
     kubectl config set-context --current --namespace ${namespace}`,
     { cwd, env },
   );
-  return (anchor: string): Promise<string> => {
-    const script = scriptOf(`deploy/docs/upgrade.md#${anchor}`).replaceAll("REGISTRY", "localhost");
+  return (section: string, cluster = "main"): Promise<string> => {
+    const script = scriptOf(section).replaceAll("REGISTRY", "localhost")
+      .replaceAll(/\bmain\b/g, cluster);
     return shell(define + script, { cwd, env });
   };
 }

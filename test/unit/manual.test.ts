@@ -20,8 +20,9 @@ t.test("a section needs a test if it has a command", async (t) => {
   ]);
 });
 
-t.test("the long tests name exactly the sections that have commands", async (t) => {
-  const named = globSync("test/e2e/long/{manual*.test,kind*.test,tutorial-steps}.ts", { cwd: ROOT })
+t.test("the tests name exactly the sections that have commands", async (t) => {
+  const files = "test/e2e/{upgrade.test,long/{manual*.test,kind*.test,tutorial-steps}}.ts";
+  const named = globSync(files, { cwd: ROOT })
     .map((file) => readFileSync(join(ROOT, file), "utf8"))
     .flatMap((source) => [...source.matchAll(/\b(?:follow|scriptOf)\(\s*"([^"]+)"/g)])
     .map(([, section = ""]) => section);

@@ -8,7 +8,7 @@ import type { KubeObject } from "../../../src/kube/object.ts";
 import { safety } from "../../safety.ts";
 import { getObject, readSecret, untilReason } from "../applications.ts";
 import { s3ForPods, storage, storedIn } from "../backups.ts";
-import { getPods, manifest, patchSpec, waitUntilRight } from "../database.ts";
+import { manifest, waitUntilRight } from "../database.ts";
 import { apply, kubectl } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import {
@@ -21,6 +21,7 @@ import {
   type Scene,
   SEEDS,
 } from "../restored-namespace.ts";
+import { restartOnVolumes } from "../older-release.ts";
 import { restoreNamespace, startVelero, VELERO_BUCKET } from "../velero.ts";
 import { hasTakenOver, install, releasedVersion, TODAY } from "../versions.ts";
 import { waitFor } from "../wait.ts";
@@ -94,12 +95,9 @@ t.test("objects of 0.5.0 are as safe after the operator's upgrade", async (t) =>
   const database = { namespace: await restrictedNamespace(t, "upgraded"), name: "main" };
   const scene = await populate(t, database, server);
 
-  // The operator leaves a Cluster alone while it has Pods of that release.
-  await patchSpec(database, { stopped: true });
-  await waitFor("no Pod", 120_000, async () => (await getPods(database)).length === 0 || "a Pod");
   await install(TODAY);
   await hasTakenOver(TODAY, database);
-  await patchSpec(database, { stopped: false });
+  await restartOnVolumes(database);
   await waitUntilRight(database, 1);
   await waitFor("the records of the finished work", 60_000, async () => {
     const { items } = await getObject<{ items: KubeObject[] }>(database, "mysqlrestores");

@@ -1,5 +1,6 @@
 // A Cluster of the last release, with a User and an archive, is upgraded by the manual and downgraded
 // under load. The agents are replaced, no mysqld restarts, and the release's backup restores.
+// Clusters with Pods of the release before it are left alone, and their status's remedies work.
 
 import t, { type Test } from "tap";
 import {
@@ -19,17 +20,30 @@ import {
   storage,
   waitUntilComplete,
 } from "./backups.ts";
-import { type Database, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
+import {
+  condition,
+  type Database,
+  everyoneIsOnline,
+  getCluster,
+  getPods,
+  manifest,
+  primaryOf,
+  secondariesOf,
+  sql,
+  waitUntilRight,
+} from "./database.ts";
 import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
-import { deletePod } from "./faults.ts";
+import { deletePod, killServer } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
+import { untilHeld } from "./older-release.ts";
 import { FOLLOWING, waitForCopy, waitForReplica } from "./replica/standby.ts";
+import { runPlugin } from "./run-plugin.ts";
 import { FULL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
 import { haveAgentsOf, install, lives, releasedVersion, TODAY, type Version } from "./versions.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
-import { POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
+import { CLUSTER_LABEL, POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
 
 const RELEASE = "0.6.0";
 
@@ -41,7 +55,7 @@ async function podSpecHashOf({ name, namespace }: Database): Promise<string | un
 }
 
 /** Restores the release's backup, and replays the logs that both versions have archived. */
-async function restoresEveryRow(t: Test, database: Database, written: Report): Promise<void> {
+async function restoreCopy(t: Test, database: Database, written: Report): Promise<Database> {
   const time = new Date().toISOString();
   await waitFor("the archived rows", 300_000, async () => {
     const { latest = "" } = (await getClusterStatus(database)).recoveryWindow ?? {};
@@ -50,10 +64,11 @@ async function restoresEveryRow(t: Test, database: Database, written: Report): P
   const copy = { ...database, name: "copy" };
   const initFrom = { backup: { name: "earlier" }, until: { time } };
   // The manual's installation has the public image as its default.
-  await apply(manifest(copy, { members: 1, repository: "localhost/mysql-server", initFrom }));
+  const repository = "localhost/mysql-server";
+  await apply(manifest(copy, { members: 1, repository, initFrom, volumeClaimTemplate: undefined }));
   await waitUntilRight(copy, 1, 600_000);
   await everyRowIsEverywhere(t, copy, written);
-  await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
+  return copy;
 }
 
 /** A standby without generated certificates, whose source has no caBundle. */
@@ -123,10 +138,10 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   };
   const follow = await newCheckout(t, database);
   await tagImages();
-  for (
-    const section of ["upgrade", "upgrade-an-installation-made-from-deploy", "check-the-upgrade"]
-  ) await follow(section);
-  await runsOn({ overlay: "deploy", image: FULL_IMAGE });
+  await follow("deploy/docs/upgrade.md#upgrade");
+  await follow("deploy/docs/upgrade.md#upgrade-with-kustomize");
+  await follow("deploy/docs/upgrade.md#check-the-upgrade");
+  await runsOn({ overlay: "deploy/install", image: FULL_IMAGE });
   const cat = ["exec", "main-0", "-c", "mysql", "--", "cat", "/run/mysql-operator/members-ca.crt"];
   t.match(await kubectl(["-n", database.namespace, ...cat]), /CERTIFICATE/, "the agents verify");
   // A single member keeps its agent until its Pod is recreated.
@@ -135,14 +150,106 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   await waitUntilRight(standby, 1);
   await t.resolves(waitForReplica(standby, FOLLOWING), "a standby without caBundle continues");
   await kubectl(["-n", standby.namespace, "delete", "mysqlcluster", standby.name]);
-  await restoresEveryRow(t, database, await writer.report());
+  const restored = await writer.report();
+  const copy = await restoreCopy(t, database, restored);
   // Guarantee: drain-endpoint
   await drainIsRefused(t, database);
+
+  // The copy has the defaults that the release lacks: volumes, required TLS and held events.
+  await follow("deploy/docs/upgrade.md#prepare-the-clusters", copy.name);
   await install(released);
   await runsOn(released);
+  await deletePod(copy, "copy-0");
+  await haveAgentsOf(released, copy);
+  await waitUntilRight(copy, 1, 300_000);
+  await everyRowIsEverywhere(t, copy, restored);
+  const settings = "SELECT @@require_secure_transport, @@event_scheduler";
+  t.strictSame(await sql(copy, "copy-0", settings), ["1\tOFF"], "the copy keeps its defaults");
+  await kubectl(["-n", copy.namespace, "delete", "mysqlcluster", copy.name]);
+
   await install(TODAY);
   await runsOn(TODAY);
   await deletionSwitchesOver(t, database, writer);
   await waitUntilRight(database, 3);
   await everyRowIsEverywhere(t, database, await writer.stop());
 });
+
+/** The versions of everything that the operator would write for the namespace's Clusters. */
+function ownedObjects({ namespace }: Database): Promise<string> {
+  const kinds = "configmaps,secrets,roles,rolebindings,serviceaccounts,services";
+  const versions = "jsonpath={.items[*].metadata.resourceVersion}";
+  const generations = "jsonpath={.items[*].metadata.generation}";
+  return Promise.all([
+    kubectl(["-n", namespace, "get", kinds, "-l", CLUSTER_LABEL, "-o", versions]),
+    kubectl(["-n", namespace, "get", "statefulsets,poddisruptionbudgets", "-o", generations]),
+  ]).then(String);
+}
+
+/** The remedy for a Cluster with fewer than three members and no volumes. */
+async function exportsAndImports(t: Test, bare: Database): Promise<void> {
+  const message = await untilHeld(bare, /kubectl mysql export bare FILE/);
+  t.match(message, "Do not delete a Pod");
+  const file = `${t.testdir()}/bare.sql`;
+  t.match(await runPlugin(bare.namespace, ["export", bare.name, file]), { status: 0 });
+  const successor = { ...bare, name: "successor" };
+  await apply(manifest(successor, { members: 1 }));
+  await waitUntilRight(successor, 1, 300_000);
+  t.match(await runPlugin(bare.namespace, ["import", successor.name, file]), { status: 0 });
+  t.strictSame(await sql(successor, "successor-0", "SELECT id FROM app.t"), ["7"]);
+  await kubectl(["-n", bare.namespace, "delete", "mysqlcluster", bare.name, successor.name]);
+}
+
+t.test("Clusters with Pods of 0.5.0 are left alone until their remedy", async (t) => {
+  const database = { namespace: await restrictedNamespace(t, "upgrade-older"), name: "main" };
+  const bare = { ...database, name: "bare" };
+  t.teardown(() => install(TODAY));
+  await install(await releasedVersion("0.5.0"));
+  await apply(manifest(database), manifest(bare, { members: 1, volumeClaimTemplate: undefined }));
+  await waitUntilRight(database, 3, 300_000);
+  await waitUntilRight(bare, 1, 300_000);
+  await sql(bare, "bare-0", "CREATE DATABASE app");
+  await sql(bare, "bare-0", "CREATE TABLE app.t (id INT PRIMARY KEY)");
+  await sql(bare, "bare-0", "INSERT INTO app.t VALUES (7)");
+  const writer = await startWriter(t, database, { hosts: ["main-primary"], clients: 2 });
+  const before = [await ownedObjects(database), await lives(database)];
+
+  await install(TODAY);
+  await untilHeld(database, /install 0\.6\.0 first/);
+  await untilHeld(bare, /export/);
+  t.strictSame([await ownedObjects(database), await lives(database)], before, "nothing is changed");
+  const failed = await primaryOf(database);
+  const { acknowledged } = await writer.report();
+  await killServer(database, failed);
+  await waitFor("another primary", 120_000, async () => {
+    const { primary = failed } = await getClusterStatus(database);
+    return primary !== failed || primary;
+  });
+  await untilAllAreOnline(database);
+  t.notSame((await writer.report()).acknowledged, acknowledged, "writes continue");
+  t.equal(condition(await getCluster(database), "Available")?.status, "True");
+  await exportsAndImports(t, bare);
+
+  // This user installs 0.6.0 first, as the status says, but skips the rolling restart.
+  const released = await releasedVersion(RELEASE);
+  await install(released);
+  await haveAgentsOf(released, database);
+  await waitUntilRight(database, 3);
+  await install(TODAY);
+  await untilHeld(database, /created main-0, main-1, main-2, .* Delete these Pods/);
+  for (const pod of [...await secondariesOf(database), await primaryOf(database)]) {
+    await deletePod(database, pod);
+    await untilAllAreOnline(database);
+  }
+  await haveAgentsOf(TODAY, database);
+  await waitUntilRight(database, 3);
+  await everyRowIsEverywhere(t, database, await writer.stop());
+});
+
+/** A held Cluster is never Ready. */
+function untilAllAreOnline(database: Database): Promise<void> {
+  return waitFor("three ONLINE members", 300_000, async () => {
+    const { onlineMembers } = await getClusterStatus(database);
+    if (onlineMembers !== 3) return `${onlineMembers} in the status`;
+    return await everyoneIsOnline(database, await getPods(database), 3);
+  });
+}

@@ -1,6 +1,7 @@
 // A new Cluster has InnoDB's foreign keys. A Cluster of release 0.4.0 keeps MySQL's default, and
-// warns until the user changes it.
+// warns until the user changes it. That second test needs OLDER_FOREIGN_KEYS=1.
 
+import process from "node:process";
 import t, { type Test } from "tap";
 import { DEFAULT_MYSQL_VERSION } from "../../src/api/cluster/version.ts";
 import { hasSqlLayerForeignKeys } from "../../src/mysql/config/foreign-keys.ts";
@@ -19,12 +20,13 @@ import {
 import { deletePod } from "./faults.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
+import { restartOnVolumes } from "./older-release.ts";
 import { runPlugin } from "./run-plugin.ts";
 import { makePrimary } from "./shared-cluster.ts";
 import { createSharedClaim } from "./shared-volume.ts";
 import { untilSingleWorkers } from "./single-workers.ts";
 import { mysqlVersion } from "./testbed.ts";
-import { haveAgentsOf, lives, TODAY, withVersion } from "./versions.ts";
+import { haveAgentsOf, TODAY, withVersion } from "./versions.ts";
 import { waitFor } from "./wait.ts";
 
 const TIMEOUT_MS = 300_000;
@@ -49,15 +51,16 @@ t.test("a new Cluster runs REPLACE and IGNORE like MySQL 8.4", { skip }, async (
   await remove(database);
 });
 
-t.test("a Cluster of 0.4.0 keeps its value", { skip }, async (t) => {
+const skipOlder = skip || !process.env["OLDER_FOREIGN_KEYS"] && "the suite long runs this";
+
+t.test("a Cluster of 0.4.0 keeps its value", { skip: skipOlder }, async (t) => {
   const database = { namespace: await restrictedNamespace(t, "keys-old"), name: "main" };
   await createSharedClaim(t, database.namespace, "backups");
-  const before = await withVersion("0.4.0", async () => {
+  await withVersion("0.4.0", async () => {
     await create(database);
     for (const statement of PARENT_WRITES.filter((one) => one.startsWith("CREATE"))) {
       await sql(database, await primaryOf(database), statement);
     }
-    return await lives(database, "mysql");
   });
   const keepsValue = async (event: string): Promise<void> => {
     await waitUntilRight(database, 3, TIMEOUT_MS);
@@ -65,9 +68,9 @@ t.test("a Cluster of 0.4.0 keeps its value", { skip }, async (t) => {
     await t.resolves(allAnswer(database, SETTING, "0"), `OFF after ${event}`);
     await waitForWarning(database, true);
   };
+  await restartOnVolumes(database);
   await haveAgentsOf(TODAY, database);
   await keepsValue("the operator's upgrade");
-  t.strictSame(await lives(database, "mysql"), before, "which restarted no mysqld");
   await deletePod(database, (await secondariesOf(database))[0] ?? "");
   await keepsValue("a Pod's deletion");
   await remove(database);
