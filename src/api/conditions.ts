@@ -8,7 +8,7 @@ import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
 import { FINDING_REASONS } from "./agent/findings.ts";
 import { REPLICA_STATES } from "./agent/replica.ts";
-import { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
+import { WAIT_REASONS } from "./agent/wait-reasons.ts";
 import { act, information, type Reasons, waitUpTo } from "./reason.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
@@ -136,7 +136,7 @@ const OPERATOR_REASONS = {
   InvalidSpec: act("the spec is invalid, so changes wait; failover and recovery continue"),
   ChangeRefused: act("a running Cluster cannot take this change"),
   ResourceExists: act("an unrelated object has a name that the Cluster needs"),
-  ReleaseTooOld: act("a release before 0.6.0 created the Pods, so the operator changes nothing"),
+  ReleaseTooOld: act("an unsupported release created the Pods, so the operator changes nothing"),
   ReferenceMissing: act("a referenced Secret, ConfigMap or key does not exist"),
   InvalidConfig: act("mysqld would not start with the my.cnf in spec.config"),
   SettingIgnored: act("a server setting in the spec or my.cnf is ignored"),
@@ -341,11 +341,4 @@ const TYPE_ORDER = [
 
 function byType(a: Condition, b: Condition): number {
   return TYPE_ORDER.indexOf(a.type) - TYPE_ORDER.indexOf(b.type);
-}
-
-/** Disk problems that block commits, although the member still reports ONLINE. */
-export const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
-
-export function isDiskReason(reason: string | undefined): boolean {
-  return DISK_REASONS.some((one) => one === reason);
 }

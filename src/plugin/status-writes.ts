@@ -1,7 +1,8 @@
 // Pure: what the first line of `status` says about writes.
 
 import type { ClusterStatus } from "../api/cluster/cluster.ts";
-import { type ConditionReason, findCondition, isDiskReason } from "../api/conditions.ts";
+import { isDiskReason } from "../api/agent/wait-reasons.ts";
+import { type ConditionReason, findCondition } from "../api/conditions.ts";
 import { act } from "../api/reason.ts";
 
 export const WRITES = {

@@ -8,7 +8,7 @@
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { isDiskReason } from "../../api/conditions.ts";
+import { isDiskReason } from "../../api/agent/wait-reasons.ts";
 import { clusters } from "../../api/group.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {

@@ -46,3 +46,10 @@ export const WAIT_REASONS = {
 } as const satisfies Reasons;
 
 export type WaitReason = keyof typeof WAIT_REASONS;
+
+/** Disk problems that block commits, although the member still reports ONLINE. */
+export const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
+
+export function isDiskReason(reason: string | undefined): boolean {
+  return DISK_REASONS.some((one) => one === reason);
+}

@@ -96,8 +96,8 @@ t.test("objects of 0.5.0 are as safe after the operator's upgrade", async (t) =>
   const scene = await populate(t, database, server);
 
   await install(TODAY);
-  await hasTakenOver(TODAY, database);
   await restartOnVolumes(database);
+  await hasTakenOver(TODAY, database);
   await waitUntilRight(database, 1);
   await waitFor("the records of the finished work", 60_000, async () => {
     const { items } = await getObject<{ items: KubeObject[] }>(database, "mysqlrestores");

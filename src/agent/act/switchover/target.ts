@@ -11,7 +11,7 @@ import { primaryServiceName } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
 import { ApiError, isNotFound } from "../../../kube/api-error.ts";
 import type { ViewMember } from "../../../mysql/queries.ts";
-import { isDiskReason } from "../../../api/conditions.ts";
+import { isDiskReason } from "../../../api/agent/wait-reasons.ts";
 import type { ContextFields } from "../../context.ts";
 import { type LocalServerState, ownMemberRow } from "../../decide/facts.ts";
 import { POD_NAME_LABEL } from "../../publish/roles.ts";

@@ -4,13 +4,8 @@
 import { isFindingReason } from "../../../api/agent/findings.ts";
 import { FOREIGN_VOLUME_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
-import {
-  type ConditionReason,
-  DISK_REASONS,
-  findCondition,
-  isDiskReason,
-  type WaitReason,
-} from "../../../api/conditions.ts";
+import { DISK_REASONS, isDiskReason } from "../../../api/agent/wait-reasons.ts";
+import { type ConditionReason, findCondition, type WaitReason } from "../../../api/conditions.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../../../api/labels.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
