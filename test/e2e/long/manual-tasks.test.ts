@@ -249,7 +249,7 @@ t.test("alerts and the dashboard", async (t) => {
 
 t.test("uninstall", async (t) => {
   await follow("deploy/docs/install.md#uninstall");
-  await follow("deploy/docs/install.md#remove-an-installation-made-from-deploy");
+  await follow("deploy/docs/install.md#remove-a-kustomize-installation");
   t.notMatch(await type("kubectl get crds"), /mysqlclusters/);
   t.notMatch(await type("kubectl get pvc"), /^data-/m);
 });
