@@ -181,8 +181,6 @@ const resultSchema = z.object({
   leftOut: z.array(z.string()).optional(),
   /** What a Restore of the dump would change or refuse, or which pages are unchecked. */
   warnings: z.array(z.string()).optional(),
-  /** Running Pods up to 0.3.0: ENUM and SET columns whose values may not survive a Restore. */
-  lossyColumns: z.array(z.string()).optional(),
 });
 
 export type BackupResult = z.infer<typeof resultSchema>;
