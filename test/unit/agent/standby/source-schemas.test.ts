@@ -4,7 +4,7 @@ import { COMPLETE_SCOPE_FORMAT } from "../../../../src/mysql/schemas.ts";
 import type { Session } from "../../../../src/mysql/session.ts";
 import { FakeClock } from "../../base/fake-clock.ts";
 
-const ANSWER = { format: COMPLETE_SCOPE_FORMAT, at: 2, checksums: [] };
+const ANSWER = { format: COMPLETE_SCOPE_FORMAT, at: 2, checksums: [], details: [] };
 
 for (
   const [name, unusable] of Object.entries({
