@@ -138,7 +138,7 @@ export async function downloadArchivedLogs(
     ...logs.usesSystemZone && backup.systemZone === undefined ? [UNKNOWN_ZONE_WARNING] : [],
   ].join("; ");
   if (warning === "") return logs;
-  logger.warn(warning);
+  logger.warn("the recovery may be inexact", { warning });
   return { ...logs, warning };
 }
 

@@ -9,7 +9,7 @@ import { APP_NAME_LABEL, CLUSTER_LABEL } from "../../api/labels.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { type Kubectl, KubectlError } from "../kubectl.ts";
 import { filterLog, filterValue } from "./filter.ts";
-import { readSources, Wording } from "./wording.ts";
+import { filterMessage } from "./wording.ts";
 
 export type Report = {
   readonly versions: unknown;
@@ -37,6 +37,8 @@ const RESOURCES = [
   "poddisruptionbudgets.policy",
 ];
 const OPERATOR_NAMESPACES = ["mysql-cluster-operator", "mysql-operator"];
+/** The arguments, joined by commas, of a container that runs this program. */
+const OWN_ARGUMENTS = /^(operator|agent,(init|run)|backup,[a-z-]+|verify)(,--|$)/;
 const LOG_LINES = 2000;
 const MAX_JOB_PODS = 10;
 
@@ -90,35 +92,34 @@ export function collectReport(
   const events = reader.list("events", "events")?.filter(({ involvedObject }) =>
     names.includes(involvedObject?.name ?? "") || involvedObject?.name?.startsWith(`${name}-`)
   );
-  const wording = new Wording(readSources(), names);
   const pods = objects.filter(({ kind }) => kind === "Pod") as Pod[];
   const sidecars = cluster?.spec?.sidecars?.map((sidecar) => sidecar.name) ?? [];
   const logs: Record<string, string> = {};
-  for (const [part, args] of planLogs(pods, sidecars)) {
+  for (const { args, isOwn, part } of planLogs(pods, sidecars)) {
     const log = reader.run(`log ${part}`, "logs", ...args);
-    if (log !== undefined) logs[part] = filterLog(wording, log);
+    if (log !== undefined) logs[part] = filterLog(log, isOwn);
   }
   const server = reader.get<{ gitVersion: string }>("version", "--raw", "/version");
   const images = pods.flatMap(({ spec }) => spec?.containers ?? []).map(({ image }) => image);
   return {
     versions: {
       plugin: packageJson.version,
-      kubernetes: filterValue(wording, server?.gitVersion, "version"),
-      images: filterValue(wording, [...new Set(images)], "image"),
+      kubernetes: filterValue(server?.gitVersion, "version"),
+      images: filterValue([...new Set(images)], "image"),
     },
     missing: Object.fromEntries(
-      [...reader.failures].map(([part, text]) => [part, describeFailure(wording, text)]),
+      [...reader.failures].map(([part, text]) => [part, describeFailure(text)]),
     ),
-    objects: filterValue(wording, objects),
-    events: filterValue(wording, events ?? []),
+    objects: filterValue(objects),
+    events: filterValue(events ?? []),
     logs,
   };
 }
 
-function describeFailure(wording: Wording, message: string): string {
+function describeFailure(message: string): string {
   if (/forbidden/i.test(message)) return "forbidden";
   const isUnknown = /doesn't have a resource type|could not find the requested resource/;
-  return isUnknown.test(message) ? "not installed" : wording.filter(message);
+  return isUnknown.test(message) ? "not installed" : filterMessage(message);
 }
 
 function listRelated(reader: Reader, name: string, cluster: Cluster | undefined): KubeObject[] {
@@ -149,20 +150,26 @@ function listOperatorPods(reader: Reader, namespace: string | undefined): Pod[] 
   return [];
 }
 
-/** Yields each log's name, and the arguments of `kubectl logs`. */
-function* planLogs(pods: Pod[], sidecars: readonly unknown[]): Generator<[string, string[]]> {
+/** A log's name, the arguments of `kubectl logs`, and whether this program wrote the log. */
+type LogSource = { readonly part: string; readonly args: string[]; readonly isOwn: boolean };
+
+function* planLogs(pods: Pod[], sidecars: readonly unknown[]): Generator<LogSource> {
   const createdAt = ({ metadata }: Pod): string => metadata.creationTimestamp ?? "";
   const older = pods.filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind === "Job")
     .sort((a, b) => createdAt(b).localeCompare(createdAt(a))).slice(MAX_JOB_PODS);
-  for (const { metadata, status } of pods.filter((pod) => !older.includes(pod))) {
+  for (const { metadata, spec, status } of pods.filter((pod) => !older.includes(pod))) {
     const containers = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
+    const declared = [...spec?.initContainers ?? [], ...spec?.containers ?? []];
     for (const { lastState, name, state } of containers) {
       if (sidecars.includes(name)) continue;
       const part = `${metadata.name}/${name}`;
       const scope = `--namespace=${metadata.namespace}`;
       const args = [metadata.name, `--container=${name}`, scope, `--tail=${LOG_LINES}`];
-      if (lastState?.terminated) yield [`${part} (previous)`, [...args, "--previous"]];
-      if (!state?.waiting) yield [part, args];
+      const isOwn = OWN_ARGUMENTS.test(String(declared.find((one) => one.name === name)?.args));
+      if (lastState?.terminated) {
+        yield { part: `${part} (previous)`, args: [...args, "--previous"], isOwn };
+      }
+      if (!state?.waiting) yield { part, args, isOwn };
     }
   }
 }

@@ -3,7 +3,7 @@
 
 import { AGENT_REPORT_ANNOTATION } from "../../api/labels.ts";
 import { parseJson } from "../../base/json.ts";
-import { REDACTED, type Wording } from "./wording.ts";
+import { filterMessage, REDACTED } from "./wording.ts";
 
 const setOf = (words: string): ReadonlySet<string> => new Set(words.trim().split(/\s+/));
 
@@ -52,24 +52,24 @@ const keepIf = (value: unknown, form: RegExp): unknown =>
   !isObject(value) && form.test(String(value)) ? value : REDACTED;
 
 /** Filters an object, or the value of its `field`. */
-export function filterValue(wording: Wording, value: unknown, field = ""): unknown {
+export function filterValue(value: unknown, field = ""): unknown {
   if (FREE_FIELDS.has(field)) return REDACTED;
-  if (Array.isArray(value)) return value.map((item) => filterValue(wording, item, field));
+  if (Array.isArray(value)) return value.map((item) => filterValue(item, field));
   if (isObject(value)) {
     return mapValues(value, (item, key) => {
       if (field === "mysqld") return filterOption(item, key);
       const isField = !MAP_FIELDS.has(field) || key === AGENT_REPORT_ANNOTATION;
-      if (isField) return filterValue(wording, item, key);
+      if (isField) return filterValue(item, key);
       return PLAIN_KEY.test(key) ? keepIf(item, PLAIN_VALUE) : REDACTED;
     });
   }
   if (typeof value !== "string") return value;
   if (field === "lastValidSpec" || field === AGENT_REPORT_ANNOTATION) {
     const json = parseJson(value);
-    return isObject(json) ? filterValue(wording, json) : REDACTED;
+    return isObject(json) ? filterValue(json) : REDACTED;
   }
-  if (MESSAGE_FIELDS.has(field)) return wording.filter(value);
-  if (PLAIN_FIELDS.has(field)) return PLAIN_VALUE.test(value) ? value : wording.filter(value);
+  if (MESSAGE_FIELDS.has(field)) return filterMessage(value);
+  if (PLAIN_FIELDS.has(field)) return PLAIN_VALUE.test(value) ? value : filterMessage(value);
   if (field === "schedule" || field === "verifySchedule") return keepIf(value, CRON);
   return TIME_FIELD.test(field) ? keepIf(value, TIME) : REDACTED;
 }
@@ -85,24 +85,32 @@ const MYSQLD_HEAD =
   /^\d{4}-[\d-]+T[\d:.Z+-]+ \d+ \[(System|ERROR|Warning|Note)\] \[MY-\d{6}\] \[(Server|InnoDB|Repl|Clone)\] (Plugin \w+ reported: ')?/;
 /** With `--log-format text`. */
 const TEXT_HEAD = /^\d{4}-[\d-]+T[\d:.]+Z (DEBUG|INFO|WARN|ERROR) +/;
+/** This program's log messages are constants, as a unit test checks. The form is a second guard. */
+const CONSTANT_MESSAGE = /^[A-Za-z][A-Za-z_ ,;'-]*$/;
 
-/** Consecutive lines of which nothing is left become one. */
-export function filterLog(wording: Wording, log: string): string {
-  return log.split("\n").filter(Boolean).map((line) => filterLine(wording, line) || REDACTED)
+/**
+ * `isOwn` says that the container runs this program. Consecutive lines of which nothing is left
+ * become one.
+ */
+export function filterLog(log: string, isOwn: boolean): string {
+  return log.split("\n").filter(Boolean).map((line) => filterLine(line, isOwn) || REDACTED)
     .filter((line, at, all) => line !== REDACTED || all[at - 1] !== REDACTED).join("\n");
 }
 
-function filterLine(wording: Wording, line: string): string {
+function filterLine(line: string, isOwn: boolean): string {
   const record = parseJson(line);
   if (isObject(record) && TIME.test(String(record.time)) && typeof record.msg === "string") {
     const { err, level, msg, time } = record;
+    const isConstant = isOwn && CONSTANT_MESSAGE.test(msg);
+    if (isConstant) return JSON.stringify({ ...filterValue(record) as object, msg });
     // The fields of another program's record could mean anything.
-    return JSON.stringify(
-      wording.isLiteral(msg)
-        ? { ...filterValue(wording, record) as object, msg }
-        : filterValue(wording, { time, level, msg, err: err && String(err) }),
-    );
+    return JSON.stringify(filterValue({ time, level, msg, err: err && String(err) }));
   }
   const [head = ""] = MYSQLD_HEAD.exec(line) ?? TEXT_HEAD.exec(line) ?? [];
-  return head.replace(/Plugin .*/, "") + wording.filter(line.slice(head.length));
+  const text = line.slice(head.length);
+  const [msg = ""] = text.split(/ \w+=/, 1);
+  if (isOwn && TEXT_HEAD.test(line) && CONSTANT_MESSAGE.test(msg)) {
+    return `${head}${msg} ${filterMessage(text.slice(msg.length))}`.trimEnd();
+  }
+  return head.replace(/Plugin .*/, "") + filterMessage(text);
 }

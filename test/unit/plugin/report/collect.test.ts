@@ -1,13 +1,13 @@
 // Plants secrets in everything that `kubectl mysql report` reads.
 
-import { readFileSync, statSync } from "node:fs";
+import { globSync, readFileSync, statSync } from "node:fs";
 import t from "tap";
 import { parse } from "yaml";
 import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL } from "../../../../src/api/labels.ts";
 import { type Kubectl, KubectlError } from "../../../../src/plugin/kubectl.ts";
 import { collectReport } from "../../../../src/plugin/report/collect.ts";
 import { REPORT_COMMAND } from "../../../../src/plugin/report/definition.ts";
-import { readSources, Wording } from "../../../../src/plugin/report/wording.ts";
+import { filterMessage } from "../../../../src/plugin/report/wording.ts";
 import { Chance } from "../../../model/random.ts";
 
 const [S, PIN] = ["hunter2", 73519046];
@@ -60,12 +60,15 @@ const object = (kind: string, name: string, more: object, metadata: object = {})
 });
 const ended = { terminated: { reason: "OOMKilled", exitCode: 137, message } };
 const statusOf = (name: string) => ({ name, state: ended, lastState: ended });
+const agent = { name: "agent", image: "mysql:9.7.4", args: ["agent", "run"] };
+const config = { name: "config", args: ["agent", "init", "--config-hash=1"] };
+const injected = { ...agent, name: "injected", args: ["run", "--all"] };
 const pod = {
-  spec: { containers: [container], initContainers: [container], volumes },
+  spec: { containers: [container, agent, injected], initContainers: [container, config], volumes },
   status: {
     message,
     initContainerStatuses: [statusOf("config")],
-    containerStatuses: ["mysql", "agent", "side"].map(statusOf),
+    containerStatuses: ["mysql", "agent", "side", "injected"].map(statusOf),
   },
 };
 const verification = {
@@ -86,6 +89,7 @@ const LOG = [
   `${TIME} INFO  slow query statement="${SQL}" word=${S}`,
   record({ msg: "slow query", statement: SQL }).slice(0, -3),
 ].join("\n");
+const FOREIGN_LOG = `${record({ msg: "read salaries", pin: PIN })}\n${TIME} INFO  read salaries`;
 
 function itemsOf(resource: string): object[] {
   if (resource === "events") {
@@ -112,6 +116,7 @@ function kubectlWith(errors: Record<string, string> = {}) {
     calls.push(line);
     const error = Object.entries(errors).find(([pattern]) => RegExp(pattern).test(line));
     if (error) throw new KubectlError(error[1]);
+    if (/container=(mysql|injected)/.test(line)) return `${LOG}\n${FOREIGN_LOG}`;
     if (args[0] === "logs") return LOG;
     if (resource === "--raw") return JSON.stringify({ gitVersion: "v1.34.1", platform: S });
     if (args[2] === "main") return JSON.stringify(object("Cluster", "main", { spec, status }));
@@ -132,7 +137,7 @@ t.test("the file has what a bug report needs, and no planted value", async (t) =
   const { events, logs, objects, versions } = parse(text);
   t.match(versions, { plugin: /^\d/, kubernetes: "v1.34.1", images: ["mysql:9.7.4"] });
   t.equal(objects.length, 14);
-  const kept = `${OWN}: error 1062 [redacted] main-0 [redacted]`;
+  const kept = "[redacted] error 1062 [redacted]";
   t.has(objects[0], {
     metadata: { annotations: { [AGENT_REPORT_ANNOTATION]: { state: "Offline" } } },
     spec: { mysqld: { max_connections: 500 } },
@@ -144,7 +149,7 @@ t.test("the file has what a bug report needs, and no planted value", async (t) =
     "main-0/mysql (previous)": /MY-010584\] \[Repl\] Duplicate entry.*\n.*has become unreachable/,
     "main-0/agent": '"msg":"slow query","statement":"[redacted]","seconds":12',
     "job-a/config": `"msg":"replayed","err":"${kept}"`,
-    "operator-a/agent": String,
+    "operator-a/agent": "INFO  slow query [redacted]",
   });
   t.equal(statSync(file).mode & 0o777, 0o600);
   t.match(await run(), { code: 1, text: /already exists/ });
@@ -173,7 +178,6 @@ t.test("without anything to report, kubectl's error is passed on", async (t) => 
 });
 
 t.test("no surrounding text lets a value through", async (t) => {
-  const wording = new Wording(readSources(), ["main-0"]);
   const parts = [OWN, "main-0", "error", "not found", S, PIN, SQL, URL, "пароль"];
   const signs = [..." '\"`\n=:(.-\\", ""];
   const chance = new Chance(1);
@@ -182,6 +186,22 @@ t.test("no surrounding text lets a value through", async (t) => {
     () => Array.from({ length: 6 }, () => `${chance.of(parts)}${chance.of(signs)}`).join(""),
   );
   const leaks = (text: string) => PLANTED.test(text) || /[^ -~]/.test(text);
-  t.strictSame(texts.map((text) => wording.filter(text)).filter(leaks), []);
-  t.equal(wording.filter(`Duplicate entry 'a' ${OWN}'`), "Duplicate entry [redacted]");
+  t.strictSame(texts.map(filterMessage).filter(leaks), []);
+  t.equal(filterMessage("Duplicate entry 'a' not found'"), "Duplicate entry [redacted]");
+  t.equal(filterMessage("code 1234-5678 a/Forbidden"), "[redacted]");
+});
+
+t.test("log messages are constants, because a report keeps them", async (t) => {
+  const sources = globSync("src/**/*.ts").map((path) => readFileSync(path, "utf8")).join("\n");
+  const calls =
+    /\b(?:log|logger)\??(?:\.(?:debug|info|warn|error)|\[.*?\])\(\s*(?:\w+ \? )?("[^"]*"|`[^`]*`|[^,)]*)/g;
+  const messages = new Set(sources.matchAll(calls).map(([, message = ""]) => message));
+  t.ok(messages.size > 150);
+  const others = [...messages].filter((one) => !one.startsWith('"'));
+  // Each of these takes one of a few constants.
+  t.strictSame(others.sort(), [
+    "`${command.type} failed`",
+    "`cannot check what would block ${this.#subject}`",
+    "activity",
+  ]);
 });
