@@ -1,9 +1,12 @@
 // Chooses the proxy for the API server and opens an HTTP CONNECT tunnel through it. TLS and HTTP/2
 // run end to end inside the tunnel.
 
-import { BlockList, connect as connectTcp, isIP, type Socket } from "node:net";
+import { BlockList, isIP } from "node:net";
+import type { Duplex } from "node:stream";
 import tls from "node:tls";
-import type { Clock } from "../base/clock.ts";
+import { buildConnector, Client } from "undici";
+import { type Clock, raceWithAbort, startDeadline } from "../base/clock.ts";
+import { describeError } from "../base/errors.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -35,7 +38,7 @@ const LOOPBACK = ["localhost", "127.0.0.0/8", "::1/128"];
 /**
  * True if the server is reached without a proxy: it is on loopback or matches NO_PROXY. A NO_PROXY
  * entry is a domain (with its subdomains), an IP address, a CIDR range or "*", with an optional
- * port.
+ * port. undici's own EnvHttpProxyAgent has no CIDR ranges.
  */
 function isExempt(server: URL, noProxy: string): boolean {
   const host = server.hostname.replace(/^\[|\]$/g, "");
@@ -63,74 +66,40 @@ function matches(host: string, entry: string): boolean {
 }
 
 const TUNNEL_TIMEOUT_MS = 10_000;
-const MAX_HEAD_BYTES = 16_384;
 
 /**
  * Opens a tunnel to the API server through the proxy. `ca` is the Kubernetes cluster's CA
  * certificate. When connecting to an HTTPS proxy, it is trusted in addition to the default CAs.
  */
-export function openProxyTunnel(
+export async function openProxyTunnel(
   proxy: URL,
   server: URL,
   { ca, clock }: { ca: string | undefined; clock: Clock },
-): Promise<Socket> {
+): Promise<Duplex> {
   const port = server.port || (server.protocol === "https:" ? "443" : "80");
   const target = `${server.hostname}:${port}`;
-  const socket = connectToProxy(proxy, ca);
-  return new Promise<Socket>((resolve, reject) => {
-    const fail = (why: string, cause?: Error): void => {
-      cancel();
-      socket.destroy();
-      const what = `cannot reach ${target} through the proxy ${proxy.protocol}//${proxy.host}`;
-      reject(new Error(`${what}: ${why}`, cause ? { cause } : {}));
-    };
-    const cancel = clock.setTimer(
-      TUNNEL_TIMEOUT_MS,
-      () => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms`),
-    );
-    socket.on("error", (cause) => fail("no connection", cause));
-    socket.on("close", () => fail("the proxy closed the connection"));
-    socket.write(renderConnect(proxy, target));
-    readHead(socket, (head, rest) => {
-      const [, status] = /^HTTP\/1\.[01] (\d{3})/.exec(head) ?? [];
-      if (status !== "200") return fail(`it answered ${status ?? "something that is not HTTP"}`);
-      cancel();
-      socket.removeAllListeners("close").removeAllListeners("error");
-      socket.pause();
-      if (rest.length > 0) socket.unshift(rest);
-      resolve(socket);
-    });
+  const headers: Record<string, string> = { host: target };
+  if (proxy.username) {
+    const login = [proxy.username, proxy.password].map(decodeURIComponent).join(":");
+    headers["proxy-authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
+  }
+  const connect = buildConnector({ allowH2: false, ca: ca && [...tls.rootCertificates, ca] });
+  const client = new Client(proxy.origin, {
+    // undici would expect the proxy's certificate to name the server in the header `host`.
+    connect: (to, callback) => connect({ ...to, servername: "" }, callback),
   });
-}
-
-function connectToProxy(proxy: URL, ca: string | undefined): Socket {
-  const host = proxy.hostname.replace(/^\[|\]$/g, "");
-  const port = Number(proxy.port || (proxy.protocol === "https:" ? 443 : 80));
-  if (proxy.protocol === "http:") return connectTcp({ host, port });
-  const servername = isIP(host) === 0 ? host : "";
-  const trusted = ca ? { ca: [...tls.rootCertificates, ca] } : {};
-  return tls.connect({ host, port, servername, ...trusted });
-}
-
-function renderConnect(proxy: URL, target: string): string {
-  const login = [proxy.username, proxy.password].map(decodeURIComponent).join(":");
-  const basic = Buffer.from(login).toString("base64");
-  const authorization = proxy.username ? `Proxy-Authorization: Basic ${basic}\r\n` : "";
-  return `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`;
-}
-
-/**
- * Reads the status line and headers of an HTTP response. Passes them to `done`, together with any
- * bytes that were received after them.
- */
-function readHead(socket: Socket, done: (head: string, rest: Buffer) => void): void {
-  let seen = Buffer.alloc(0);
-  const onData = (chunk: Buffer): void => {
-    seen = Buffer.concat([seen, chunk]);
-    const end = seen.indexOf("\r\n\r\n");
-    if (end < 0 && seen.length < MAX_HEAD_BYTES) return;
-    socket.off("data", onData);
-    done(seen.toString("latin1", 0, Math.max(end, 0)), seen.subarray(end + 4));
-  };
-  socket.on("data", onData);
+  const deadline = startDeadline(clock, TUNNEL_TIMEOUT_MS);
+  try {
+    const request = client.connect({ path: target, headers });
+    const { socket, statusCode } = await raceWithAbort(request, deadline.signal);
+    if (statusCode === 200) return socket;
+    socket.destroy();
+    throw new Error(`it answered ${statusCode}`);
+  } catch (cause) {
+    const message = `cannot reach ${target} through the proxy ${proxy.origin}`;
+    throw new Error(`${message}: ${describeError(cause)}`);
+  } finally {
+    deadline.clear();
+    await client.destroy(); // an open tunnel no longer belongs to the client
+  }
 }

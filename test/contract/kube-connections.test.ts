@@ -212,6 +212,15 @@ t.test("a proxy's refusal names the proxy and hides its password", async (t) => 
   t.notMatch(describeError(error), /pw-secret/);
 });
 
+t.test("an HTTPS proxy's certificate need not name the API server", async (t) => {
+  const certificates = newCertificates("client");
+  const proxy = new URL((await startConnectProxy(t, () => 407, certificates)).url);
+  const open = (ca: string | undefined) =>
+    openProxyTunnel(proxy, new URL("https://api.example"), { ca, clock: new FakeClock() });
+  await t.rejects(open(certificates.ca), /it answered 407/);
+  await t.rejects(open(undefined), /certificate/);
+});
+
 t.test("a tunnel through a silent proxy times out", async (t) => {
   const clock = new FakeClock();
   const reached = Promise.withResolvers<void>();

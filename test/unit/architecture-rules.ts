@@ -63,7 +63,8 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
   {
     name: "undici",
     what: /"(undici|node:http2)["/]/,
-    files: /^src\/(kube\/(transport|dispatcher)|objectstore\/s3(-exchange|-keys)?)\.ts$/,
+    files:
+      /^src\/(access\/proxy|kube\/(transport|dispatcher)|objectstore\/s3(-exchange|-keys)?)\.ts$/,
   },
   { name: "require(), which hides an import", what: /\bcreateRequire\b/, files: /^$/ },
   {
@@ -90,7 +91,7 @@ const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
   {
     name: "the clock, timers or Math.random",
     what:
-      /\b(Date\.now|new Date\(\)|setTimeout|setInterval|setImmediate|Math\.random|performance\.now)\b/,
+      /\b(Date\.now|Temporal\.Now|new Date\(\)|setTimeout|setInterval|setImmediate|Math\.random|performance\.now)\b/,
     files: /^src\/base\/clock\.ts$/,
   },
   {
