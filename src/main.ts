@@ -21,6 +21,7 @@ import {
 } from "./api/agent/pod-paths.ts";
 import { setUnrefTimer, systemClock } from "./base/clock.ts";
 import {
+  codeOf,
   createAbortError,
   describeError,
   ForeignVolumeError,
@@ -185,7 +186,7 @@ function readFile(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+    if (codeOf(error) === "ENOENT") return undefined;
     throw new UsageError(`Cannot read ${path}: ${describeError(error)}`, { cause: error });
   }
 }

@@ -3,7 +3,8 @@
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { decodeText } from "../base/text.ts";
+import { codeOf } from "../base/errors.ts";
+import { readUtf8File } from "../base/text.ts";
 import { type ApiServerAccessSettings, parseKubeconfig } from "./kubeconfig.ts";
 
 const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -39,9 +40,9 @@ async function fromKubeconfigs(
   const files = [];
   for (const path of new Set(paths)) {
     try {
-      files.push({ path, directory: dirname(path), text: decodeText(await readFile(path)) });
+      files.push({ path, directory: dirname(path), text: await readUtf8File(path) });
     } catch (cause) {
-      const missing = cause instanceof Error && "code" in cause && cause.code === "ENOENT";
+      const missing = codeOf(cause) === "ENOENT";
       if (!missing || mustExist) throw new Error(`cannot read kubeconfig ${path}`, { cause });
     }
   }

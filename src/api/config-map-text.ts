@@ -1,6 +1,5 @@
 // Reads one entry of a ConfigMap as text.
 
-import { decodeText } from "../base/text.ts";
 import type { ConfigMap } from "./kinds.ts";
 
 export function configMapText(
@@ -9,7 +8,7 @@ export function configMapText(
 ): string | undefined {
   const text = data?.[key];
   // Decode as the agents decode a mounted file, so that both give the same hash.
-  if (text !== undefined) return decodeText(Buffer.from(text));
+  if (text !== undefined) return new TextDecoder().decode(Buffer.from(text));
   const binary = binaryData?.[key];
-  return binary && decodeText(Buffer.from(binary, "base64"));
+  return binary && new TextDecoder().decode(Buffer.from(binary, "base64"));
 }

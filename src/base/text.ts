@@ -1,15 +1,17 @@
-// Decodes a text file in UTF-8 or UTF-16, with or without a byte order mark. Invalid bytes become
-// U+FFFD.
+// Reads the text files that a user gives to a command.
 
-export function decodeText(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const startsWith = (a: number, b: number) => first === a && second === b;
-  // UTF-16 text without a byte order mark is detected by a zero in its first two bytes. This
-  // assumes that the text starts with an ASCII character.
-  const encoding = startsWith(0xff, 0xfe) || first && second === 0
-    ? "utf-16le"
-    : startsWith(0xfe, 0xff) || first === 0 && second
-    ? "utf-16be"
-    : "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+import { readFile } from "node:fs/promises";
+
+/**
+ * Drops a byte order mark. Do not use it for a mounted file, where a Latin-1 comment must not stop
+ * the Pod.
+ * @throws if the file is unreadable or not UTF-8
+ */
+export async function readUtf8File(path: string): Promise<string> {
+  const bytes = await readFile(path);
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    throw new Error(`${path} is not UTF-8: save the file as UTF-8`);
+  }
 }

@@ -1,16 +1,14 @@
 // Reads and replaces the files in a Pod's volumes.
 
 import { chmod, readFile, rename, writeFile } from "node:fs/promises";
-import { decodeText } from "../../base/text.ts";
+import { ignoreNotFound } from "../../base/errors.ts";
 
-/** Reads a file, or returns "" if it does not exist. @throws on any other error */
+/**
+ * Reads a file, or returns "" if it does not exist. Drops a byte order mark, and replaces bytes that
+ * are not UTF-8. @throws on any other error
+ */
 export async function readOptionalFile(file: string): Promise<string> {
-  try {
-    return decodeText(await readFile(file));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return "";
-    throw error;
-  }
+  return new TextDecoder().decode(await readFile(file).catch(ignoreNotFound));
 }
 
 /** Replaces a file atomically. With `flush`, the content reaches the disk before the rename. */

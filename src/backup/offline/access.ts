@@ -2,14 +2,16 @@
 // keys come from the user's local files, or with --storage as in a Job. Error messages never include
 // the content of those files.
 
+import { isUtf8 } from "node:buffer";
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import type { StorageProvider } from "../../api/backup/storage-provider.ts";
 import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
+import { codeOf, describeError, ignoreNotFound } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
+import { readUtf8File } from "../../base/text.ts";
 import { FolderStore } from "../../objectstore/folder.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { S3Credentials } from "../../objectstore/s3-signature.ts";
@@ -51,7 +53,9 @@ export async function openCliBackupStorage(
 ): Promise<CliBackupStorage> {
   const keys: EncryptionKey[] = [];
   for (const file of options.keyFiles) {
-    keys.push(...await readFlagFile("key-file", file, readEncryptionKeys));
+    keys.push(
+      ...await readFlagFile("key-file", file, (path) => readEncryptionKeys(path, options.log)),
+    );
   }
   return { store: await openStorage(options), keys };
 }
@@ -100,8 +104,7 @@ async function readFlagFile<T>(
   } catch (error) {
     // Do not print a --key-file path that does not exist. The user may have passed the encryption
     // key itself by mistake.
-    const isMissing = error instanceof Error && "code" in error &&
-      (error.code === "ENOENT" || error.code === "ENAMETOOLONG");
+    const isMissing = ["ENOENT", "ENAMETOOLONG"].includes(codeOf(error));
     if (isMissing && flag === "key-file") {
       throw new Error(
         "cannot use --key-file: there is no such file. The flag takes a path, not the key",
@@ -117,14 +120,8 @@ async function openFolder(path: string): Promise<ObjectStore> {
   return new FolderStore(path);
 }
 
-/** Reads UTF-8, or the UTF-16 that Windows PowerShell writes. Trims the BOM and white space. */
-async function readText(path: string): Promise<string> {
-  const bytes = await readFile(path);
-  return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8").trim();
-}
-
 async function readCertificates(path: string): Promise<string> {
-  const text = await readText(path);
+  const text = (await readUtf8File(path)).trim();
   if (!text.includes("-----BEGIN")) throw new Error("the file holds no certificate in PEM format");
   return text;
 }
@@ -132,20 +129,22 @@ async function readCertificates(path: string): Promise<string> {
 /**
  * Reads an encryption key file. If the file has CRLF line endings, returns two keys: one from the
  * unchanged text, and one from the text converted to LF. The Secret that encrypted the backup may
- * have held either form.
+ * have held either form. It may also have held random bytes, so a file that is not UTF-8 is decoded
+ * as in a Job, and not refused.
  */
-async function readEncryptionKeys(path: string): Promise<EncryptionKey[]> {
-  const text = await readText(path);
+async function readEncryptionKeys(path: string, log: Logger): Promise<EncryptionKey[]> {
+  const bytes = await readFile(path);
+  if (!isUtf8(bytes)) {
+    log.warn("the key file is not UTF-8; if its key does not fit, save it as UTF-8", { path });
+  }
+  const text = new TextDecoder().decode(bytes).trim();
   return [...new Set([text.replaceAll("\r\n", "\n"), text])].map(deriveEncryptionKey);
 }
 
 async function readCredentials(path: string, profile: string): Promise<S3Credentials> {
-  if (!(await stat(path)).isDirectory()) return parseCredentials(await readText(path), profile);
-  const read = (name: string): Promise<string> =>
-    readText(join(path, name)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "ENOENT") return "";
-      throw error;
-    });
+  if (!(await stat(path)).isDirectory()) return parseCredentials(await readUtf8File(path), profile);
+  const read = async (name: string): Promise<string> =>
+    (await readUtf8File(join(path, name)).catch(ignoreNotFound) ?? "").trim();
   const keys = toS3Keys(
     await read("accessKey"),
     await read("secretKey"),

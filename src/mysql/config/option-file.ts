@@ -39,11 +39,16 @@ const MYSQL_PROGRAM_GROUP =
  * [mysqld], and [mysqld-8.4] if `series` is "8.4".
  */
 export function parseOptionFile(text: string, series: string): OptionFile {
+  // UTF-16 has a zero byte in its first character, which may follow a mark of two bytes.
+  if (text.slice(0, 4).includes("\0")) {
+    const message = "the file is in UTF-16: save the file as UTF-8";
+    return { options: [], remarks: [{ line: 1, message, fatal: true }] };
+  }
   const options: OptionFileSetting[] = [];
   const remarks: OptionFileProblem[] = [];
   const serverGroups = new Set(["mysqld", "server", "mysql_cluster", `mysqld-${series}`]);
   let group: string | undefined;
-  for (const [index, raw] of text.replace(/^\uFEFF/, "").split(/\r\n?|\n/).entries()) {
+  for (const [index, raw] of text.split(/\r\n?|\n/).entries()) {
     const line = index + 1;
     const trimmed = raw.trim();
     const remark = (message: string, fatal = true) => remarks.push({ line, message, fatal });

@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { backupCatalogKey, manifestObjectKey } from "../../../src/api/backup/log-archive.ts";
 import { encodeManifest } from "../../../src/backup/manifest.ts";
-import { parseCredentials } from "../../../src/backup/offline/access.ts";
+import { openCliBackupStorage, parseCredentials } from "../../../src/backup/offline/access.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -126,11 +126,24 @@ t.test("a damaged backup is marked, and the others are still listed", async (t) 
   ]);
 });
 
-t.test("key files may have a final newline, CRLF, a byte order mark or UTF-16", async (t) => {
+t.test("a key of random bytes is the one that a Job derives, with a warning", async (t) => {
+  const folder = t.testdir({ key: Buffer.from("c3ff80e2".repeat(16), "hex") });
+  const file = `${folder}/key`;
+  const warnings: unknown[] = [];
+  const { keys } = await openCliBackupStorage({
+    ...{ bucket: undefined, endpoint: undefined, caFile: undefined, forcePathStyle: false },
+    ...{ region: "", credentials: "", profile: "", folder, keyFiles: [file], clock },
+    log: { ...log, warn: (...record) => warnings.push(record) },
+  });
+  t.strictSame(keys, [deriveEncryptionKey(readFileSync(file, "utf8"))]);
+  t.match(warnings, [[/not UTF-8/, { path: file }]]);
+});
+
+t.test("key files may have a final newline, CRLF or a byte order mark", async (t) => {
   const { home, list } = await stage(t);
   const windows = `\ufeff${KEY.replace("\n", "\r\n")}\r\n`;
   writeFileSync(`${home}/another`, "x".repeat(32));
-  for (const content of [`${KEY}\n`, windows, Buffer.from(windows, "utf16le")]) {
+  for (const content of [`${KEY}\n`, windows]) {
     writeFileSync(`${home}/key`, content);
     t.notMatch(await list(`--key-file=${home}/another,${home}/key`), "locked");
   }

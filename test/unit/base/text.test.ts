@@ -1,19 +1,18 @@
 import t from "tap";
-import { decodeText } from "../../../src/base/text.ts";
+import { readUtf8File } from "../../../src/base/text.ts";
 
-t.test("decodeText() reads UTF-8 and UTF-16, with or without a byte order mark", async (t) => {
-  const text = "[mysqld]\r\nmax_connections = 5 # für";
-  const utf16 = Buffer.from(text, "utf16le");
-  const swapped = Buffer.from(utf16).swap16();
-  const files: Record<string, Uint8Array> = {
-    "UTF-8": Buffer.from(text),
-    "UTF-8 with a mark": Buffer.from(`\uFEFF${text}`),
-    "UTF-16": utf16,
-    "UTF-16 with a mark": Buffer.concat([Buffer.from([0xff, 0xfe]), utf16]),
-    "UTF-16, the other way round": swapped,
-    "the same with a mark": Buffer.concat([Buffer.from([0xfe, 0xff]), swapped]),
-  };
-  for (const [name, bytes] of Object.entries(files)) t.equal(decodeText(bytes), text, name);
-  t.equal(decodeText(Buffer.from(text, "latin1")), text.replace("ü", "\uFFFD"), "a code page");
-  t.equal(decodeText(new Uint8Array()), "");
+t.test("readUtf8File() drops a byte order mark, and names a file that is not UTF-8", async (t) => {
+  const text = "user: café\r\n";
+  const folder = t.testdir({
+    plain: text,
+    marked: `\uFEFF${text}`,
+    latin1: Buffer.from(text, "latin1"),
+    utf16: Buffer.from(`\uFEFF${text}`, "utf16le"),
+  });
+  for (const name of ["plain", "marked"]) t.equal(await readUtf8File(`${folder}/${name}`), text);
+  for (const path of [`${folder}/latin1`, `${folder}/utf16`]) {
+    await t.rejects(readUtf8File(path), {
+      message: `${path} is not UTF-8: save the file as UTF-8`,
+    });
+  }
 });

@@ -7,7 +7,10 @@ import { DumpError } from "../error.ts";
 import { type DumpItem, StatementReader } from "./statement-reader.ts";
 import { ZstdFrames } from "./zstd-frames.ts";
 
-/** Each signature matches the first bytes in hexadecimal. The first match wins. */
+/**
+ * Each signature matches the first bytes in hexadecimal. The first match wins. The formats that are
+ * not read are listed too: parsed as SQL, their bytes would give an error that hides the cause.
+ */
 const FORMATS: readonly (readonly [name: string, signature: RegExp, unpack?: string])[] = [
   ["gzip", /^1f8b/, "gzip -dc < FILE"],
   ["zstd", /^(28b52ffd|5.2a4d18)/, "zstd -dc FILE"],

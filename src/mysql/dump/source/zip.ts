@@ -1,4 +1,5 @@
-// Reads the only file of a zip archive (PKWARE's APPNOTE, section 4.3).
+// Reads the only file of a zip archive (PKWARE's APPNOTE, section 4.3). Deno and the first
+// releases of Node.js 26 have no zlib.ZipFile.
 
 import { buffer } from "node:stream/consumers";
 import { crc32, createInflateRaw } from "node:zlib";

@@ -24,6 +24,7 @@ t.test("parseOptionFile() reads the same options as mysqld", (t) => {
     ["an empty value", "[mysqld]\na=\nb=''", ["a=", "b="]],
     ["CRLF and CR line endings", "[mysqld]\r\na=1\rb=2\r\n", ["a=1", "b=2"]],
     ["a byte order mark", "\uFEFF[mysqld]\na=1", ["a=1"]],
+    ["a Latin-1 comment", "[mysqld]\n# M\uFFFDller\na=1", ["a=1"]],
     ["nothing", "", []],
   ];
   for (const [what, text, expected] of cases) t.strictSame(taken(text), expected, what);
@@ -36,6 +37,7 @@ t.test("parseOptionFile() names the line that has no effect", (t) => {
     ["[mysqld\na=1", 1, /has no \]/, true],
     ["[mysqld]\nport : 3306", 2, /write NAME or NAME=VALUE/, true],
     ["[mysqld]\nmax_connections 500", 2, /write NAME or NAME=VALUE/, true],
+    [String(Buffer.from("\uFEFF[mysqld]\r\na=1", "utf16le")), 1, /UTF-16: save .* as UTF-8/, true],
     ["[mysqld]\n=5", 2, /write NAME or NAME=VALUE/, true],
     ["[mysqld]\ninit_connect='M\uFFFDller'", 2, /not UTF-8/, true],
     [

@@ -1,5 +1,6 @@
 // The operator and the agents compare hashes of my.cnf, so both must decode the file alike.
 
+import { isUtf8 } from "node:buffer";
 import { writeFileSync } from "node:fs";
 import t from "tap";
 import { readOptionalFile } from "../../../../../src/agent/init/files.ts";
@@ -13,17 +14,19 @@ const cluster = aCluster({ config: { name: "mine" } });
 const { parsed } = aSnapshot({ cluster });
 const mounted = `${t.testdir({})}/my.cnf`;
 
-// kubectl stores all of these in `data`, because they are valid UTF-8.
-const FILES = {
-  "plain": Buffer.from(TEXT),
-  "UTF-8 with a byte order mark": Buffer.from(`\uFEFF${TEXT}`),
-  "UTF-16 without a byte order mark": Buffer.from(TEXT, "utf16le"),
+const FILES: Record<string, [Buffer, string]> = {
+  "plain": [Buffer.from(TEXT), TEXT],
+  "UTF-8 with a byte order mark": [Buffer.from(`\uFEFF${TEXT}`), TEXT],
+  "a Latin-1 comment": [Buffer.from(`${TEXT}# café`, "latin1"), `${TEXT}# caf\uFFFD`],
 };
 
-for (const [name, bytes] of Object.entries(FILES)) {
+for (const [name, [bytes, text]] of Object.entries(FILES)) {
   t.test(`the operator and the agent decode my.cnf alike: ${name}`, async (t) => {
     if (!parsed.ok) throw new Error("invalid spec");
-    const get = () => Promise.resolve({ data: { "my.cnf": bytes.toString() } });
+    const configMap = isUtf8(bytes)
+      ? { data: { "my.cnf": bytes.toString() } }
+      : { binaryData: { "my.cnf": bytes.toString("base64") } };
+    const get = () => Promise.resolve(configMap);
     const client = { of: () => ({ get }) } as unknown as KubeClient;
     const { userText } = await checkReferencedObjects(client, cluster, {
       spec: parsed.spec,
@@ -32,7 +35,7 @@ for (const [name, bytes] of Object.entries(FILES)) {
       signal: new AbortController().signal,
     });
     writeFileSync(mounted, bytes);
-    t.strictSame([userText, await readOptionalFile(mounted)], [TEXT, TEXT]);
+    t.strictSame([userText, await readOptionalFile(mounted)], [text, text]);
   });
 }
 
