@@ -2,6 +2,7 @@
 // or a plain number, so that tests control time. Names that end in "At" are points in time, and
 // names that end in "Ms" are durations. Wall-clock times are milliseconds since 1970.
 
+import { once } from "node:events";
 import timers from "node:timers";
 
 /** Time, timers and randomness behind one injectable interface. */
@@ -175,11 +176,8 @@ export async function pollUntil(
 }
 
 /** Resolves when the signal is aborted, or immediately if it is already aborted. */
-export function untilAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener("abort", () => resolve(), { once: true });
-  });
+export async function untilAborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await once(signal, "abort");
 }
 
 /** Waits for the promise. If the signal is aborted first, rejects with the signal's reason. */
@@ -212,19 +210,18 @@ export function formatMicroTime(at: number): string {
   return new Date(at).toISOString().replace(/Z$/, "000Z");
 }
 
-const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)$/i;
-
 /**
- * Parses an RFC 3339 time or an HTTP date into milliseconds since 1970. Returns undefined for any
- * other text. It also rejects impossible dates such as 30 February, which Date.parse accepts.
+ * Parses an ISO 8601 time with a UTC offset into milliseconds since 1970. Returns undefined for any
+ * other text, and for impossible dates such as 30 February, which Date.parse accepts.
  */
 export function parseTime(text: string | undefined): number | undefined {
-  const at = text === undefined ? NaN : Date.parse(text);
-  if (Number.isNaN(at)) return undefined;
-  const [, date, time] = RFC_3339.exec(text ?? "") ?? [];
-  if (date === undefined) return new Date(at).toUTCString() === text ? at : undefined;
-  const written = `${date}T${time}.000Z`;
-  return new Date(written).toJSON() === written ? at : undefined;
+  // Temporal would read a leap second as the second before it.
+  if (text === undefined || text.includes(":60")) return undefined;
+  try {
+    return Temporal.Instant.from(text).epochMilliseconds;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

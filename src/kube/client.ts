@@ -3,7 +3,6 @@
 // never sent, it is a read, or the server asked for a retry.
 
 import { backoffDelay } from "../base/backoff.ts";
-import { parseTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
 import { ApiError, parseApiErrorStatus } from "./api-error.ts";
 import type { Connection } from "./dispatcher.ts";
@@ -143,6 +142,7 @@ export class KubeClient {
 
 /** Converts a Retry-After header, in seconds or as a date, to milliseconds from now. */
 function parseRetryAfter(value: string | undefined, now: number): number | undefined {
-  const at = /^\d+$/.test(value ?? "") ? now + Number(value) * 1000 : parseTime(value);
-  return at === undefined ? undefined : Math.min(Math.max(at - now, 0), MAX_RETRY_AFTER_MS);
+  if (value === undefined) return undefined;
+  const at = /^\d+$/.test(value) ? now + Number(value) * 1000 : Date.parse(value);
+  return Number.isNaN(at) ? undefined : Math.min(Math.max(at - now, 0), MAX_RETRY_AFTER_MS);
 }

@@ -12,7 +12,6 @@ const DAYS = [
   "Friday",
   "Saturday",
 ] as const;
-const DAY_MS = 86_400_000;
 /** The longest window lasts less than this. */
 const MAX_DAYS = 5;
 
@@ -48,46 +47,30 @@ export type MaintenanceStatus = z.infer<typeof maintenanceStatusSchema>;
 /** In milliseconds since 1970. */
 export type Period = { readonly start: number; readonly end: number };
 
-const formats = new Map<string, Intl.DateTimeFormat>();
-
-/** Returns the open window, or else the next one. Undefined if the time zone is unknown. */
+/**
+ * Returns the open window, or else the next one. Undefined if the time zone is unknown. A local time
+ * that occurs twice means the first. One that is skipped moves on with the clock.
+ */
 export function findWindow(window: MaintenanceWindow, now: number): Period | undefined {
   const { days = DAYS, duration, start: time, timeZone = "UTC" } = window;
-  const format = findFormat(timeZone);
-  if (format === undefined) return undefined;
-  const [hours = 0, minutes = 0] = time.split(":").map(Number);
-  const today = Math.floor((now + readOffset(format, now)) / DAY_MS);
-  for (let day = today - MAX_DAYS; day <= today + DAYS.length; day++) {
-    const weekday = DAYS[new Date(day * DAY_MS).getUTCDay()];
-    if (!days.some((one) => one === weekday)) continue;
-    const start = findInstant(format, day * DAY_MS + (hours * 60 + minutes) * 60_000);
+  const today = findLocalDate(now, timeZone);
+  if (today === undefined) return undefined;
+  const plainTime = time.padStart("02:00".length, "0");
+  for (let offset = -MAX_DAYS; offset <= DAYS.length; offset++) {
+    const day = today.add({ days: offset });
+    if (!days.some((one) => one === DAYS[day.dayOfWeek % DAYS.length])) continue;
+    const start = day.toZonedDateTime({ timeZone, plainTime }).epochMilliseconds;
     const end = start + (parseDurationMs(duration) ?? 0);
     if (end > now) return { start, end };
   }
   return undefined;
 }
 
-/** A local time that occurs twice means the first. One that is skipped moves on with the clock. */
-function findInstant(format: Intl.DateTimeFormat, local: number): number {
-  const earlier = local - readOffset(format, local - DAY_MS);
-  const later = local - readOffset(format, local + DAY_MS);
-  return [earlier, later].find((at) => at + readOffset(format, at) === local) ?? earlier;
-}
-
-function readOffset(format: Intl.DateTimeFormat, at: number): number {
-  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(format.format(at)) ?? [];
-  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
-}
-
-/** Creating a format takes longer than a whole reconcile. */
-function findFormat(timeZone: string): Intl.DateTimeFormat | undefined {
+function findLocalDate(at: number, timeZone: string): Temporal.PlainDate | undefined {
+  const instant = Temporal.Instant.fromEpochMilliseconds(Math.floor(at));
   try {
-    const format = formats.get(timeZone) ??
-      new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
-    formats.set(timeZone, format);
-    return format;
-  } catch (error) {
-    if (error instanceof RangeError) return undefined;
-    throw error;
+    return instant.toZonedDateTimeISO(timeZone).toPlainDate();
+  } catch {
+    return undefined;
   }
 }

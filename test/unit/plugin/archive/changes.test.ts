@@ -83,7 +83,7 @@ class World extends Kubectl {
 
 t.test("a wrong period starts no Job", async (t) => {
   const world = new World([]);
-  await t.rejects(world.list({ since: "2026-01-02 00:41" }), /--since: .* no time zone/);
+  await t.rejects(world.list({ since: "2026-01-02 00:41" }), /--since: .* with its time zone/);
   await t.rejects(world.list({ since: "2999-01-02" }), /in the future/);
   await t.rejects(world.list({ until: "2d" }), /Give an earlier --since/);
   t.equal(world.created, 0);
