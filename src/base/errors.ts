@@ -2,6 +2,7 @@
 // errors by class or `code`, never by message. Rethrow an AbortError unchanged. An error message
 // should name the object, the operation and the observed result.
 
+import { inspect } from "node:util";
 import { redact } from "./secret.ts";
 
 /** A failure that no retry can fix: the user must change something first. */
@@ -29,7 +30,7 @@ export function describeError(error: unknown): string {
   // The depth limit guards against a circular chain of causes.
   for (let depth = 0; current !== undefined && current !== null && depth < 8; depth++) {
     if (!(current instanceof Error)) {
-      parts.push(typeof current === "object" ? safeJson(current) : String(current));
+      parts.push(typeof current === "object" ? inspect(current) : String(current));
       break;
     }
     const text = messageOf(current);
@@ -46,14 +47,6 @@ export function codeOf(error: unknown): string {
 
 function messageOf(error: Error): string {
   return error.message || codeOf(error) || error.name;
-}
-
-function safeJson(value: object): string {
-  try {
-    return JSON.stringify(value) ?? String(value);
-  } catch {
-    return Object.prototype.toString.call(value); // the value has a circular reference
-  }
 }
 
 /**

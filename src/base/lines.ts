@@ -1,8 +1,8 @@
 // Splits a byte stream, such as a Kubernetes watch, into lines.
 //
-// A final line without a newline is dropped, because it may be truncated. That can happen even if
-// the HTTP/2 stream ended without an error. The dropped watch event is not lost: the API server
-// sends it again when the watch is resumed.
+// A final line without a newline is dropped, because it may be truncated; node:readline would
+// return it. Truncation can happen even if the HTTP/2 stream ended without an error. The dropped
+// watch event is not lost: the API server sends it again when the watch is resumed.
 
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;

@@ -118,14 +118,8 @@ function connector(
 
 let systemCas: string[] | undefined;
 
-/**
- * Returns the CA certificates of the JavaScript runtime and of the operating system, or undefined
- * if the runtime cannot list them.
- */
-function loadSystemCas(): string[] | undefined {
-  // Deno has no getCACertificates(). Its trusted CAs are selected by the environment variable
-  // DENO_TLS_CA_STORE.
-  if (typeof nodeTls.getCACertificates !== "function") return undefined;
+/** Returns the CA certificates of the JavaScript runtime and of the operating system. */
+function loadSystemCas(): string[] {
   return systemCas ??= [
     ...nodeTls.getCACertificates("default"),
     ...nodeTls.getCACertificates("system"),

@@ -1,6 +1,7 @@
 // A minimal HTTP server for probes and metrics. It accepts only GET, and `handle` supplies the
 // responses.
 
+import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import process from "node:process";
@@ -21,8 +22,6 @@ export interface HealthServerOptions {
 }
 
 export type HealthServer = Awaited<ReturnType<typeof startHealthServer>>;
-
-const NO_IPV6_ERROR_CODES = ["EAFNOSUPPORT", "EADDRNOTAVAIL"];
 
 /**
  * Starts listening; rejects if the port cannot be bound. close() drops idle connections and waits
@@ -45,15 +44,9 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
       .catch((error: unknown) => errorResponse(500, describeError(error)));
     send(response, ready, isClosing);
   });
-  const listen = (address: string) =>
-    new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ host: address, port }, resolve);
-    });
-  await listen(host).catch((cause: NodeJS.ErrnoException) => {
-    if (host === "::" && NO_IPV6_ERROR_CODES.includes(cause.code ?? "")) return listen("0.0.0.0");
-    throw cause;
-  }).catch((cause) => {
+  // Without a host, the runtime chooses IPv6 if the machine has it.
+  server.listen({ host: host === "::" ? undefined : host, port });
+  await once(server, "listening").catch((cause) => {
     throw new Error(`cannot listen on ${host}:${port}`, { cause });
   });
   const close = (): Promise<void> =>
