@@ -10,7 +10,14 @@ import packageJson from "../../package.json" with { type: "json" };
 import { RELEASED_POD_VARIABLE } from "../api/labels.ts";
 import { type AgentConfig, agentFlagDefinitions } from "./agent/flags.ts";
 import { backupFlagDefinitions, copyFlagDefinitions, verifyFlagDefinitions } from "./jobs/flags.ts";
-import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
+import {
+  type Flag,
+  type FlagDefinitions,
+  type FlagValues,
+  readFlags,
+  renderFlagHelp,
+  UsageError,
+} from "./flags.ts";
 import {
   type BackupChangesConfig,
   backupChangesFlagDefinitions,
@@ -31,8 +38,6 @@ export const OPERATOR_CONFIG_FILE = "/etc/mysql-operator/mysql-operator-config.y
 export const RESOLV_CONF_PATH = "/etc/resolv.conf";
 
 export const operatorFlags: readonly Flag[] = Object.values(operatorFlagDefinitions);
-export const agentFlags: readonly Flag[] = Object.values(agentFlagDefinitions);
-export const backupFlags: readonly Flag[] = Object.values(backupFlagDefinitions);
 
 export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
   readonly clusterDomain: string;
@@ -52,28 +57,29 @@ export type OfflineBackupCommand =
   | { readonly type: "backupChanges"; readonly config: BackupChangesConfig }
   | { readonly type: "backupExtract"; readonly config: BackupExtractConfig };
 
+/** The `backup` commands that only Jobs run. They share their flags. */
+const BACKUP_VERBS = [
+  "check",
+  "choose",
+  "search",
+  "create",
+  "restore",
+  "replay",
+  "undo",
+  "remove",
+  "mark",
+  "inspect",
+  "find-lost",
+  "dump",
+  "load",
+] as const;
+type BackupVerb = typeof BACKUP_VERBS[number];
+
 /** A parsed command line. */
 export type ParsedCommand =
   | { readonly type: "operator"; readonly config: OperatorConfig }
   | { readonly type: "agentInit" | "agentRun"; readonly config: AgentConfig }
-  | {
-    readonly type: "backup";
-    readonly verb:
-      | "check"
-      | "choose"
-      | "search"
-      | "create"
-      | "restore"
-      | "replay"
-      | "undo"
-      | "remove"
-      | "mark"
-      | "inspect"
-      | "find-lost"
-      | "dump"
-      | "load";
-    readonly config: BackupCommandConfig;
-  }
+  | { readonly type: "backup"; readonly verb: BackupVerb; readonly config: BackupCommandConfig }
   | { readonly type: "copy"; readonly config: CopyCommandConfig }
   | { readonly type: "verify"; readonly config: VerifyCommandConfig }
   | OfflineBackupCommand
@@ -113,9 +119,52 @@ Run a command with --help to list its flags.`;
 /** The minimal image sets this variable. It has only the code of the `operator` command. */
 export const isMinimalImage = (env: CommandLine["env"]): boolean => env["OPERATOR_ONLY"] === "true";
 
+type CommandDefinition = {
+  /** The words on the command line, such as "agent run". */
+  readonly name: string;
+  readonly flags: FlagDefinitions;
+  /** Receives only the arguments after the name. */
+  readonly parse: (line: CommandLine) => ParsedCommand;
+};
+
+const COMMANDS: readonly CommandDefinition[] = [
+  { name: "operator", flags: operatorFlagDefinitions, parse: parseOperatorCommand },
+  { name: "run", flags: operatorFlagDefinitions, parse: parseOperatorCommand },
+  define("agent init", agentFlagDefinitions, (config) => ({ type: "agentInit", config })),
+  define("agent run", agentFlagDefinitions, (config) => ({ type: "agentRun", config })),
+  define(
+    "backup list",
+    backupListFlagDefinitions,
+    (config, args) => checkOffline({ type: "backupList", config }, args),
+  ),
+  define(
+    "backup extract",
+    backupExtractFlagDefinitions,
+    (config, args) => checkOffline({ type: "backupExtract", config }, args),
+  ),
+  define(
+    "backup changes",
+    backupChangesFlagDefinitions,
+    (config, args) => checkOffline({ type: "backupChanges", config }, args),
+  ),
+  define("backup copy", copyFlagDefinitions, (config) => ({ type: "copy", config })),
+  ...BACKUP_VERBS.map((verb) =>
+    define(`backup ${verb}`, backupFlagDefinitions, (config) => ({ type: "backup", verb, config }))
+  ),
+  define("verify", verifyFlagDefinitions, (config) => ({ type: "verify", config })),
+];
+
+function define<T extends FlagDefinitions>(
+  name: string,
+  flags: T,
+  build: (config: FlagValues<T>, args: readonly string[]) => ParsedCommand,
+): CommandDefinition {
+  return { name, flags, parse: (line) => build(withVerbosity(readFlags(flags, line)), line.args) };
+}
+
 /** Parses a command line. @throws UsageError, for which the program exits with code 2 */
 export function parseCommandLine(line: CommandLine): ParsedCommand {
-  const [role, ...rest] = line.args;
+  const [role, verb = ""] = line.args;
   if ((role === "agent" || role === "backup" || role === "verify") && isMinimalImage(line.env)) {
     throw new UsageError(
       `The minimal image runs only the operator: run "${role}" from the full image, such as REGISTRY/mysql-operator:${OPERATOR_VERSION}`,
@@ -127,36 +176,25 @@ export function parseCommandLine(line: CommandLine): ParsedCommand {
       "This Pod does nothing, because the operator has not released it: it is a copy of a Job's Pod. Delete it",
     );
   }
-  switch (role) {
-    case "operator":
-    case "run":
-      return operatorCommand(line, rest);
-    case "agent":
-      return agentCommand(line, rest);
-    case "backup":
-      return backupCommand(line, rest);
-    case "verify":
-      return verifyCommand({ args: rest, env: line.env });
-    case "version":
-    case "--version":
-      return { type: "print", text: OPERATOR_VERSION };
-    case "help":
-    case "--help":
-    case "-h":
-      return { type: "print", text: USAGE_TEXT };
-    default:
-      throw new UsageError(
-        role === undefined
-          ? `No command given\n${USAGE_TEXT}`
-          : `Unknown command "${role}"\n${USAGE_TEXT}`,
-      );
+  if (role === undefined) throw new UsageError(`No command given\n${USAGE_TEXT}`);
+  if (role === "version" || role === "--version") return { type: "print", text: OPERATOR_VERSION };
+  if (role === "help" || isHelpFlag(role)) return { type: "print", text: USAGE_TEXT };
+  const command = COMMANDS.find(({ name }) => name === role || name === `${role} ${verb}`);
+  const wantsHelp = line.args.some(isHelpFlag);
+  if (command !== undefined) {
+    const { flags, name, parse } = command;
+    if (!wantsHelp) return parse({ ...line, args: line.args.slice(name.split(" ").length) });
+    return { type: "print", text: `${name} [flags]\n${renderFlagHelp(Object.values(flags))}` };
   }
+  const group = COMMANDS.map(({ name }) => name).filter((name) => name.startsWith(`${role} `));
+  if (group.length === 0) throw new UsageError(`Unknown command "${role}"\n${USAGE_TEXT}`);
+  if (wantsHelp) return { type: "print", text: group.map((name) => `${name} --help`).join("\n") };
+  const verbs = group.map((name) => name.split(" ")[1]).join(", ");
+  throw new UsageError(`Unknown ${role} command "${verb}": expected one of ${verbs}`);
 }
 
-function operatorCommand(line: CommandLine, args: readonly string[]): ParsedCommand {
-  if (wantsHelp(args)) {
-    return { type: "print", text: `operator [flags]\n${renderFlagHelp(operatorFlags)}` };
-  }
+function parseOperatorCommand(line: CommandLine): ParsedCommand {
+  const { args } = line;
   if (args[0] === "version") return { type: "print", text: OPERATOR_VERSION };
   const content = parseConfigFile(line.readFile(OPERATOR_CONFIG_FILE));
   const config = withVerbosity(readFlags(operatorFlagDefinitions, {
@@ -197,124 +235,17 @@ export function clusterDomainFromResolvConf(resolver: string | undefined): strin
   return /^search\s(?:.*\s)?svc\.(\S+?)\.?(?:\s|$)/m.exec(resolver ?? "")?.[1];
 }
 
-function agentCommand({ env }: CommandLine, given: readonly string[]): ParsedCommand {
-  const verbs = { init: "agentInit", run: "agentRun" } as const;
-  const parsed = parseSubcommand("agent", { verbs, flags: agentFlags, given });
-  if ("text" in parsed) return parsed;
-  const config = withVerbosity(readFlags(agentFlagDefinitions, { args: parsed.args, env }));
-  return { type: parsed.verb, config };
-}
-
-function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCommand {
-  const [verb, ...args] = given;
-  if (verb === "list" || verb === "changes" || verb === "extract") {
-    return offlineCommand(verb, { args, env });
-  }
-  if (verb === "copy") return copyCommand({ args, env });
-  const verbs = {
-    check: "check",
-    choose: "choose",
-    search: "search",
-    create: "create",
-    restore: "restore",
-    replay: "replay",
-    undo: "undo",
-    remove: "remove",
-    mark: "mark",
-    inspect: "inspect",
-    "find-lost": "find-lost",
-    dump: "dump",
-    load: "load",
-  } as const;
-  const parsed = parseSubcommand("backup", {
-    verbs,
-    flags: backupFlags,
-    given,
-    others: ["list", "extract", "changes", "copy"],
-  });
-  if ("text" in parsed) return parsed;
-  const config = withVerbosity(readFlags(backupFlagDefinitions, { args: parsed.args, env }));
-  return { type: "backup", verb: parsed.verb, config };
-}
-
-function copyCommand(sources: Pick<CommandLine, "args" | "env">): ParsedCommand {
-  if (wantsHelp(sources.args)) {
-    const help = renderFlagHelp(Object.values(copyFlagDefinitions));
-    return { type: "print", text: `backup copy [flags]\n${help}` };
-  }
-  return { type: "copy", config: withVerbosity(readFlags(copyFlagDefinitions, sources)) };
-}
-
-function verifyCommand(sources: Pick<CommandLine, "args" | "env">): ParsedCommand {
-  if (wantsHelp(sources.args)) {
-    const help = renderFlagHelp(Object.values(verifyFlagDefinitions));
-    return { type: "print", text: `verify [flags]\n${help}` };
-  }
-  return { type: "verify", config: withVerbosity(readFlags(verifyFlagDefinitions, sources)) };
-}
-
-function offlineCommand(
-  verb: "list" | "extract" | "changes",
-  sources: Pick<CommandLine, "args" | "env">,
-): ParsedCommand {
-  if (wantsHelp(sources.args)) {
-    const flags = Object.values(
-      {
-        list: backupListFlagDefinitions,
-        extract: backupExtractFlagDefinitions,
-        changes: backupChangesFlagDefinitions,
-      }[verb],
-    );
-    return { type: "print", text: `backup ${verb} [flags]\n${renderFlagHelp(flags)}` };
-  }
+function checkOffline(command: OfflineBackupCommand, args: readonly string[]): ParsedCommand {
   // Reject a repeated --key-file, because the second value would silently replace the first.
-  if (sources.args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
+  if (args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
     throw new UsageError("Flag --key-file is given twice: separate several files with commas");
   }
-  const command: OfflineBackupCommand = verb === "list"
-    ? { type: "backupList", config: readFlags(backupListFlagDefinitions, sources) }
-    : verb === "changes"
-    ? { type: "backupChanges", config: readFlags(backupChangesFlagDefinitions, sources) }
-    : { type: "backupExtract", config: readFlags(backupExtractFlagDefinitions, sources) };
   validateStorageFlags(command.config);
   return command;
 }
 
-type SubcommandOptions<T> = {
-  readonly verbs: Readonly<Record<string, T>>;
-  readonly flags: readonly Flag[];
-  /** The arguments after `agent` or `backup`: the subcommand and its flags. */
-  readonly given: readonly string[];
-  /**
-   * The names of further subcommands, which are parsed elsewhere because they have different flags.
-   * Here the names are used only in help and error messages.
-   */
-  readonly others?: readonly string[];
-};
-
-function parseSubcommand<T>(
-  role: string,
-  { verbs, flags, given, others = [] }: SubcommandOptions<T>,
-): { type: "print"; text: string } | { verb: T; args: readonly string[] } {
-  const [verb = "", ...args] = given;
-  const names = Object.keys(verbs);
-  if (wantsHelp(given)) {
-    const more = others.map((other) => `${role} ${other} --help\n`).join("");
-    return {
-      type: "print",
-      text: `${more}${role} ${names.join("|")} [flags]\n${renderFlagHelp(flags)}`,
-    };
-  }
-  const known = verbs[verb];
-  if (known === undefined) {
-    const allowed = [...names, ...others].join(", ");
-    throw new UsageError(`Unknown ${role} command "${verb}": expected one of ${allowed}`);
-  }
-  return { verb: known, args };
-}
-
-function wantsHelp(args: readonly string[]): boolean {
-  return args.some((argument) => argument === "--help" || argument === "-h");
+function isHelpFlag(argument: string): boolean {
+  return argument === "--help" || argument === "-h";
 }
 
 function parseConfigFile(content: string | undefined): unknown {
@@ -327,8 +258,9 @@ function parseConfigFile(content: string | undefined): unknown {
   }
 }
 
-function withVerbosity<T extends { verbosity: number; logLevel: string }>(config: T): T {
-  return config.verbosity >= 4 ? { ...config, logLevel: "debug" } : config;
+function withVerbosity<T extends object>(config: T): T {
+  const isVerbose = "verbosity" in config && Number(config.verbosity) >= 4;
+  return isVerbose ? { ...config, logLevel: "debug" } : config;
 }
 
 /**

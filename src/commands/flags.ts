@@ -3,8 +3,10 @@
 //
 // Every error names the flag and the values that it accepts.
 
+import { parseArgs } from "node:util";
 import { z } from "zod";
 import { parseDurationMs } from "../base/duration.ts";
+import { formatTable } from "../base/table.ts";
 
 /** The definition of one flag, with the schema that parses its value. */
 export type Flag<T extends z.ZodType = z.ZodType> = {
@@ -94,35 +96,37 @@ export function definePathFlag<const N extends string>(
   return { name, type: "path", default: value, description, schema: nonEmptyStringSchema } as const;
 }
 
-function flagName(argument: string): string {
-  return argument.replace(/^--?/, "").replaceAll("_", "-");
+/** As in oracle/mysql-operator, a flag may have one dash, and underscores in its name. */
+function normalizeFlagName(argument: string): string {
+  return argument.replace(/^--?(\w[^=]*)/, (_, name: string) => `--${name.replaceAll("_", "-")}`);
 }
 
 /** Maps flag names to values. Accepts `--name value`, `--name=value` and bare `--boolean`. */
-function readArguments(table: FlagDefinitions, args: readonly string[]): Map<string, string> {
+function readArguments(flags: readonly Flag[], args: readonly string[]): Map<string, string> {
+  const options = Object.fromEntries(
+    flags.map(({ name, schema }) =>
+      [name, { type: schema === booleanFlagSchema ? "boolean" : "string" }] as const
+    ),
+  );
+  const spelled = args.map(normalizeFlagName);
   const given = new Map<string, string>();
-  const known = new Map(Object.values(table).map((flag) => [flag.name, flag]));
-  for (let index = 0; index < args.length; index++) {
-    const argument = args[index] ?? "";
-    const equals = argument.indexOf("=");
-    const name = flagName(equals < 0 ? argument : argument.slice(0, equals));
-    const flag = argument.startsWith("-") ? known.get(name) : undefined;
-    if (flag === undefined) {
-      const what = argument.startsWith("-") ? `flag --${name}` : `argument "${argument}"`;
-      throw new UsageError(
-        `Unknown ${what}: expected one of ${[...known.keys()].map((n) => `--${n}`).join(", ")}`,
-      );
+  for (const token of parseArgs({ args: spelled, options, strict: false, tokens: true }).tokens) {
+    const isOption = token.kind === "option";
+    const flag = isOption && flags.find(({ name }) => name === token.name);
+    if (!flag) {
+      const what = isOption ? `flag ${token.rawName}` : `argument "${args[token.index]}"`;
+      const known = flags.map(({ name }) => `--${name}`).join(", ");
+      throw new UsageError(`Unknown ${what}: expected one of ${known}`);
     }
-    if (equals >= 0) given.set(name, argument.slice(equals + 1));
-    else if (flag.schema === booleanFlagSchema) given.set(name, "true");
-    else given.set(name, requireValue(flag, args[++index]));
+    // A separate value comes from `args`, because it may look like a flag and must not be changed.
+    const separate = flag.schema === booleanFlagSchema ? "true" : args[token.index + 1];
+    const value = token.inlineValue ? token.value : separate;
+    if (value === undefined) {
+      throw new UsageError(`Flag --${flag.name} has no value: it takes ${flag.type}`);
+    }
+    given.set(flag.name, value);
   }
   return given;
-}
-
-function requireValue(flag: Flag, value: string | undefined): string {
-  if (value !== undefined) return value;
-  throw new UsageError(`Flag --${flag.name} has no value: it takes ${flag.type}`);
 }
 
 function readFromConfigFile(flag: Flag, content: unknown): string | undefined {
@@ -144,7 +148,7 @@ export function readFlags<T extends FlagDefinitions>(
   table: T,
   sources: FlagSources,
 ): FlagValues<T> {
-  const given = readArguments(table, sources.args);
+  const given = readArguments(Object.values(table), sources.args);
   const values: Record<string, unknown> = {};
   for (const [key, flag] of Object.entries(table)) {
     const candidates: [string | undefined, string][] = [
@@ -168,14 +172,12 @@ export function readFlags<T extends FlagDefinitions>(
 
 /** Renders the `--help` text for these flags, one line per flag, in the given order. */
 export function renderFlagHelp(flags: readonly Flag[]): string {
-  const left = flags.map((flag) => `  --${flag.name} <${flag.type}>`);
-  const width = Math.max(...left.map((line) => line.length));
-  return flags.map((flag, index) => {
+  return formatTable(flags.map((flag) => {
     const notes = [
       ...(flag.default === undefined ? [] : [`default ${flag.default || '""'}`]),
       ...(flag.env === undefined ? [] : [`environment ${flag.env}`]),
     ];
     const suffix = notes.length === 0 ? "" : ` (${notes.join("; ")})`;
-    return `${left[index]?.padEnd(width)}  ${flag.description}${suffix}`;
-  }).join("\n");
+    return [`  --${flag.name} <${flag.type}>`, flag.description + suffix];
+  }));
 }

@@ -74,7 +74,6 @@ export const PLUGIN_COMMANDS: Commands = {
   "primary": defineCommand({
     args: ["POD"],
     summary: "Make this Pod the primary (a switchover)",
-    synonyms: ["switchover", "failover"],
     flags: WAIT_FLAGS,
     examples: {
       "Request a switchover to main-1": "primary main-1",
@@ -142,7 +141,7 @@ export const PLUGIN_COMMANDS: Commands = {
     run: listBackups,
   }),
   "changes": CHANGES_COMMAND,
-  "undo": { ...UNDO_COMMAND, synonyms: ["restore", "revert", "rollback"] },
+  "undo": UNDO_COMMAND,
   "import": IMPORT_COMMAND,
   "export": EXPORT_COMMAND,
   "report": REPORT_COMMAND,

@@ -10,6 +10,7 @@ import {
   type RecoveryPlan,
 } from "../api/agent/recovery-plan.ts";
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
+import { formatTable } from "../base/table.ts";
 import { LINE_WIDTH, wrap } from "./cli/wrap.ts";
 import type { Assessment, EventSummary, Problem } from "./status-verdict.ts";
 
@@ -62,7 +63,7 @@ export function renderClusterStatus(
     section("Wait for:", problemRows(problems.wait)),
     instances.length === 0
       ? ""
-      : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...memberRows]),
+      : formatTable([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...memberRows]),
     renderReplica(replica, spec?.replica?.delaySeconds),
     renderWindow(status?.recoveryWindow),
     comparison ?? "",
@@ -86,7 +87,7 @@ export function renderClusterStatus(
 /** With a width, each row is cut to one line. */
 function section(title: string, rows: readonly (readonly string[])[], width = Infinity): string {
   if (rows.length === 0) return "";
-  const lines = columns(rows.map((row) => ["", ...row])).split("\n");
+  const lines = formatTable(rows.map((row) => ["", ...row])).split("\n");
   const cut = (line: string): string => line.length > width ? `${line.slice(0, width - 1)}…` : line;
   return [title, ...lines.map(cut)].join("\n");
 }
@@ -121,7 +122,7 @@ function renderReplica(replica: ReplicaStatus | undefined, delaySeconds = 0): st
   const { cutover, lagSeconds, message, role, source, state } = replica;
   const lag = lagSeconds === undefined ? "unknown" : `${lagSeconds} s`;
   const delay = delaySeconds > 0 ? ` (delaySeconds: ${delaySeconds})` : "";
-  return columns([
+  return formatTable([
     ["Role:", state === "Unknown" ? `${role} (last reported)` : role],
     ["Source:", source || "none"],
     ["State:", message === "" ? state : `${state}: ${message}`],
@@ -168,7 +169,7 @@ export function describeRecoveryPlan(plan: RecoveryPlan): string {
   const { action, members, promotion, seed } = plan;
   const rows = members.map(({ fate, name }) => ["", name, fate]);
   const details = promotion === undefined
-    ? columns([...rows, ["", "Cost:", describePlanCost(plan)]])
+    ? formatTable([...rows, ["", "Cost:", describePlanCost(plan)]])
     : renderPromotion(promotion);
   return `${action}${seed === "" ? "" : ` from ${seed}`}\n${details}`;
 }
@@ -176,18 +177,9 @@ export function describeRecoveryPlan(plan: RecoveryPlan): string {
 function renderPromotion(
   { cost, lastTransaction, lastTransactionTime }: NonNullable<RecoveryPlan["promotion"]>,
 ): string {
-  return columns([
+  return formatTable([
     ["", "Cost:", cost],
     ["", "Last applied transaction:", lastTransaction ?? "unknown"],
     ["", "Committed at the source:", lastTransactionTime ?? "unknown"],
   ]);
-}
-
-/** Aligns rows in columns. The last column is not padded. */
-export function columns(rows: readonly (readonly string[])[]): string {
-  const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  const line = (row: readonly string[]) =>
-    row.map((cell, at) => at === row.length - 1 ? cell : cell.padEnd(widths?.[at] ?? 0))
-      .join("  ").trimEnd();
-  return rows.map(line).join("\n");
 }

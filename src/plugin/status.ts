@@ -6,6 +6,7 @@ import type { Cluster } from "../api/cluster/cluster.ts";
 import { CLUSTER_LABEL } from "../api/labels.ts";
 import { OPERATOR_NAME } from "../api/names.ts";
 import { type Clock, systemClock } from "../base/clock.ts";
+import { formatTable } from "../base/table.ts";
 import {
   CommandLineError,
   defineCommand,
@@ -18,7 +19,7 @@ import { LINE_WIDTH } from "./cli/wrap.ts";
 import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
 import { createOptionalReader, isTransient, type Kubectl, KubectlError } from "./kubectl.ts";
 import { revealApplierErrors } from "./row-values.ts";
-import { columns, renderClusterStatus } from "./status-text.ts";
+import { renderClusterStatus } from "./status-text.ts";
 import { assessCluster, type Evidence, listEventsOf } from "./status-verdict.ts";
 
 const MAX_EVENTS = 10;
@@ -101,7 +102,10 @@ function readStatus(
     `${namespace}/${name}:`,
     assessment.summary,
   ]);
-  return { text: [columns(rows), ...notShown, ""].join("\n"), data: { items: assessed, notShown } };
+  return {
+    text: [formatTable(rows), ...notShown, ""].join("\n"),
+    data: { items: assessed, notShown },
+  };
 }
 
 function readDetails(kubectl: Kubectl, first: Cluster, flags: StatusFlags): PluginCommandResult {

@@ -20,8 +20,9 @@ import {
   VERIFY_LOAD_ANNOTATION,
 } from "../api/labels.ts";
 import { type Clock, formatMicroTime } from "../base/clock.ts";
+import { formatTable } from "../base/table.ts";
 import { KubectlError } from "./kubectl.ts";
-import { columns, describeVerification, renderRecoveryPlan } from "./status-text.ts";
+import { describeVerification, renderRecoveryPlan } from "./status-text.ts";
 import { type QueryAsRoot, revealKeys } from "./verify/keys.ts";
 
 export type VerifyIo = {
@@ -190,7 +191,7 @@ function renderResult(cluster: string, result: Verification, hasArchive: boolean
     detail,
   ]);
   return paragraphs(
-    rows.length === 0 ? "" : columns([["OBJECT", "ON", "DIFFERS FROM", "DETAIL"], ...rows]),
+    rows.length === 0 ? "" : formatTable([["OBJECT", "ON", "DIFFERS FROM", "DETAIL"], ...rows]),
     ...differences.map(renderExcerpts),
     renderRowCounts(differences),
     omitted === 0 ? "" : `${omitted} more differences: kubectl logs job/${job}`,
@@ -207,7 +208,7 @@ function renderExcerpts({ excerpts, object }: Difference): string {
     lines.map((line) => ["", `only on ${server}:`, line])
   );
   return `Definition of ${object}:\n${
-    columns(rows) ||
+    formatTable(rows) ||
     "  SHOW CREATE hides the difference, as with emoji in labels or the order of triggers"
   }`;
 }
@@ -220,7 +221,7 @@ function renderRowCounts(differences: readonly Difference[]): string {
     const counts = new Map(found.flatMap(({ rowCounts = {} }) => Object.entries(rowCounts)));
     return [object, ...servers.map((server) => String(counts.get(server) ?? "-"))];
   });
-  return rows.length === 0 ? "" : columns([["ROWS IN", ...servers], ...rows]);
+  return rows.length === 0 ? "" : formatTable([["ROWS IN", ...servers], ...rows]);
 }
 
 function renderChoices(cluster: string, result: Verification): string {

@@ -2,6 +2,7 @@
 
 import type { SearchSummary } from "../../api/backup/search-summary.ts";
 import { TerminalError } from "../../base/errors.ts";
+import { alignColumns } from "../../base/table.ts";
 import { ROW_CHANGES } from "../../mysql/archive/changes.ts";
 import { durationOf, LIST_TOO_LONG } from "./change-ranking.ts";
 import type { ArchivedLoad } from "./change-loads.ts";
@@ -109,12 +110,10 @@ export function formatChanges(search: ChangeSearch): string {
     })),
   ];
   const isLong = (cell: string): boolean => cell.length > MAX_COLUMN_WIDTH;
-  const shorten = (cell = ""): string => isLong(cell) ? "(below)" : cell;
-  const widths = head.map((_, at) =>
-    rows.reduce((widest, { cells }) => Math.max(widest, shorten(cells[at]).length), 0)
-  );
-  const lines = rows.flatMap(({ cells, text }) => [
-    [...cells.map((cell, at) => shorten(cell).padEnd(widths[at] ?? 0)), text].join("  "),
+  const shorten = (cell: string): string => isLong(cell) ? "(below)" : cell;
+  const aligned = alignColumns(rows.map(({ cells, text }) => [...cells.map(shorten), text]));
+  const lines = rows.flatMap(({ cells }, row) => [
+    aligned[row],
     ...cells.flatMap((cell, at) => isLong(cell) ? `  ${head[at]}: ${cell}` : []),
   ]);
   const list = search.changes.length === 0 ? ["No change was found."] : lines;

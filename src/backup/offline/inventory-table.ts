@@ -2,6 +2,7 @@
 
 import { describeDistrust } from "../../api/backup/distrust.ts";
 import type { BackupRecoveryWindow } from "../../archive/recovery-window.ts";
+import { alignColumns } from "../../base/table.ts";
 import type { BackupInventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
 
 const EMPTY_CELL = "-";
@@ -83,15 +84,6 @@ function renderDumps(dumps: readonly ListedDump[]): string {
   ]);
   return ["Dumps", ...alignColumns([["LOCATION", "TIME", "STORED", "ENCRYPTED"], ...rows])]
     .join("\n");
-}
-
-function alignColumns(rows: readonly (readonly string[])[]): string[] {
-  const widths = (rows[0] ?? []).map((_, column) =>
-    rows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0)
-  );
-  return rows.map((row) =>
-    row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  ").trimEnd()
-  );
 }
 
 function formatBytes(bytes: number): string {

@@ -1,11 +1,12 @@
 // `kubectl mysql backup list`: a Cluster's Backups and its recovery window.
 
 import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
+import { formatTable } from "../../base/table.ts";
 import type { PluginCommandResult } from "../cli/command.ts";
 import { wrap } from "../cli/wrap.ts";
 import { getCluster, resolveClusterName } from "../cluster-commands.ts";
 import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts";
-import { columns, renderWindow } from "../status-text.ts";
+import { renderWindow } from "../status-text.ts";
 import { BACKUP_RESOURCE } from "./now.ts";
 import { classifyBackup } from "./state.ts";
 
@@ -42,7 +43,7 @@ export function listBackups(kubectl: Kubectl, [given]: readonly string[]): Plugi
   );
   const cause = cluster?.spec?.archive ? "nothing is archived yet" : "spec.archive is not set";
   const parts = [
-    rows.length > 0 ? columns([head, ...rows]) : `Cluster ${name} has no Backup objects.`,
+    rows.length > 0 ? formatTable([head, ...rows]) : `Cluster ${name} has no Backup objects.`,
     notes.join("\n"),
     notShown[0] ?? (renderWindow(recoveryWindow) || `Recovery window: none, because ${cause}`),
   ];

@@ -1,4 +1,4 @@
-// The declaration of a subcommand. Parsing, help, suggestions and completion all follow from it.
+// The declaration of a subcommand. Parsing, help and completion all follow from it.
 
 import type { Kubectl } from "../kubectl.ts";
 
@@ -32,8 +32,6 @@ export type Command<F extends Flags = Flags, Values = object> = {
   /** One short line for the list of commands. */
   readonly summary: string;
   readonly description?: string;
-  /** Words that are no commands, but for which this one is suggested. */
-  readonly synonyms?: readonly string[];
   readonly flags: F;
   /** Command lines without `kubectl mysql`, keyed by their purpose. */
   readonly examples: Readonly<Record<string, string>>;

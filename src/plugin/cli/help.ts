@@ -1,5 +1,6 @@
 // Pure: renders the help from the table of commands.
 
+import { formatTable } from "../../base/table.ts";
 import { type Command, type Commands, type Flags, KUBECTL_FLAGS } from "./command.ts";
 import { wrap } from "./wrap.ts";
 
@@ -52,11 +53,7 @@ function renderFlags(flags: Flags): string {
 
 function renderList(rows: readonly (readonly [string, string])[]): string {
   const indent = Math.max(...rows.map(([term]) => term.length)) + 4;
-  return wrap(
-    rows.map(([term, text]) => `  ${term}`.padEnd(indent) + text).join("\n"),
-    WIDTH,
-    indent,
-  );
+  return wrap(formatTable(rows.map((row) => ["", ...row])), WIDTH, indent);
 }
 
 function sections(...parts: string[]): string {

@@ -11,7 +11,6 @@ import {
   KUBECTL_FLAGS,
 } from "./command.ts";
 import { renderCommandHelp, renderOverview, renderUsage } from "./help.ts";
-import { suggest } from "./suggest.ts";
 
 export type Invocation = {
   readonly command: Command;
@@ -58,14 +57,9 @@ export function parseCommandLine(
   const accepted = new Map(Object.entries({ ...GLOBAL_FLAGS, ...command.flags }));
   const flags: Record<string, unknown> = {};
   for (const option of options) {
-    const flag = accepted.get(option.name);
-    if (flag !== undefined) {
-      const value = parseValue(option, flag, refuse);
-      flags[option.name] = flag.multiple ? [flags[option.name] ?? [], value].flat() : value;
-    } else {
-      const known = [...accepted.keys()].map((one) => `--${one}`);
-      refuse(`${name} does not take ${option.rawName}${suggest(option.rawName, known)}`);
-    }
+    const flag = accepted.get(option.name) ?? refuse(`${name} does not take ${option.rawName}`);
+    const value = parseValue(option, flag, refuse);
+    flags[option.name] = flag.multiple ? [flags[option.name] ?? [], value].flat() : value;
   }
   const missing = command.args.slice(positionals.length).filter((arg) => !arg.startsWith("["));
   if (missing.length > 0) refuse(`${name} needs ${missing.join(" and ")}`);
@@ -153,15 +147,11 @@ function describeUnknownCommand(
   // The value of an unknown flag looks like a command.
   const known = declarationsOf(commands).flatMap(Object.keys);
   const { rawName } = options.find(({ name }) => !known.includes(name)) ?? {};
-  if (rawName !== undefined) {
-    return `unknown flag ${rawName}${
-      suggest(rawName, [...new Set(known)].map((one) => `--${one}`))
-    }`;
-  }
-  if (first === undefined) return `a command is needed\n\n${renderOverview(commands).trimEnd()}`;
+  if (rawName !== undefined) return `unknown flag ${rawName}`;
+  const overview = renderOverview(commands).trimEnd();
+  if (first === undefined) return `a command is needed\n\n${overview}`;
   const names = Object.keys(commands);
   const isGroup = second !== undefined && names.some((name) => name.startsWith(`${first} `));
-  const similar = suggest(first, names, (name) => commands[name]?.synonyms);
-  return `unknown command "${isGroup ? `${first} ${second}` : first}"${similar}\n` +
-    "For the list of commands: kubectl mysql --help";
+  const typed = isGroup ? `${first} ${second}` : first;
+  return `unknown command "${typed}"\n\n${overview}`;
 }

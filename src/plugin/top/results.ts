@@ -1,6 +1,6 @@
 // Pure: the script that `kubectl mysql top` gives the mysql client, and the tables in its output.
 
-import { columns } from "../status-text.ts";
+import { formatTable } from "../../base/table.ts";
 import type { Section } from "./sections.ts";
 
 export type SectionResult = Section & {
@@ -50,7 +50,7 @@ export function parseResults(
 export function renderResult(member: string, { error, heading, rows }: SectionResult): string {
   const lines = [`${heading}, on ${member}:`];
   const head = Object.keys(rows[0] ?? {}).map((name) => name.toUpperCase());
-  if (rows.length > 0) lines.push(columns([head, ...rows.map(Object.values)]));
+  if (rows.length > 0) lines.push(formatTable([head, ...rows.map(Object.values)]));
   if (error !== undefined) {
     lines.push(`${rows.length > 0 ? "incomplete" : "not available"}: ${error}`);
   } else if (rows.length === 0) lines.push("none");

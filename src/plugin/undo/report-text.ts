@@ -5,6 +5,7 @@ import {
   type UndoConflict,
   type UndoReport,
 } from "../../api/backup/undo-report.ts";
+import { alignColumns } from "../../base/table.ts";
 import { wrap } from "../cli/wrap.ts";
 
 const CONFLICTS: Record<UndoConflict["kind"], string> = {
@@ -101,10 +102,5 @@ function align(
   header: readonly string[],
   rows: readonly (readonly (string | number)[])[],
 ): string[] {
-  if (rows.length === 0) return [];
-  const all = [header, ...rows].map((row) => row.map(String));
-  const widths = header.map((_, at) =>
-    all.reduce((width, row) => Math.max(width, row[at]?.length ?? 0), 0)
-  );
-  return all.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ").trimEnd());
+  return rows.length === 0 ? [] : alignColumns([header, ...rows.map((row) => row.map(String))]);
 }

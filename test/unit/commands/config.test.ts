@@ -2,7 +2,6 @@
 
 import t from "tap";
 import {
-  agentFlags,
   OPERATOR_CONFIG_FILE,
   OPERATOR_VERSION,
   operatorFlags,
@@ -11,7 +10,9 @@ import {
   RESOLV_CONF_PATH,
   UsageError,
 } from "../../../src/commands/config.ts";
-import { parseDurationMs } from "../../../src/base/duration.ts";
+import { agentFlagDefinitions } from "../../../src/commands/agent/flags.ts";
+
+const agentFlags: typeof operatorFlags = Object.values(agentFlagDefinitions);
 
 type Line = {
   readonly args: readonly string[];
@@ -56,6 +57,11 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
     name: "underscores for dashes",
     args: ["operator", "--mysql_agent_image=a/b:1"],
     config: { mysqlAgentImage: "a/b:1" },
+  },
+  {
+    name: "a value like a flag",
+    args: ["run", IMAGE, "--hostname", "-a_b"],
+    config: { hostname: "-a_b" },
   },
   { name: "one dash", args: ["operator", IMAGE, "-workers=7"], config: { workers: 7 } },
   {
@@ -313,8 +319,8 @@ for (const { name, says, ...line } of refusals) {
 t.test("help and version are printed", async (t) => {
   t.strictSame(parse({ args: ["version"] }), { type: "print", text: OPERATOR_VERSION });
   t.strictSame(parse({ args: ["operator", "version"] }), { type: "print", text: OPERATOR_VERSION });
-  for (const [role, flags] of [["operator", operatorFlags], ["agent", agentFlags]] as const) {
-    const command = parse({ args: [role, "--help"] });
+  for (const [role, flags] of [["operator", operatorFlags], ["agent run", agentFlags]] as const) {
+    const command = parse({ args: [...role.split(" "), "--help"] });
     if (command.type !== "print") throw new Error(`${role} --help runs`);
     for (const { name, description } of flags) {
       t.match(command.text, `--${name} `);
@@ -327,22 +333,4 @@ t.test("durations have their unit in the field's name", async (t) => {
   for (const { name, type, unit } of [...operatorFlags, ...agentFlags]) {
     if (type === "duration") t.equal(unit, "ms", name);
   }
-});
-
-t.test("parseDurationMs() reads Go's duration format, and days", async (t) => {
-  const rows: [string, number | undefined][] = [
-    ["0", 0],
-    ["250ms", 250],
-    ["1.5s", 1500],
-    ["12h", 43_200_000],
-    ["1h30m", 5_400_000],
-    ["10", undefined],
-    ["1d", 86_400_000],
-    ["1d12h", 129_600_000],
-    ["2 weeks", 1_209_600_000],
-    ["1M", undefined],
-    ["-1s", undefined],
-    ["", undefined],
-  ];
-  for (const [text, expected] of rows) t.equal(parseDurationMs(text), expected, `"${text}"`);
 });

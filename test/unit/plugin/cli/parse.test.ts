@@ -1,4 +1,4 @@
-// The plugin's command line: parsing, help, suggestions and completion.
+// The plugin's command line: parsing, help and completion.
 
 import t from "tap";
 import { CommandLineError, GLOBAL_FLAGS } from "../../../../src/plugin/cli/command.ts";
@@ -78,17 +78,13 @@ t.test("flags in any position, and kubectl's spellings, are accepted", async (t)
 t.test("an error names the mistake", async (t) => {
   const rows = {
     "": /^a command is needed/,
-    "stauts main": /^unknown command "stauts". Did you mean status\?/,
-    "backup main": /"backup main". Did you mean backup now or backup list\?/,
-    "restore main": /"restore". Did you mean undo\?/,
-    "resotre main": /Did you mean undo\?/,
-    "restrat main": /Did you mean restart\?/,
-    "switchover main-1": /Did you mean primary\?/,
+    "stauts main": /^unknown command "stauts"\n.*\n  status /s,
+    "backup main": /^unknown command "backup main"\n.*backup now .*backup list /s,
     "constructor": /^unknown command "constructor"\n/,
     "connect": /^connect needs CLUSTER\nUsage: kubectl mysql connect CLUSTER/,
     "status a b": /^unexpected argument "b"/,
-    "status a --wacth": /Did you mean --watch\?/,
-    "--namepsace db status a": /^unknown flag --namepsace. Did you mean --namespace\?/,
+    "status a --wacth": /^status does not take --wacth\nUsage: .*\n.*status --help$/,
+    "--namepsace db status a": /^unknown flag --namepsace$/,
     "status a -o wide": /^-o must be json or yaml/,
     "status a -n --watch": /^-n needs a value/,
     "primary main-1 --yes": /^primary does not take --yes/,
