@@ -88,7 +88,7 @@ export async function openProxyTunnel(
     // undici would expect the proxy's certificate to name the server in the header `host`.
     connect: (to, callback) => connect({ ...to, servername: "" }, callback),
   });
-  const deadline = startDeadline(clock, TUNNEL_TIMEOUT_MS);
+  using deadline = startDeadline(clock, TUNNEL_TIMEOUT_MS);
   try {
     const request = client.connect({ path: target, headers });
     const { socket, statusCode } = await raceWithAbort(request, deadline.signal);
@@ -99,7 +99,6 @@ export async function openProxyTunnel(
     const message = `cannot reach ${target} through the proxy ${proxy.origin}`;
     throw new Error(`${message}: ${describeError(cause)}`);
   } finally {
-    deadline.clear();
     await client.destroy(); // an open tunnel no longer belongs to the client
   }
 }
