@@ -78,7 +78,7 @@ t.test("flags in any position, and kubectl's spellings, are accepted", async (t)
 t.test("an error names the mistake", async (t) => {
   const rows = {
     "": /^a command is needed/,
-    "stauts main": /^unknown command "stauts"\n.*\n  status /s,
+    "stauts main": /^unknown command "stauts"\n.*\n +status /s,
     "backup main": /^unknown command "backup main"\n.*backup now .*backup list /s,
     "constructor": /^unknown command "constructor"\n/,
     "connect": /^connect needs CLUSTER\nUsage: kubectl mysql connect CLUSTER/,
