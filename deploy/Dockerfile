@@ -10,7 +10,7 @@
 #   --platform linux/amd64        builds for another architecture; linux/arm64 works too
 #   --build-arg RUNTIME=deno      uses Deno instead of Node.js
 ARG NODE_IMAGE=docker.io/library/node:26-slim
-ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.10
+ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.11
 ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4.1
 ARG RUNTIME=node
 
