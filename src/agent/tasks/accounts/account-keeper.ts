@@ -119,9 +119,8 @@ export class AccountRepairTask implements Task {
 
   async run(view: TaskView): Promise<number> {
     const sessions: Session[] = [];
-    return await this.#checkAndRepair({ view, sessions }).finally(() =>
-      sessions.forEach((one) => one.close())
-    );
+    const close = (): void => sessions.forEach((one) => one.close());
+    return await this.#checkAndRepair({ view, sessions }).finally(close);
   }
 
   isExpected(error: unknown): boolean {
@@ -250,7 +249,8 @@ export class AccountRepairTask implements Task {
       } else if (root !== undefined) {
         const agent = await this.#open(round, identity.local, await login());
         const all = await readAccounts(agent, [ROOT_ACCOUNT.user]);
-        await repairRootAccount({ root, agent }, {
+        const sessions = { root, agent };
+        await repairRootAccount(sessions, {
           hash: this.#hashOf(problem),
           found: problem.stored,
           hasLocalhost: findAccount(all, { ...ROOT_ACCOUNT, host: "localhost" }) !== undefined,
